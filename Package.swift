@@ -49,13 +49,11 @@ enum Layer: String {
     }
 
     func executable(
-        _ name: String, _ dependencies: [Target.Dependency], settings: [SwiftSetting] = [],
-        linking libraries: [String] = []
+        _ name: String, _ dependencies: [Target.Dependency], settings: [SwiftSetting] = []
     ) -> Target {
         .executableTarget(
             name: name, dependencies: dependencies, path: path(name),
-            swiftSettings: strict + settings,
-            linkerSettings: libraries.map { .linkedLibrary($0) })
+            swiftSettings: strict + settings)
     }
 
     func tests(
@@ -90,8 +88,10 @@ let platform: [Target] = [
     Layer.platform.cTarget("CCycles"),
     // Floating-point numbers as the C library reads, writes and computes them.
     Layer.platform.cTarget("CNumbers"),
-    // Plain `malloc`, which wastes less than Swift's aligned allocations.
+    // Plain `malloc`, for the targets that must not import the C library.
     .systemLibrary(name: "CMalloc", path: "Sources/Platform/CMalloc"),
+    // jemalloc (libjemalloc-dev), which replaces `malloc` in each program that links this.
+    Layer.platform.cTarget("CAllocator"),
     // The sandbox around Debian's Lua 5.1 (liblua5.1-0-dev), whose errors Swift must never see.
     Layer.platform.cTarget("CLua"),
     Layer.platform.target("HostSystem", ["EmberCluster", "CWitness", nioCore]),
@@ -239,7 +239,7 @@ let server: [Target] = [
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "DataPath", "HostSystem", "Keyspace", "KeyImport", "RESPCodec", nioCore, nioPosix,
-            logging, "CCycles", "TransportSecurity", "LuaSandbox",
+            logging, "CAllocator", "CCycles", "TransportSecurity", "LuaSandbox",
             "AccessControl", "SecretHashing",
         ]),
     Layer.server.target(
@@ -250,14 +250,13 @@ let server: [Target] = [
             "SlotMigration", "KeyStorage", "KeyImport", "BusSecurity", "HostSystem", nioCore,
             nioPosix, nioConcurrency, logging, "DataPath", "TransportSecurity",
         ]),
-    // The `malloc` of the C library is slower than mimalloc, and keeps the memory of deleted keys.
     Layer.server.executable(
         "ember-node",
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "Keyspace", "HTTPServer", "HTTPAdapter", "RESPAdapter", "NodeRuntime", "BusSecurity",
             "HostSystem", logging, "DataPath", "TransportSecurity", "SecretHashing",
-        ], linking: ["mimalloc"]),
+        ]),
 
     Layer.server.tests(
         "HTTPAdapterTests", ["HostSystem", "HTTPServer", "APIDocuments", "HTTPAdapter"]),

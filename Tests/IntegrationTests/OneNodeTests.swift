@@ -51,7 +51,8 @@ extension RealProcesses {
             try await withNodes(1) { nodes in
                 let client = nodes[0].client
                 #expect(try await client.redis("memory", "purge") == "OK")
-                #expect(try await client.redis("memory", "malloc-stats").contains("reserved"))
+                let report = try await client.redis("memory", "malloc-stats")
+                #expect(report.contains("opt.narenas: 1\n"))
                 #expect(try await client.redis("shutdown") == "")
                 let ending = try await nodes[0].waitForEnd()
                 #expect(ending == .exited(0))

@@ -83,7 +83,7 @@ enum ImportRules {
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "DataPath", "HostSystem", "Keyspace", "KeyImport", "RESPCodec", "NIOCore", "NIOPosix",
             "NIOConcurrencyHelpers", "Logging", "Glibc", "Synchronization", "CCycles", "LuaSandbox",
-            "TransportSecurity", "AccessControl", "SecretHashing", "Dispatch",
+            "TransportSecurity", "AccessControl", "SecretHashing", "Dispatch", "CAllocator",
         ],
         "NodeRuntime": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
@@ -119,6 +119,7 @@ enum ImportRules {
         "CCycles": [],
         "CNumbers": [],
         "CMalloc": [],
+        "CAllocator": [],
         "CLua": [],
         "CWitness": ["CSodium", "CIsal"],
     ]

@@ -159,7 +159,7 @@ ensure_build_packages() {
         pc:libisal=libisal-dev \
         pc:lua5.1=liblua5.1-0-dev \
         pc:lua5.1-bitop=lua-bitop-dev \
-        /usr/include/mimalloc.h=libmimalloc-dev
+        pc:jemalloc=libjemalloc-dev
 }
 
 # Options go to `swift build`. Modules are optimized across their borders: the machines are generic,

@@ -4,6 +4,12 @@
 
 static inline void *ember_malloc(long count) { return __builtin_malloc((unsigned long)count); }
 
+static inline void *ember_malloc_aligned(long alignment, long count) {
+    extern int posix_memalign(void **, unsigned long, unsigned long);
+    void *block;
+    return posix_memalign(&block, (unsigned long)alignment, (unsigned long)count) == 0 ? block : 0;
+}
+
 static inline void ember_free(void *block) { __builtin_free(block); }
 
 #endif

@@ -59,6 +59,7 @@ enum RESPMetrics {
             "ember_keyspace_evicted_keys_total",
             "Keys that this node has removed, as a primary, to stay below its memory limit.",
             totals.keyspace.evictedKeys)
+        writeMemory(of: resp, to: &page)
         let commands = resp.commands
         writeCounters(of: commands, to: &page)
         writeDurations(of: commands, to: &page)
@@ -84,6 +85,20 @@ enum RESPMetrics {
         page.gauge(
             "ember_pubsub_queued_bytes", "Messages that wait for other nodes.",
             messages.queuedBytes)
+    }
+
+    private static func writeMemory(of resp: RESPServer, to page: inout MetricsText) {
+        let usage = resp.allocatorUsage
+        page.gauge(
+            "ember_memory_allocated_bytes", "Memory in use: keys, buffers and all else.",
+            usage.allocated)
+        page.gauge(
+            "ember_memory_fragmented_bytes",
+            "Free memory between blocks in use, which the kernel cannot take back.",
+            usage.fragmented)
+        page.counter(
+            "ember_memory_defragmented_blocks_total", "Blocks that defragmentation has moved.",
+            resp.movedBlocks)
     }
 
     private static func writeCounters(

@@ -14,6 +14,8 @@ struct RandomWriter {
     private var generator: CommandGenerator
     /// Blocked clients, which later writes serve. The oldest give up.
     private var waiters: [Waiter] = []
+    /// For each partition, the pass that runs between the commands.
+    private var cursors: [Int: DefragmentationCursor] = [:]
 
     /// - Parameter families: Nil means all, with large values.
     init(seed: UInt64, families: [CommandFamily]? = nil) {
@@ -29,6 +31,7 @@ struct RandomWriter {
         generator.now = store.now
         let index = slot.flatMap { below(4) > 0 ? Self.slots.firstIndex(of: $0) : nil } ?? below(3)
         generator.tag = Self.tags[index]
+        defragment(Self.slots[index], of: store)
         switch below(80) {
         case 0: store.now += Int64(below(3_000))
         case 1: _ = store.keyspace.expireSome(now: store.now, limit: 3)
@@ -46,6 +49,13 @@ struct RandomWriter {
         case 9, 10, 11, 12: runScript(in: Self.slots[index], on: store)
         default: send(next(), to: store)
         }
+    }
+
+    private mutating func defragment(_ slot: HashSlot, of store: borrowing StoreHarness) {
+        let partition = store.keyspace.layout.partition(of: slot)
+        var cursor = cursors[partition] ?? DefragmentationCursor()
+        store.defragment(partition, from: &cursor, workLimit: 16)
+        cursors[partition] = cursor.isAtEnd ? nil : cursor
     }
 
     /// Most of these scripts are undone. No copy and no replica may show a trace of them.

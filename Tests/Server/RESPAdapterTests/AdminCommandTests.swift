@@ -63,19 +63,6 @@ import Testing
         var total: Int { count.load(ordering: .relaxed) }
     }
 
-    @Test func `a flood of MEMORY PURGE leaves one task for each thread`() async throws {
-        try await withNode { node, client in
-            let server = node.server.context
-            let loops = server.acceptors.withLock { $0.loops }
-            let pending = try await loops[0].submit {
-                for _ in 0..<100 { server.purgeHeaps() }
-                return server.pendingPurges.load(ordering: .relaxed)
-            }.get()
-            #expect((1...loops.count).contains(pending))
-            try await client.wait { server.pendingPurges.load(ordering: .relaxed) == 0 }
-        }
-    }
-
     @Test func `CONFIG SET refuses a parameter that is named twice`() async throws {
         try await withNode { _, client in
             try await client.expectInline(

@@ -23,6 +23,7 @@ removedPods: []
 settings: {}
 
 # The limit of memory sizes each node: keys get 60 % of it, and the buffers of clients an eighth.
+# Below 640 MB keys get less, because the process itself needs 80 MB.
 # Kubernetes also takes it as the request. There is no limit of CPU, because a throttled primary can
 # lose its lease.
 resources:

@@ -1,12 +1,17 @@
 import CMalloc
 
+/// Blocks up to this size share their pages with others, in the slabs of jemalloc.
+var smallBlockByteLimit: Int { 14 << 10 }
+
 /// Allocates memory for keys and values. A block is aligned to at least 8 bytes.
 ///
-/// Swift's `allocate` asks for an alignment. mimalloc then adds 15 bytes, so a block that fills its
-/// size class gets the next one, which is a quarter larger.
+/// A large block begins with a page. jemalloc would give it a random offset, and so one more page.
 @inline(__always)
 func allocateBlock(byteCount: Int) -> UnsafeMutableRawPointer {
-    guard let block = ember_malloc(byteCount) else { fatalError("out of memory") }
+    let block =
+        byteCount <= smallBlockByteLimit
+        ? ember_malloc(byteCount) : ember_malloc_aligned(4_096, byteCount)
+    guard let block else { fatalError("out of memory") }
     return block
 }
 
@@ -14,7 +19,7 @@ func allocateBlock(byteCount: Int) -> UnsafeMutableRawPointer {
 @inline(__always)
 func deallocateBlock(_ block: UnsafeMutableRawPointer?) { ember_free(block) }
 
-/// The size of the block that mimalloc hands out for a request: a multiple of 16 bytes, and from
+/// The size of the block that jemalloc hands out for a request: a multiple of 16 bytes, and from
 /// 128 bytes to 64 KiB one of four sizes for each power of two.
 @inline(__always)
 func allocationSize(for byteCount: Int) -> Int {

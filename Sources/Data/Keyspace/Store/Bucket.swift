@@ -36,6 +36,10 @@ struct Bucket: Equatable {
         return Bucket(base: base.load(fromByteOffset: 56, as: UnsafeMutableRawPointer.self))
     }
 
+    private func link(to next: UnsafeMutableRawPointer) {
+        base.storeBytes(of: next, toByteOffset: 56, as: UnsafeMutableRawPointer.self)
+    }
+
     func entry(at place: Int) -> Entry {
         Entry(base: base.load(fromByteOffset: 8 &+ 8 &* place, as: UnsafeMutableRawPointer.self))
     }
@@ -108,8 +112,7 @@ struct Bucket: Equatable {
         added.set(entry, at: 1)
         bucket.clear(6)
         bucket.word |= Self.chainedBit
-        bucket.base.storeBytes(
-            of: added.base, toByteOffset: 56, as: UnsafeMutableRawPointer.self)
+        bucket.link(to: added.base)
         return 1
     }
 
@@ -158,6 +161,16 @@ struct Bucket: Equatable {
             }
             guard let next = bucket.next else { return }
             bucket = next
+        }
+    }
+
+    /// Moves the buckets that are chained to this one.
+    func relocateChain(by relocation: inout Relocation) {
+        var bucket = self
+        while let next = bucket.next {
+            let moved = relocation.relocated(next.base, byteCount: Self.byteCount)
+            bucket.link(to: moved)
+            bucket = Bucket(base: moved)
         }
     }
 

@@ -63,6 +63,13 @@ struct Entry: Equatable {
         freeBlock()
     }
 
+    /// A block with the same bytes. It takes over the object, if there is one.
+    func copyBlock() -> Entry {
+        let copy = allocateBlock(byteCount: blockByteCount)
+        copy.copyMemory(from: base, byteCount: valueBase + valueCount - base)
+        return Entry(base: copy)
+    }
+
     var hash: UInt32 { load(at: 0) }
     var slot: UInt16 { UInt16(truncatingIfNeeded: bits(24, 14)) }
 
@@ -107,11 +114,12 @@ struct Entry: Equatable {
         return Int(load(at: 24, as: UInt32.self))
     }
 
-    /// Memory of the block and of its object.
-    var byteCount: Int {
-        let block = isWide ? Self.wideHeaderBytes &+ keyCount &+ valueCapacity : bits(42, 5) &<< 4
-        return isObject ? block &+ countedByteCount : block
+    @inline(__always) var blockByteCount: Int {
+        isWide ? Self.wideHeaderBytes &+ keyCount &+ valueCapacity : bits(42, 5) &<< 4
     }
+
+    /// Memory of the block and of its object.
+    var byteCount: Int { isObject ? blockByteCount &+ countedByteCount : blockByteCount }
 
     // MARK: Bytes
 
@@ -158,11 +166,18 @@ struct Entry: Equatable {
     /// Retains the object. The entry must be new, with room for ``objectByteCount``.
     func setObject(_ object: ValueObject) {
         valueCount = Self.objectByteCount
-        let address = UInt(bitPattern: Unmanaged.passRetained(object).toOpaque())
-        valueBase.storeBytes(of: address, as: UInt.self)
+        retain(object)
         setBits(41, 1, to: 1)
         type = object.type
         (countedByteCount, countedCopyOverhead) = (object.byteCount, 0)
+    }
+
+    /// Replaces the object by a copy, which takes over its chunks.
+    func relocateObject() { retain(reference.takeRetainedValue().copy()) }
+
+    private func retain(_ object: ValueObject) {
+        let address = UInt(bitPattern: Unmanaged.passRetained(object).toOpaque())
+        valueBase.storeBytes(of: address, as: UInt.self)
     }
 
     @inline(__always) var reference: Unmanaged<ValueObject> {

@@ -270,6 +270,16 @@ extension SlotTable {
         return 0
     }
 
+    /// Moves the chained buckets at a cursor of ``scan(from:_:)``, and at 0 the arrays too.
+    mutating func relocateBuckets(at cursor: UInt32, by relocation: inout Relocation) {
+        forEachBucket(in: cursor & unitMask) { $0.relocateChain(by: &relocation) }
+        guard cursor == 0, let buckets else { return }
+        self.buckets = relocation.relocated(buckets, byteCount: Bucket.byteCount << Int(exponent))
+        guard let target else { return }
+        self.target = relocation.relocated(
+            target, byteCount: Bucket.byteCount << Int(targetExponent))
+    }
+
     /// Up to `limit` keys; called again after those were removed, it does not start all over.
     mutating func first(_ limit: Int, _ body: (Entry) -> Void) {
         guard count > 0, limit > 0 else { return }

@@ -18,6 +18,14 @@ class ValueObject {
 
     func copy() -> ValueObject { preconditionFailure("a subclass makes the copy") }
 
+    /// Moves the blocks of one piece of the value. That changes neither it nor ``byteCount``.
+    ///
+    /// - Parameter piece: Any number from 0 on.
+    /// - Returns: Whether there are later pieces.
+    func relocate(_ piece: Int, by relocation: inout Relocation) -> Bool {
+        preconditionFailure("a subclass moves its blocks")
+    }
+
     /// Calls ``ValueOutput/begin(_:count:firstExpiry:)``, and returns the value as it is now.
     func snapshot(for output: ValueOutput) -> any ValueSnapshot {
         preconditionFailure("a subclass takes the snapshot")

@@ -40,6 +40,11 @@ struct ConfigParameter: Sendable {
     }
 
     private static let node: [Self] = [
+        .flag("activedefrag") {
+            $0.defragmenter.isEnabled.load(ordering: .relaxed)
+        } set: {
+            $0.defragmenter.isEnabled.store($1, ordering: .relaxed)
+        },
         .fixed("appendfsync") { $0.persistence?.status.flushing.rawValue ?? "no" },
         .fixed("appendonly") { $0.persistence == nil ? "no" : "yes" },
         .fixed("cluster-allow-pubsubshard-when-down") { _ in "yes" },

@@ -8,6 +8,8 @@ struct MemoryReport {
     let store: KeyspaceMemory
     let peak: Int
     let resident: Int
+    let allocator: AllocatorUsage
+    let defragmenter: Defragmenter
     let backlog: Int
     let clients: Int
     /// Nil without one.
@@ -18,7 +20,10 @@ struct MemoryReport {
     init(_ server: ServerContext) {
         store = server.keyspace.memory()
         peak = server.statistics.peakBytes(including: store.used)
-        resident = server.residentBytes()
+        let process = server.processMemory()
+        resident = process.resident
+        allocator = process.allocator
+        defragmenter = server.defragmenter
         backlog = server.service.replicas.status?.backlogByteCount ?? 0
         clients = server.heldBytes.load(ordering: .relaxed)
         limit = server.keyspace.memoryLimit
@@ -40,6 +45,7 @@ struct MemoryReport {
         info.field("used_memory_overhead", store.overhead)
         info.field("used_memory_startup", store.tables)
         info.field("used_memory_dataset", store.dataset)
+        writeAllocator(to: &info)
         info.field("mem_fragmentation_ratio", text: decimalText(fragmentationRatio))
         info.field("mem_fragmentation_bytes", resident - store.used)
         info.field("mem_not_counted_for_evict", backlog + clients)
@@ -51,6 +57,21 @@ struct MemoryReport {
         info.field("maxmemory_policy", text: policy.rawValue)
         info.field(
             "lazyfree_pending_objects", LockedPartitions.pendingKeyCount.load(ordering: .relaxed))
+    }
+
+    private func writeAllocator(to info: inout InfoText) {
+        let (allocated, active) = (max(1, allocator.allocated), max(1, allocator.active))
+        info.field("allocator_allocated", allocated)
+        info.field("allocator_active", active)
+        info.field("allocator_resident", allocator.resident)
+        info.field("allocator_frag_ratio", text: decimalText(Double(active) / Double(allocated)))
+        info.field("allocator_frag_bytes", allocator.fragmented)
+        info.field(
+            "allocator_rss_ratio", text: decimalText(Double(allocator.resident) / Double(active)))
+        info.field("allocator_rss_bytes", allocator.resident - active)
+        info.field("active_defrag_running", defragmenter.isRunning.load(ordering: .relaxed) ? 1 : 0)
+        info.field("active_defrag_hits", defragmenter.movedCount.load(ordering: .relaxed))
+        info.field("active_defrag_misses", defragmenter.keptCount.load(ordering: .relaxed))
     }
 }
 
@@ -101,11 +122,11 @@ enum MemoryCommands {
     }
 
     static func allocator(_: Request, into reply: inout ReplyWriter) {
-        reply.verbatim(Allocator.report ?? "Stats not supported for the current allocator")
+        reply.verbatim(AllocatorUsage.report)
     }
 
     static func purge(_ request: Request, into reply: inout ReplyWriter) {
-        request.server.purgeHeaps()
+        request.server.defragmenter.isPurgeRequested.store(true, ordering: .relaxed)
         reply.ok()
     }
 
@@ -119,11 +140,20 @@ enum MemoryCommands {
                     + "evicted. Raise the limit, delete keys, or move slots to another shard.")
         }
         let known = used + report.backlog + report.clients
-        if report.resident > known / 2 * 3 + slack {
+        let allocator = report.allocator
+        if allocator.fragmented > allocator.allocated / 4 + slack {
+            let isEnabled = report.defragmenter.isEnabled.load(ordering: .relaxed)
             findings.append(
-                "The process has \(report.resident) resident bytes, but keys, backlog and clients "
-                    + "take only \(known). The keys took \(report.peak) at their peak. New keys "
-                    + "use the memory of deleted ones, and a restart gives it back.")
+                "\(allocator.fragmented) bytes are free between the blocks in use. "
+                    + (isEnabled
+                        ? "Defragmentation returns those among keys. A restart returns all."
+                        : "Run CONFIG SET activedefrag yes, so that they are returned."))
+        }
+        if allocator.allocated > known / 2 * 3 + slack {
+            findings.append(
+                "The process uses \(allocator.allocated) bytes, but keys, backlog and clients "
+                    + "take only \(known). Scripts, running copies of slots, large requests and "
+                    + "deleted values that are still being freed can take the rest.")
         }
         if report.clients > settings.totalHeldInputLimit / 2 {
             findings.append(

@@ -35,6 +35,7 @@ package final class RESPServer: Sendable {
         self.executors = executors
         self.listeners = listeners
         upkeep = StoreUpkeep(context, on: group.next())
+        context.defragmenter.start()
         context.access.start(notifying: context.registry, on: group.next())
         let ports = listeners.map { UInt16($0.localAddress?.port ?? 0) }
         port = ports[0]
@@ -115,6 +116,12 @@ package final class RESPServer: Sendable {
     /// Commands that have entered `SLOWLOG` since the start.
     package var slowCommands: Int { context.slowLog.total }
 
+    /// The memory of the whole process.
+    package var allocatorUsage: AllocatorUsage { .current }
+
+    /// Blocks that defragmentation has moved since the start.
+    package var movedBlocks: Int { context.defragmenter.movedCount.load(ordering: .relaxed) }
+
     /// Connections with subscriptions.
     package var subscribers: Int { context.broker.clientCount.load(ordering: .relaxed) }
 
@@ -147,6 +154,7 @@ package final class RESPServer: Sendable {
         }
         guard isFirst else { return }
         upkeep.cancel()
+        context.defragmenter.stop()
         context.access.stop()
         context.acceptors.withLock { $0 = Acceptors() }
         for listener in listeners { try? await listener.close().get() }

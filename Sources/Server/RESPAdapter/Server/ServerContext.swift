@@ -8,6 +8,13 @@ import Synchronization
 
 /// The common state of the connections of one server. Immutable, or synchronised in its parts.
 final class ServerContext: Sendable {
+    struct ProcessMemory {
+        /// In bytes, as the kernel counts them.
+        let resident: Int
+        let allocator: AllocatorUsage
+        let measuredAt: Instant
+    }
+
     let settings: RESPServerSettings
     let service: ClusterService
     let published: PublishedState
@@ -33,8 +40,7 @@ final class ServerContext: Sendable {
     let listCompressDepth = Atomic<Int>(0)
     /// Redis' `timeout`: a client that is idle for longer is disconnected. 0 means never.
     let idleSecondsMax = Atomic<Int>(0)
-    /// The number of I/O threads that have a `MEMORY PURGE` in their queue.
-    let pendingPurges = Atomic<Int>(0)
+    let defragmenter: Defragmenter
     let topology = TopologyReplies()
     let clusterInfo = PreparedText { view, published in
         Array(clusterInfoText(view, isOK: published.isOK(view)).utf8)
@@ -47,7 +53,7 @@ final class ServerContext: Sendable {
     let unreadBytes = Atomic<Int>(0)
     /// Bytes of large requests that have not arrived whole.
     let incompleteBytes = Atomic<Int>(0)
-    private let resident = Mutex<(bytes: Int, at: Instant)>((0, .zero))
+    private let lastMemory = Mutex<ProcessMemory?>(nil)
     let startedAt = NodeClock.now()
     let httpRequests = Mutex(Recurrence())
     /// The port of the listener; 0 until it listens.
@@ -68,6 +74,7 @@ final class ServerContext: Sendable {
         persistence = service.persistence
         slowLog = SlowLog(threshold: settings.slowLogMicroseconds, limit: settings.slowLogLimit)
         latency = LatencyMonitor(threshold: Int(settings.latencyThreshold.wholeMilliseconds))
+        defragmenter = Defragmenter(keyspace.partitions)
         pushLimits = PushLimits(settings)
         broker = Broker(service.published.serving.messages, limits: pushLimits, logger: logger)
         access = ServerAccess(service.published.access)
@@ -76,14 +83,15 @@ final class ServerContext: Sendable {
 
     var scripts: ScriptRegistry { serving.scripts }
 
-    /// Resident memory. It is read from the kernel at most ten times a second, as in Redis.
-    func residentBytes() -> Int {
+    /// The memory of the process. It is measured at most ten times a second, as in Redis.
+    func processMemory() -> ProcessMemory {
         let now = NodeClock.now()
-        return resident.withLock { known in
-            if known.bytes == 0 || known.at.advanced(by: .milliseconds(100)) <= now {
-                known = (ProcessMetrics.residentBytes, now)
-            }
-            return known.bytes
+        return lastMemory.withLock { last in
+            if let last, now < last.measuredAt.advanced(by: .milliseconds(100)) { return last }
+            let memory = ProcessMemory(
+                resident: ProcessMetrics.residentBytes, allocator: .current, measuredAt: now)
+            last = memory
+            return memory
         }
     }
 

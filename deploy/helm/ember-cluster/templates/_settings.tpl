@@ -54,8 +54,10 @@
 {{- with dig "limits" "memory" "" (.Values.resources | default dict) }}
 {{- $limit := include "ember.bytes" . | int64 }}
 {{- $buffers := div $limit 8388608 }}
+{{- /* Beside the buffers, a node needs 1.25 times its keys and 80 MB. */}}
+{{- $room := div (mul (sub (div (mul $limit 7) 8) 80000000) 4) 5 }}
 {{- $_ := merge $settings (dict
-  "max-memory" (div (mul $limit 6) 10)
+  "max-memory" (min (div (mul $limit 6) 10) (max $room 1048576))
   "client-buffers-mb" $buffers
   "client-buffer-mb" (min $buffers 256)) }}
 {{- end }}

@@ -22,7 +22,7 @@ struct ElementBucket {
         let record: ElementRecord
     }
 
-    private let base: UnsafeMutableRawPointer
+    private var base: UnsafeMutableRawPointer
 
     /// Allocates a block. The caller fills the directory and the records.
     private init(count: Int, recordBytes: Int) {
@@ -93,6 +93,12 @@ struct ElementBucket {
         copy.base.copyMemory(from: base, byteCount: usedBytes)
         forEach { _ = $0.record.blob?.retain() }
         return copy
+    }
+
+    /// Moves the block and its blobs.
+    mutating func relocate(by relocation: inout Relocation) {
+        base = relocation.relocated(base, byteCount: usedBytes)
+        forEach { $0.record.relocateBlob(by: &relocation) }
     }
 
     func free() {
@@ -227,6 +233,14 @@ struct ElementRecord {
         }
         start.storeBytes(of: UInt8(truncatingIfNeeded: element.name.count), as: UInt8.self)
         copyPair(element, to: start + 1)
+    }
+
+    fileprivate func relocateBlob(by relocation: inout Relocation) {
+        guard let blob, relocation.selects(blob.toOpaque(), byteCount: blobByteCount) else {
+            return
+        }
+        write(pair, hash: blob.takeUnretainedValue().header.hash)
+        blob.release()
     }
 }
 

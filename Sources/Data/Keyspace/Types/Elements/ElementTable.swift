@@ -181,6 +181,18 @@ struct ElementTable {
         return count > 0
     }
 
+    /// See ``ValueObject/relocate(_:by:)``. A piece is a bucket.
+    mutating func relocate(_ piece: Int, by relocation: inout Relocation) -> Bool {
+        guard piece < bucketCount else { return false }
+        if piece == 0 { relocation.relocate(&pages) }
+        let (page, offset) = piece.quotientAndRemainder(dividingBy: Self.bucketsPerPage)
+        if isKnownUniquelyReferenced(&pages[page].owner) {
+            if offset == 0 { pages[page].relocate(by: &relocation) }
+            pages[page].buckets[offset]?.relocate(by: &relocation)
+        }
+        return piece + 1 < bucketCount
+    }
+
     /// For tests: each element is found in its bucket, and the sums are right.
     func checkInvariants() {
         var (found, bytes) = (0, 0)
@@ -323,5 +335,17 @@ private struct Page {
             for index in owner.buckets.indices { copy.buckets[index] = buckets[index]?.copy() }
         }
         return copy
+    }
+
+    /// Moves the owner and its array, but not the buckets. No other table may share the page.
+    mutating func relocate(by relocation: inout Relocation) {
+        let old = owner.buckets
+        guard
+            relocation.selects(object: owner)
+                || relocation.selects(buckets, byteCount: UnsafeRawBufferPointer(old).count)
+        else { return }
+        let moved = Page(capacity: old.count)
+        for index in old.indices { moved.buckets[index] = old[index].take() }
+        self = moved
     }
 }

@@ -35,6 +35,12 @@ struct ExpiryIndex {
         order.rank(of: SortedSetBound(score: Double(time), name: nil, isBehindEqual: false))
     }
 
+    /// See ``ValueObject/relocate(_:by:)``.
+    mutating func relocate(_ piece: Int, by relocation: inout Relocation) -> Bool {
+        let hasMoreTimes = times.relocate(piece, by: &relocation)
+        return order.relocate(piece, by: &relocation) || hasMoreTimes
+    }
+
     /// Nil removes the name. The name must not point into this index.
     mutating func set(_ name: UnsafeRawBufferPointer, to when: Int64?) {
         let found = times.lookup(name)

@@ -54,6 +54,11 @@ final class HashObject: ValueObject {
 
     override func copy() -> ValueObject { HashObject(fields, expiries: expiries) }
 
+    override func relocate(_ piece: Int, by relocation: inout Relocation) -> Bool {
+        let hasMoreExpiries = expiries?.relocate(piece, by: &relocation) ?? false
+        return fields.relocate(piece, by: &relocation) || hasMoreExpiries
+    }
+
     override func snapshot(for output: ValueOutput) -> any ValueSnapshot {
         output.begin(.hash, count: count, firstExpiry: expiries?.first?.when)
         return Snapshot(fields: fields, expiries: expiries)

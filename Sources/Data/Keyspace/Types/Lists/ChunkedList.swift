@@ -208,6 +208,14 @@ struct ChunkedList {
 
     // MARK: The ring
 
+    /// See ``ValueObject/relocate(_:by:)``. A piece is a chunk.
+    mutating func relocate(_ piece: Int, by relocation: inout Relocation) -> Bool {
+        guard piece < chunkCount else { return false }
+        if piece == 0 { relocation.relocate(&ring) }
+        ring[slot(piece)]!.relocate(by: &relocation)
+        return piece + 1 < chunkCount
+    }
+
     private func slot(_ index: Int) -> Int { (first &+ index) & (ring.count &- 1) }
 
     private func slot(at end: ListEnd) -> Int { end == .head ? first : slot(chunkCount &- 1) }

@@ -94,6 +94,15 @@ struct ListChunk {
         old.withItems { append($0.bytes[...]) }
     }
 
+    /// Moves the buffer, unless another list shares it.
+    mutating func relocate(by relocation: inout Relocation) {
+        guard isKnownUniquelyReferenced(&buffer),
+            relocation.selects(buffer.base, byteCount: capacity)
+                || relocation.selects(object: buffer, byteCount: byteCount)
+        else { return }
+        reallocate(before: start, behind: capacity - end)
+    }
+
     // MARK: The middle
 
     /// Puts one item in the place of these bytes, which are those of one item or of none.

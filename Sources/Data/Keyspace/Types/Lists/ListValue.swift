@@ -16,6 +16,10 @@ final class ListObject: ValueObject {
 
     override func copy() -> ValueObject { ListObject(list) }
 
+    override func relocate(_ piece: Int, by relocation: inout Relocation) -> Bool {
+        list.relocate(piece, by: &relocation)
+    }
+
     override func snapshot(for output: ValueOutput) -> any ValueSnapshot {
         output.begin(.list, count: list.count)
         return ListSnapshot(list: list)

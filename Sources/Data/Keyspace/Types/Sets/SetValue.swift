@@ -20,6 +20,10 @@ final class SetObject: ValueObject {
 
     override func copy() -> ValueObject { SetObject(members) }
 
+    override func relocate(_ piece: Int, by relocation: inout Relocation) -> Bool {
+        members.relocate(piece, by: &relocation)
+    }
+
     override func snapshot(for output: ValueOutput) -> any ValueSnapshot {
         output.begin(.set, count: count)
         return Snapshot(members: members)

@@ -53,6 +53,13 @@ struct ScoreTree {
         collapseRoot()
     }
 
+    /// See ``ValueObject/relocate(_:by:)``. A piece is the nodes that begin within 32 ranks.
+    mutating func relocate(_ piece: Int, by relocation: inout Relocation) -> Bool {
+        let ranks = (32 * piece..<32 * piece + 32).clamped(to: 0..<count)
+        if !ranks.isEmpty { root.relocate(ranks, by: &relocation) }
+        return ranks.upperBound < count
+    }
+
     private mutating func collapseRoot() {
         while root.children.count == 1, !root.children[0].isLeaf { root = root.children[0] }
     }
@@ -197,6 +204,22 @@ private struct Node {
             }
         }
         return false
+    }
+
+    /// Moves the arrays of the nodes whose first member has one of these ranks.
+    mutating func relocate(_ ranks: Range<Int>, by relocation: inout Relocation) {
+        if ranks.lowerBound == 0 {
+            relocation.relocate(&records)
+            relocation.relocate(&children)
+        }
+        guard !isLeaf else { return }
+        var (index, start) = child(atRank: ranks.lowerBound)
+        while start < ranks.upperBound {
+            let part = part(of: ranks, in: index, start: start)
+            children[index].relocate(part, by: &relocation)
+            start += children[index].count
+            index += 1
+        }
     }
 
     // MARK: Inserting

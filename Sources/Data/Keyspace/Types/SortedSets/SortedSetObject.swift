@@ -29,6 +29,11 @@ struct LargeSortedSet {
         _ = order.visit(ranks, reversed: false) { scores.remove($0.name) }
         order.remove(ranks)
     }
+
+    mutating func relocate(_ piece: Int, by relocation: inout Relocation) -> Bool {
+        let hasMoreScores = scores.relocate(piece, by: &relocation)
+        return order.relocate(piece, by: &relocation) || hasMoreScores
+    }
 }
 
 final class SortedSetObject: ValueObject {
@@ -43,6 +48,10 @@ final class SortedSetObject: ValueObject {
     override var encoding: StaticString { "skiplist" }
 
     override func copy() -> ValueObject { SortedSetObject(members) }
+
+    override func relocate(_ piece: Int, by relocation: inout Relocation) -> Bool {
+        members.relocate(piece, by: &relocation)
+    }
 
     override func snapshot(for output: ValueOutput) -> any ValueSnapshot {
         output.begin(.sortedSet, count: count)

@@ -86,6 +86,20 @@ struct PagedList<Element>: BidirectionalCollection, MutableCollection {
         return element
     }
 
+    /// See ``ValueObject/relocate(_:by:)``. A piece is a page.
+    ///
+    /// - Parameter relocateElement: Moves the blocks that an element refers to.
+    mutating func relocate(
+        _ piece: Int, by relocation: inout Relocation,
+        relocateElement: (inout Element, inout Relocation) -> Void = { _, _ in }
+    ) -> Bool {
+        guard piece < pages.count else { return false }
+        if piece == 0 { relocation.relocate(&pages) }
+        relocation.relocate(&pages[piece])
+        for offset in pages[piece].indices { relocateElement(&pages[piece][offset], &relocation) }
+        return piece + 1 < pages.count
+    }
+
     private mutating func compact(_ page: Int) {
         let (used, half) = (pages[page].count, Self.pageLimit / 2)
         if used == 0 {

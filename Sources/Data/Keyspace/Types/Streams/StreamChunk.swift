@@ -170,6 +170,8 @@ struct StreamChunk {
         if bytes.capacity - bytes.count > 16 + bytes.count / 16 { bytes.shrinkToFit() }
     }
 
+    mutating func relocate(by relocation: inout Relocation) { relocation.relocate(&bytes) }
+
     // MARK: Reading
 
     @inline(__always)

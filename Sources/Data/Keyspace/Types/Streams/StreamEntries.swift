@@ -32,6 +32,11 @@ struct StreamEntries {
     /// An array and the allocator add 48 bytes to a chunk.
     var byteCount: Int { chunks.byteCount + chunks.count * 48 + packedByteCount }
 
+    /// See ``ValueObject/relocate(_:by:)``.
+    mutating func relocate(_ piece: Int, by relocation: inout Relocation) -> Bool {
+        chunks.relocate(piece, by: &relocation) { $0.relocate(by: &$1) }
+    }
+
     // MARK: Reading
 
     var firstID: StreamID? { chunks.first?.read { $0.next()?.id } }

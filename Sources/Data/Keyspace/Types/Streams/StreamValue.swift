@@ -52,6 +52,12 @@ struct StreamValue {
         }
     }
 
+    /// See ``ValueObject/relocate(_:by:)``. Consumers and pending entries stay where they are.
+    mutating func relocate(_ piece: Int, by relocation: inout Relocation) -> Bool {
+        let hasMoreGroups = groups.relocate(piece, by: &relocation)
+        return entries.relocate(piece, by: &relocation) || hasMoreGroups
+    }
+
     mutating func removeGroup(at index: GroupIndex) {
         groupByteCount -= groups.remove(at: index).byteCount
     }
@@ -128,6 +134,10 @@ final class StreamObject: ValueObject {
     }
 
     override func copy() -> ValueObject { StreamObject(value) }
+
+    override func relocate(_ piece: Int, by relocation: inout Relocation) -> Bool {
+        value.relocate(piece, by: &relocation)
+    }
 
     override func snapshot(for output: ValueOutput) -> any ValueSnapshot {
         output.begin(.stream, count: count == 0 ? 0 : value.entries.chunks.count)

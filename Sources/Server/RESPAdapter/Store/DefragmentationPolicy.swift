@@ -1,0 +1,37 @@
+/// Decides when the keys are defragmented, how fast, and when free pages go back to the kernel.
+struct DefragmentationPolicy {
+    /// Fragmented bytes that the last pass could not reduce, because they are not among the keys.
+    private var residue = 0
+
+    /// Whether enough is fragmented for a pass: a twentieth of the memory, and at least 8 MiB.
+    mutating func startsPass(_ usage: AllocatorUsage) -> Bool {
+        residue = min(residue, usage.fragmented)
+        return usage.fragmented - residue > Self.tolerance(usage)
+    }
+
+    /// After a pass that found little to move, the next one waits for more fragmentation.
+    mutating func finishPass(movedByteCount: Int, _ usage: AllocatorUsage) {
+        residue = movedByteCount < usage.fragmented / 16 ? usage.fragmented : 0
+    }
+
+    /// The pause after so much work. A pass takes a fifth of the time, and half of it when the
+    /// fragmentation is three times what starts one.
+    func pause(after work: Duration, _ usage: AllocatorUsage) -> Duration {
+        usage.fragmented - residue > 3 * Self.tolerance(usage) ? work : work * 4
+    }
+
+    /// Whether free pages go back at once. Fewer stay for some seconds, because large requests use
+    /// them again and would otherwise pay for page faults.
+    static func purges(_ usage: AllocatorUsage) -> Bool {
+        usage.dirty > max(32 << 20, usage.allocated / 32)
+    }
+
+    /// The time between two checks. A small process cannot waste much, and should be idle.
+    static func checkInterval(_ usage: AllocatorUsage) -> Duration {
+        usage.resident < 64 << 20 ? .seconds(1) : .milliseconds(100)
+    }
+
+    private static func tolerance(_ usage: AllocatorUsage) -> Int {
+        max(8 << 20, usage.allocated / 20)
+    }
+}

@@ -1,0 +1,108 @@
+import CAllocator
+import EmberCluster
+import Glibc
+import HostSystem
+import Keyspace
+import Synchronization
+
+/// The thread that keeps resident memory close to the memory in use (DESIGN D19).
+///
+/// It moves keys out of slabs that are mostly free, and returns free pages to the kernel. It has a
+/// thread of its own, because it needs the allocator's thread cache off, and may wait for a script.
+final class Defragmenter: Sendable {
+    /// Blocks of one step. Clients of the partition wait meanwhile, for about 50 microseconds.
+    private static let stepWorkLimit = 128
+
+    /// Redis' `activedefrag`. Free pages are returned without it too.
+    let isEnabled = Atomic(true)
+    /// Whether a pass is under way.
+    let isRunning = Atomic(false)
+    /// Blocks since the start: those that have moved, and those that were checked and left.
+    let movedCount = Atomic(0)
+    let keptCount = Atomic(0)
+    let isPurgeRequested = Atomic(false)
+    private let isStopped = Atomic(false)
+    private let partitions: LockedPartitions
+
+    init(_ partitions: LockedPartitions) { self.partitions = partitions }
+
+    func start() { pthread_detach(startThread { self.run() }) }
+
+    /// The thread ends within a second. Nobody waits for that.
+    func stop() { isStopped.store(true, ordering: .relaxed) }
+
+    private var mayMove: Bool {
+        isEnabled.load(ordering: .relaxed) && !isStopped.load(ordering: .relaxed)
+    }
+
+    private func run() {
+        ember_allocator_disable_thread_cache()
+        var policy = DefragmentationPolicy()
+        while !isStopped.load(ordering: .relaxed) {
+            let usage = releaseFreePages()
+            if mayMove, policy.startsPass(usage) {
+                let movedByteCount = runPass(policy, usage)
+                policy.finishPass(movedByteCount: movedByteCount, .current)
+            } else {
+                Self.sleep(for: DefragmentationPolicy.checkInterval(usage))
+            }
+        }
+    }
+
+    /// - Returns: The usage before that.
+    private func releaseFreePages() -> AllocatorUsage {
+        let usage = AllocatorUsage.current
+        let isRequested = isPurgeRequested.exchange(false, ordering: .relaxed)
+        if isRequested || DefragmentationPolicy.purges(usage) {
+            ember_allocator_purge()
+        } else {
+            ember_allocator_decay()
+        }
+        return usage
+    }
+
+    /// Walks all keys once. Each round takes one step in each partition, and then pauses.
+    ///
+    /// - Returns: The bytes that have moved.
+    private func runPass(_ policy: DefragmentationPolicy, _ initial: AllocatorUsage) -> Int {
+        isRunning.store(true, ordering: .relaxed)
+        defer { isRunning.store(false, ordering: .relaxed) }
+        var cursors = Array(
+            repeating: DefragmentationCursor(), count: partitions.layout.partitionCount)
+        var usage = initial
+        var checkedAt = NodeClock.now()
+        var movedByteCount = 0
+        while mayMove, !cursors.allSatisfy(\.isAtEnd) {
+            // Processor time, so that a wait for a script does not lengthen the pause.
+            let start = NodeClock.threadNanoseconds()
+            for index in cursors.indices where !cursors[index].isAtEnd {
+                movedByteCount += step(in: index, from: &cursors[index])
+            }
+            let work = Duration.nanoseconds(NodeClock.threadNanoseconds() - start)
+            Self.sleep(for: policy.pause(after: work, usage))
+            if checkedAt.duration(to: NodeClock.now()) >= DefragmentationPolicy.checkInterval(usage)
+            {
+                usage = releaseFreePages()
+                checkedAt = NodeClock.now()
+            }
+        }
+        return movedByteCount
+    }
+
+    /// - Returns: The bytes that have moved.
+    private func step(in index: Int, from cursor: inout DefragmentationCursor) -> Int {
+        var relocation = Relocation(
+            workLimit: Self.stepWorkLimit, shouldMove: ember_allocator_should_move)
+        partitions.withPartition(index) { $0.defragment(from: &cursor, by: &relocation) }
+        movedCount.wrappingAdd(relocation.movedCount, ordering: .relaxed)
+        keptCount.wrappingAdd(relocation.keptCount, ordering: .relaxed)
+        return relocation.movedByteCount
+    }
+
+    private static func sleep(for duration: Duration) {
+        let (seconds, rest) = Int(duration.wholeNanoseconds)
+            .quotientAndRemainder(dividingBy: 1_000_000_000)
+        var time = timespec(tv_sec: seconds, tv_nsec: rest)
+        nanosleep(&time, nil)
+    }
+}

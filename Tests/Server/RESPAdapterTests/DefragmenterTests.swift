@@ -1,0 +1,55 @@
+import Keyspace
+import Synchronization
+import Testing
+
+@testable import RESPAdapter
+
+@Suite struct DefragmenterTests {
+    private func usage(allocated: Int, fragmented: Int, dirty: Int = 0) -> AllocatorUsage {
+        AllocatorUsage(
+            allocated: allocated << 20, active: (allocated + fragmented) << 20, dirty: dirty << 20)
+    }
+
+    @Test(arguments: [(1, 8, false), (1, 9, true), (1_000, 50, false), (1_000, 51, true)])
+    func `a pass starts above a twentieth of the memory, and above 8 MiB`(
+        allocated: Int, fragmented: Int, starts: Bool
+    ) {
+        var policy = DefragmentationPolicy()
+        let isStarted = policy.startsPass(usage(allocated: allocated, fragmented: fragmented))
+        #expect(isStarted == starts)
+    }
+
+    @Test func `a pass that moves nothing is repeated only when more is fragmented`() {
+        var policy = DefragmentationPolicy()
+        policy.finishPass(movedByteCount: 0, usage(allocated: 100, fragmented: 40))
+        let starts = [40, 48, 49, 10, 19].map {
+            policy.startsPass(usage(allocated: 100, fragmented: $0))
+        }
+        #expect(starts == [false, false, true, false, true])
+    }
+
+    @Test func `a pass takes a fifth of the time, and half of it when much is fragmented`() {
+        let pauses = [20, 100].map {
+            DefragmentationPolicy().pause(after: .seconds(1), usage(allocated: 300, fragmented: $0))
+        }
+        #expect(pauses == [.seconds(4), .seconds(1)])
+    }
+
+    /// Other tests allocate in this process too. `Tests/Benchmarks/memory` measures the bytes.
+    @Test func `keys leave the slabs of deleted ones without a request`() async throws {
+        try await withNode { node, client in
+            let value = String(repeating: "v", count: 1_700)
+            let keys = (0..<20_000).map { "{k}\($0)" }
+            for start in stride(from: 0, to: keys.count, by: 500) {
+                try await client.send(
+                    words: ["MSET"] + keys[start..<start + 500].flatMap { [$0, value] })
+                #expect(try await client.reply() == "+OK\r\n")
+            }
+            try await client.send(words: ["DEL"] + keys.filter { !$0.hasSuffix("0") })
+            #expect(try await client.reply() == ":18000\r\n")
+            let defragmenter = node.server.context.defragmenter
+            try await client.wait { defragmenter.movedCount.load(ordering: .relaxed) > 1_000 }
+            try await client.expect("GET", "{k}19990", is: "$1700\r\n\(value)\r\n")
+        }
+    }
+}
