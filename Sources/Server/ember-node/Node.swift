@@ -272,6 +272,7 @@ struct Node {
         resp.tls = tlsListening(separatePort: settings.tlsPort)
         resp.connectionLimit = descriptors.clients
         resp.replyByteLimit = max(1 << 20, min(resp.heldInputLimit, resp.memoryLimit ?? .max))
+        resp.leaseLength = settings.engine.leaseLength
         resp.version = Self.version
         resp.stopNode = { _ = kill(getpid(), SIGTERM) }
         resp.restart = { [witness, logQueue] in

@@ -26,7 +26,7 @@ import Testing
                 "CONFIG GET hash-max-*-value",
                 is: "*4\r\n$23\r\nhash-max-listpack-value\r\n$4\r\n2048\r\n"
                     + "$22\r\nhash-max-ziplist-value\r\n$4\r\n2048\r\n")
-            try await client.expectInline("CONFIG GET list-compress-depth", shows: "\r\n12\r\n")
+            try await client.expectInline("CONFIG GET list-compress-depth", shows: "\r\n0\r\n")
         }
     }
 

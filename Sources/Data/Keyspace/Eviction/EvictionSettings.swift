@@ -25,6 +25,9 @@ package enum EvictionPolicy: String, CaseIterable, Sendable {
 
 /// How a store chooses the keys to evict. The defaults are those of Redis.
 package struct EvictionSettings: Hashable, Sendable {
+    /// Redis takes any `maxmemory-samples`. More than this would only make a step long.
+    package static let samplesMax = 64
+
     package var policy = EvictionPolicy.noEviction
     /// `maxmemory-samples`: keys that are examined for each eviction. Higher: a better choice, and
     /// slower writes.

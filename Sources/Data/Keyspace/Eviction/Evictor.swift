@@ -37,8 +37,6 @@ struct Evictor: Sendable {
     private static let poolSize = 16
     /// The work of one step, in evictions of small keys: about 0.2 ms.
     private static let stepBudget = 256
-    /// Redis takes any `maxmemory-samples`. More than this would only make a step long.
-    private static let sampleLimit = 64
     /// The free memory is measured again after so many bytes, because other threads evict too.
     private static let measureInterval = 64 << 10
 
@@ -86,7 +84,7 @@ struct Evictor: Sendable {
         // A random policy evicts every key that it samples. Otherwise those of full buckets would
         // have a smaller chance.
         if policy.isRandom { return pool.isEmpty ? Self.poolSize / 2 : 0 }
-        return max(min(settings.samples, Self.sampleLimit), Self.poolSize - pool.count)
+        return max(min(settings.samples, EvictionSettings.samplesMax), Self.poolSize - pool.count)
     }
 
     private mutating func sample(

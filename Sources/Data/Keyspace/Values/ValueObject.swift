@@ -110,6 +110,9 @@ struct ValueContext {
 /// Up to which size values are packed. Names and defaults are those of Redis' settings. The limits
 /// of two nodes may differ, so no effect depends on them.
 package struct EncodingLimits: Hashable, Sendable {
+    /// No setting lets a chunk of several entries grow beyond this, because a write may copy it.
+    package static let streamNodeBytesMax = 32 << 10
+
     /// `hash-max-listpack-entries`
     package var hashEntries = 512
     /// `hash-max-listpack-value`, in bytes.

@@ -54,9 +54,12 @@ extension ConfigParameter {
             set: { set($0, Choice(rawValue: $1)!) })
     }
 
-    /// - Parameter isMemory: Whether the number may have a unit, as in `64mb`.
+    /// - Parameters:
+    ///   - isMemory: Whether the number may have a unit, as in `64mb`.
+    ///   - inForce: What the node makes of a number that Redis accepts.
     static func number(
         _ names: [StaticString], _ range: ClosedRange<Int>, isMemory: Bool = false,
+        inForce: @escaping @Sendable (Int) -> Int = { $0 },
         get read: @escaping @Sendable (ServerContext) -> Int,
         set: @escaping @Sendable (ServerContext, Int) -> Void
     ) -> Self {
@@ -74,7 +77,7 @@ extension ConfigParameter {
                     "argument must be between \(range.lowerBound) and \(range.upperBound) inclusive"
                 )
             }
-            return "\(number)"
+            return "\(inForce(number))"
         }
         return Self(
             names: names, kind: .variable(parse: parse, set: { set($0, Int($1)!) }),

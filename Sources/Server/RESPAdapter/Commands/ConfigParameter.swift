@@ -8,6 +8,8 @@ import Synchronization
 import TransportSecurity
 
 /// A parameter of Redis that tools and clients ask for, and what it is here.
+///
+/// `CONFIG GET` shows the value in force. Each row has a proof of that in `ConfigInForceTests`.
 struct ConfigParameter: Sendable {
     /// Checks a value, and returns it as `CONFIG GET` will show it.
     typealias Parser = @Sendable (String) throws(ParameterError) -> String
@@ -60,7 +62,7 @@ struct ConfigParameter: Sendable {
         Self(names: ["cluster-migration-barrier"], kind: .shared) {
             "\($0.published.view.state.settings.replicaMigrationBarrier)"
         },
-        .fixed("cluster-node-timeout") { "\($0.settings.nodeTimeoutMilliseconds)" },
+        .fixed("cluster-node-timeout") { "\($0.settings.leaseLength.wholeMilliseconds)" },
         .flag("cluster-require-full-coverage") {
             $0.published.requiresFullCoverage
         } set: {
@@ -88,7 +90,7 @@ struct ConfigParameter: Sendable {
             eviction.policy = policy
             server.keyspace.setEviction(eviction)
         },
-        .eviction("maxmemory-samples", \.samples, from: 1),
+        .eviction("maxmemory-samples", \.samples, from: 1, cappedAt: EvictionSettings.samplesMax),
         .eviction("lfu-decay-time", \.decayMinutes, from: 0),
         .eviction("lfu-log-factor", \.logFactor, from: 0),
         .text("notify-keyspace-events") { (text: String) throws(ParameterError) -> String in
@@ -123,7 +125,7 @@ struct ConfigParameter: Sendable {
     private static let connections: [Self] = [
         .fixed("bind") { $0.settings.host },
         .outputBufferLimit,
-        .fixed("client-query-buffer-limit") { "\($0.settings.heldInputLimit)" },
+        .fixed("client-query-buffer-limit") { "\($0.settings.queryBufferLimit)" },
         .fixed("maxclients") { "\($0.settings.connectionLimit)" },
         .fixed("maxmemory-clients") { "\($0.settings.totalHeldInputLimit)" },
         .fixed("port") { server in
@@ -136,7 +138,11 @@ struct ConfigParameter: Sendable {
             return user?.passwordHashes.isEmpty == false ? hiddenPassword : ""
         },
         .fixed("tcp-backlog") { "\($0.settings.backlog)" },
-        .fixed("tcp-keepalive") { _ in "300" },
+        .number(["tcp-keepalive"], 0...Int(Int32.max), inForce: { min($0, KeepAlive.secondsMax) }) {
+            $0.keepAlive.seconds
+        } set: {
+            $0.keepAlive.change(to: $1, for: $0.registry)
+        },
         .number(["timeout"], 0...Int(Int32.max)) {
             $0.idleSecondsMax.load(ordering: .relaxed)
         } set: {
@@ -152,10 +158,9 @@ struct ConfigParameter: Sendable {
         .byteLimit(["hash-max-listpack-value", "hash-max-ziplist-value"], \.hashValueBytes),
         .byteLimit(["hll-sparse-max-bytes"], \.hllSparseBytes),
         // Lists are never compressed. Tools and configurations that set it still work.
-        .number(["list-compress-depth"], 0...Int(Int32.max)) {
-            $0.listCompressDepth.load(ordering: .relaxed)
-        } set: {
-            $0.listCompressDepth.store($1, ordering: .relaxed)
+        .number(["list-compress-depth"], 0...Int(Int32.max), inForce: { _ in 0 }) { _ in
+            0
+        } set: { _, _ in
         },
         .limit(
             ["list-max-listpack-size", "list-max-ziplist-size"], \.listSize,
@@ -163,7 +168,9 @@ struct ConfigParameter: Sendable {
         .limit(["set-max-intset-entries"], \.setIntsetEntries),
         .limit(["set-max-listpack-entries"], \.setEntries),
         .byteLimit(["set-max-listpack-value"], \.setValueBytes),
-        .byteLimit(["stream-node-max-bytes"], \.streamNodeBytes),
+        .limit(["stream-node-max-bytes"], \.streamNodeBytes, isMemory: true) {
+            $0 == 0 ? EncodingLimits.streamNodeBytesMax : min($0, EncodingLimits.streamNodeBytesMax)
+        },
         .limit(["stream-node-max-entries"], \.streamNodeEntries),
         .limit(["zset-max-listpack-entries", "zset-max-ziplist-entries"], \.sortedSetEntries),
         .byteLimit(["zset-max-listpack-value", "zset-max-ziplist-value"], \.sortedSetValueBytes),
@@ -179,9 +186,9 @@ extension ConfigParameter {
 
     private static func limit(
         _ names: [StaticString], _ limit: Limit, in range: ClosedRange<Int> = 0...Int.max,
-        isMemory: Bool = false
+        isMemory: Bool = false, inForce: @escaping @Sendable (Int) -> Int = { $0 }
     ) -> Self {
-        number(names, range, isMemory: isMemory) { server in
+        number(names, range, isMemory: isMemory, inForce: inForce) { server in
             server.keyspace.encodingLimits[keyPath: limit]
         } set: { server, value in
             var limits = server.keyspace.encodingLimits
@@ -192,9 +199,9 @@ extension ConfigParameter {
 
     private static func eviction(
         _ name: StaticString, _ path: any WritableKeyPath<EvictionSettings, Int> & Sendable,
-        from lowest: Int
+        from lowest: Int, cappedAt highest: Int = .max
     ) -> Self {
-        number([name], lowest...Int(Int32.max)) { server in
+        number([name], lowest...Int(Int32.max), inForce: { min($0, highest) }) { server in
             server.keyspace.eviction[keyPath: path]
         } set: { server, value in
             var eviction = server.keyspace.eviction

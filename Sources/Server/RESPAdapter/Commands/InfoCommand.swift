@@ -105,7 +105,7 @@ struct InfoCommand {
         info.section("Clients")
         info.field("connected_clients", server.registry.count)
         info.field("maxclients", server.settings.connectionLimit)
-        info.field("client_query_buffer_limit", server.settings.heldInputLimit)
+        info.field("client_query_buffer_limit", server.settings.queryBufferLimit)
         let (statistics, now) = (server.statistics, NodeClock.now())
         info.field("client_recent_max_input_buffer", statistics.recentMax(.input, at: now))
         info.field("client_recent_max_output_buffer", statistics.recentMax(.output, at: now))

@@ -94,9 +94,12 @@ extension ConfigParameter {
                 throw ParameterError(
                     "Error in hard, soft or soft_seconds setting in buffer limit configuration.")
             }
-            if words[start] == "pubsub" { found = [hard, soft, seconds] }
-            guard words[start] != "normal" || hard == 0 && soft == 0 else {
-                throw ParameterError("the class normal has no limit here; see --client-buffers-mb")
+            if words[start] == "pubsub" {
+                found = [hard, soft, seconds]
+            } else if hard != 0 || soft != 0 {
+                let other = words[start] == "normal" ? "client-buffers" : "replication-backlog"
+                throw ParameterError(
+                    "the class \(words[start]) has no limit here; see --\(other)-mb")
             }
         }
         return found

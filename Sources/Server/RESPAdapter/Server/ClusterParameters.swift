@@ -90,6 +90,8 @@ final class ClusterParameters: Sendable {
         let differences = shared.sorted { $0.key < $1.key }.compactMap { name, value -> String? in
             let row = Array(name.utf8).withUnsafeBytes { ConfigParameter.named($0) }
             let own = row?.value(server) ?? "unknown"
+            // An earlier release may have logged a value that has another form here.
+            if case .variable(let parse, _)? = row?.kind, (try? parse(value)) == own { return nil }
             return own == value ? nil : "\(name) is '\(own)' here and '\(value)' in the cluster"
         }
         let message = differences.joined(separator: "; ")

@@ -188,7 +188,6 @@ package final class RESPServer: Sendable {
                 }
             }
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .childChannelOption(.socketOption(.so_keepalive), value: 1)
             // The replies to the last requests of a client that closes are not written yet.
             .childChannelOption(.allowRemoteHalfClosure, value: true)
             .childChannelOption(
@@ -210,7 +209,6 @@ package final class RESPServer: Sendable {
     ) {
         let pause = context.settings.outputPauseBytes
         _ = ClientBootstrap(group: thread.eventLoop)
-            .channelOption(.socketOption(.so_keepalive), value: 1)
             .channelOption(.allowRemoteHalfClosure, value: true)
             .channelOption(.writeBufferWaterMark, value: .init(low: pause / 4, high: pause))
             .channelInitializer { channel in
@@ -234,6 +232,7 @@ package final class RESPServer: Sendable {
             stranger.close(promise: nil)
         }
         if let info {
+            context.keepAlive.apply(to: channel)
             try pipeline.addHandler(RESPConnection(context, info: info, thread: thread))
         } else {
             statistics.connectionsRejected.wrappingAdd(1, ordering: .relaxed)

@@ -61,9 +61,9 @@ package struct RESPServerSettings: Sendable {
     package var memoryLimit: Int?
     /// The keys that are evicted at ``memoryLimit``, so that such commands are not refused.
     package var evictionPolicy = EvictionPolicy.noEviction
-    /// How long a peer may be silent before it is suspected, in milliseconds; what
-    /// `CONFIG GET cluster-node-timeout` reports.
-    package var nodeTimeoutMilliseconds = 2_000
+    /// The node's own length of a lease. A primary that is cut off is replaced after that time, so
+    /// `CONFIG GET cluster-node-timeout` reports it.
+    package var leaseLength = Duration.milliseconds(1_500)
     /// How long keys are kept after their slot went to another shard. They are never served again,
     /// but tools can still count and list them. Lower: less time to notice a mistake. Higher: more
     /// memory.
@@ -94,6 +94,9 @@ package struct RESPServerSettings: Sendable {
     package var backlog = 511
 
     package init() {}
+
+    /// The most bytes of one client that wait to be executed: one request, or many behind a reply.
+    var queryBufferLimit: Int { max(requestLimits.requestByteLimit, heldInputLimit) }
 
     /// One sentence for each invalid setting; empty if all are valid.
     package var problems: [String] {

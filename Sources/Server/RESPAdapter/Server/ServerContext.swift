@@ -36,8 +36,7 @@ final class ServerContext: Sendable {
     let pushLimits: PushLimits
     let broker: Broker
     let parameters = ClusterParameters()
-    /// `CONFIG GET` shows it, and nothing else reads it.
-    let listCompressDepth = Atomic<Int>(0)
+    let keepAlive = KeepAlive()
     /// Redis' `timeout`: a client that is idle for longer is disconnected. 0 means never.
     let idleSecondsMax = Atomic<Int>(0)
     let defragmenter: Defragmenter

@@ -31,7 +31,7 @@ final class Defragmenter: Sendable {
     /// The thread ends within a second. Nobody waits for that.
     func stop() { isStopped.store(true, ordering: .relaxed) }
 
-    private var mayMove: Bool {
+    var mayMove: Bool {
         isEnabled.load(ordering: .relaxed) && !isStopped.load(ordering: .relaxed)
     }
 

@@ -43,8 +43,7 @@ struct PackedStrings: Sequence, IteratorProtocol {
 
 /// A chunk ends where Redis would end a node, so that trimming with `~` removes the same entries.
 struct StreamChunk {
-    /// No setting lets a chunk of several entries grow beyond this, because a write may copy it.
-    static let byteLimit = 32 << 10
+    static let byteLimit = EncodingLimits.streamNodeBytesMax
 
     /// No entry has a smaller id.
     let base: StreamID
