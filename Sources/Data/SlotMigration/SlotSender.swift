@@ -228,8 +228,12 @@ package struct SlotSender: Identifiable, Sendable {
         }
         switch phase {
         case .copying(let slot):
-            guard !allowance.isUsedUp else { return try forward(into: &output, from: store) }
-            copyNext(slot, of: store.keyspace, byteLimit: store.partByteLimit)
+            let isUrgent = store.keyspace.isUrgent(cursor)
+            guard isUrgent || !allowance.isUsedUp else {
+                return try forward(into: &output, from: store)
+            }
+            try copyNext(
+                slot, of: store.keyspace, byteLimit: store.partByteLimit, isLimited: !isUrgent)
             return true
         case .securing, .ready, .pausing, .draining:
             return try forward(into: &output, from: store)
@@ -296,13 +300,16 @@ package struct SlotSender: Identifiable, Sendable {
     }
 
     private mutating func copyNext<Partitions>(
-        _ position: Int, of keyspace: EmbeddedKeyspace<Partitions>, byteLimit: Int
-    ) {
+        _ position: Int, of keyspace: EmbeddedKeyspace<Partitions>, byteLimit: Int,
+        isLimited: Bool
+    ) throws(LinkEnd) {
         guard position < slots.count else { return secure(inRound: 0) }
         var bytes: [UInt8] = []
-        let isLimited = !cursor.isUrgent
         let offset = keyspace.copyKeys(
             of: slots[position], from: &cursor, byteLimit: byteLimit, into: &bytes)
+        if let byteCount = cursor.outrunByteCount {
+            throw .outrun(behind: UInt64(byteCount), duringCopy: true)
+        }
         part = Part(offset: offset, bytes: bytes, completed: cursor.isAtEnd ? slots[position] : nil)
         if isLimited {
             slotByteCount += bytes.count

@@ -79,6 +79,41 @@ import Testing
         #expect(world.mistakes == [])
     }
 
+    @Test func `a source leaves its rate when too many writes wait for a slot`() throws {
+        let world = MoveWorld(seed: 3)
+        let keyspace = world.movers[0].store.keyspace
+        keyspace.setUsualCatchUp(byteCount: 100_000)
+        // The first of these buys minutes of silence.
+        for number in 0..<4 { world.set("{t}\(number)", String(repeating: "x", count: 300_000)) }
+        let slot = keySlot("{t}").index
+        let slow = MigrationOptionsChange(rateLimit: 1_000)
+        _ = try #require(world.move(slots(slot...slot), from: 0, slow))
+        for _ in 0..<20 { world.pass() }
+        #expect(moved(in: world).isEmpty)
+        for round in 0..<100 {
+            world.set("{t}hot", "\(round)" + String(repeating: "y", count: 10_000))
+            world.pass()
+        }
+        #expect(moved(in: world).count == 1)
+        #expect(world.movers[0].totals.failureCount == 0)
+        #expect(world.mistakes == [])
+    }
+
+    @Test func `a move that the writes have outrun begins again`() throws {
+        let world = MoveWorld(seed: 3)
+        world.movers[0].store.keyspace.setUsualCatchUp(byteCount: 1_000)
+        for number in 0..<200 { world.set("{t}\(number)", String(repeating: "x", count: 1_000)) }
+        let slot = keySlot("{t}").index
+        let slow = MigrationOptionsChange(rateLimit: 1_000)
+        let job = try #require(world.move(slots(slot...slot), from: 0, slow))
+        for _ in 0..<20 { world.pass() }
+        for _ in 0..<40 { world.set("{t}hot", String(repeating: "y", count: 10_000)) }
+        world.commit(.steerMigration(job, MigrationOptionsChange(rateLimit: 0)))
+        #expect(world.finish())
+        #expect(world.movers[0].totals.failureCount == 1)
+        #expect(world.mistakes == [])
+    }
+
     @Test func `the migration with the highest priority goes first`() throws {
         let world = MoveWorld(seed: 4)
         for number in 0..<2_000 { world.set("key\(number)", "\(number)") }

@@ -22,9 +22,9 @@ package struct SlotCursor: Sendable {
     /// Whether the receiver may have a part of the slot.
     fileprivate var hasBegun = false
     package fileprivate(set) var isAtEnd = false
-    /// Whether no rate limit may delay the next part. It holds effects, or more than 64 MiB of them
-    /// wait in memory. Otherwise a busy slot would never be whole.
-    package fileprivate(set) var isUrgent = false
+    /// Set, and no part is made, if too many effects have waited for a copy without generations.
+    /// Its receiver must drop the slot. A copy with generations begins the slot again by itself.
+    package fileprivate(set) var outrunByteCount: Int?
 
     /// Begins with the first key.
     package init() {}
@@ -34,6 +34,7 @@ package struct SlotCursor: Sendable {
 struct CatchUp {
     /// Whether the receiver executes them from the stream as well.
     fileprivate let isRepeated: Bool
+    fileprivate let limits: CatchUpLimits
     /// A planted bug.
     var isDeaf = false
     fileprivate var effects = PieceQueue()
@@ -43,6 +44,7 @@ struct CatchUp {
     fileprivate var appended: Set<[UInt8]> = []
 
     var byteCount: Int { effects.byteCount }
+    fileprivate var isOutrun: Bool { byteCount > limits.outrun }
 
     /// Forgets the effects that have come since ``byteCount`` was `mark`.
     mutating func truncate(to mark: Int) {
@@ -81,8 +83,18 @@ extension EmbeddedKeyspace {
         }
     }
 
-    /// As above, with generations. `deliver` gets the units, if there are any, before anybody can
-    /// change the keys: so the place in the stream is right.
+    /// Whether no rate limit may delay the next part of the slot's copy: it holds effects, or too
+    /// many of them wait. Otherwise a busy slot would never be whole.
+    package func isUrgent(_ cursor: SlotCursor) -> Bool {
+        guard let snapshot = cursor.snapshot else { return false }
+        return withPartition(of: snapshot.slot) { _ in
+            guard let catchUp = snapshot.catchUp, !snapshot.isAtEnd else { return true }
+            return catchUp.byteCount > catchUp.limits.urgent
+        }
+    }
+
+    /// Like the other `copyKeys`, with generations. `deliver` gets the units, if there are any,
+    /// before anybody can change the keys: so the place in the stream is right.
     package func copyKeys(
         of slot: HashSlot, from cursor: inout SlotCursor, byteLimit: Int,
         deliver: (UnsafeRawBufferPointer) -> Void
@@ -109,16 +121,20 @@ extension StorePartition {
         // The stream has emptied the receiver's slot too.
         if cursor.snapshot?.state == .emptied { (cursor.snapshot, cursor.isAtEnd) = (nil, true) }
         guard !cursor.isAtEnd else { return }
+        if case .outrun(let byteCount)? = cursor.snapshot?.state, !withGeneration {
+            cursor.outrunByteCount = byteCount
+            return
+        }
         if cursor.snapshot?.state != .running {
             if withGeneration { copyGeneration(of: slot, isDue: cursor.hasBegun, into: &stream) }
             (cursor.snapshot, cursor.hasBegun) = (nil, false)
             guard keyCount(in: slot) > 0 else { return cursor.isAtEnd = true }
             cursor.snapshot = snapshot(of: slot, as: .commands, byteLimit: byteLimit)
-            cursor.snapshot?.catchUp = CatchUp(isRepeated: withGeneration && !allowsAllTypes)
+            cursor.snapshot?.catchUp = CatchUp(
+                isRepeated: withGeneration && !allowsAllTypes, limits: catchUpLimits(of: slot))
         }
         guard let snapshot = cursor.snapshot else { return }
         let pieces = nextPieces(of: snapshot)
-        cursor.isUrgent = snapshot.isAtEnd || snapshot.byteCount > 64 << 20
         cursor.isAtEnd = snapshot.isAtEnd && snapshot.catchUp?.effects.isEmpty != false
         if Mutant.catchUpCut.isPlanted { cursor.isAtEnd = snapshot.isAtEnd }
         let hasMarks = withGeneration && snapshot.catchUp?.isRepeated == false
@@ -183,6 +199,9 @@ extension StorePartition {
             snapshot.catchUp?.effects.append(byteLimit: snapshot.byteLimit) {
                 $0 += parts.0
                 $0 += parts.1
+            }
+            if let byteCount = snapshot.catchUp?.byteCount, snapshot.catchUp?.isOutrun == true {
+                end(snapshot, as: .outrun(byteCount: byteCount))
             }
         }
     }

@@ -4,6 +4,9 @@
 // size. A write to a key that the walk has not reached saves that key first, and the walk then
 // passes it by. A small value is saved as its bytes. A large one is shared: a string is pinned, and
 // a collection gives a `ValueSnapshot`.
+//
+// However slow the reader is, a snapshot keeps no more than the slot had at its moment, and the
+// names of the keys that it has now. The effects that a copy keeps beside it have `CatchUpLimits`.
 
 @_spi(Mutants) import EmberCluster
 import RESPCodec
@@ -14,10 +17,12 @@ import RESPCodec
 /// keyspace, which uses it under that partition's lock only (hence unchecked). The partition ends a
 /// snapshot whose reader has dropped the reference.
 final class SlotSnapshot: @unchecked Sendable {
-    enum State {
+    enum State: Equatable {
         case running
         /// The slot has lost all its keys since. Nothing more can be read.
         case emptied
+        /// More effects have waited than ``CatchUpLimits`` allows. Nothing more can be read.
+        case outrun(byteCount: Int)
         case ended
     }
 
@@ -32,6 +37,12 @@ final class SlotSnapshot: @unchecked Sendable {
         /// The bytes of a pinned entry's value that are not read yet.
         case string(EntryPins.ID, Range<Int>, SipHash)
         case object(any ValueSnapshot, ValueOutput)
+    }
+
+    fileprivate enum PassedKey {
+        case saved
+        /// It did not exist at the snapshot's moment.
+        case new
     }
 
     fileprivate struct LargeValue {
@@ -53,8 +64,8 @@ final class SlotSnapshot: @unchecked Sendable {
 
     /// The reversed hash at which the walk goes on; nil after its end.
     fileprivate var position: UInt32? = 0
-    /// Keys that the walk passes by, because they are saved or did not exist.
-    fileprivate var passed: Set<[UInt8]> = []
+    /// Keys that the walk passes by.
+    fileprivate var passed: [[UInt8]: PassedKey] = [:]
     fileprivate var passedByteCount = 0
     fileprivate var small = PieceQueue()
     /// The last one is read next.
@@ -159,7 +170,7 @@ extension StorePartition {
         swap(&rest.large, &snapshot.large)
         swap(&rest.passed, &snapshot.passed)
         (snapshot.small, snapshot.catchUp) = (PieceQueue(), nil)
-        if isLarge { contents.lazyFree?(1) { (rest.large, rest.passed) = ([], []) } }
+        if isLarge { contents.lazyFree?(1) { (rest.large, rest.passed) = ([], [:]) } }
     }
 
     /// Ends the snapshots of a slot that loses all its keys, or those of all slots.
@@ -193,10 +204,22 @@ extension StorePartition {
         sweepSnapshots()
         for snapshot in snapshots where snapshot.slot.rawValue == entry.slot {
             guard let position = snapshot.position, entry.hash.bitReversed >= position,
-                snapshot.passed.insert(Array(entry.key)).inserted
+                case let key = Array(entry.key), snapshot.passed[key] == nil
             else { continue }
+            snapshot.passed[key] = isNew ? .new : .saved
             snapshot.passedByteCount += entry.keyCount + 64
             if !isNew { save(entry, in: snapshot) }
+        }
+    }
+
+    /// Must be called before a key is removed. Keys that come and go leave nothing behind.
+    @inline(never)
+    func forgetIfNew(_ entry: Entry) {
+        for snapshot in snapshots where snapshot.slot.rawValue == entry.slot {
+            let key = Array(entry.key)
+            guard snapshot.passed[key] == .new else { continue }
+            snapshot.passed[key] = nil
+            snapshot.passedByteCount -= entry.keyCount + 64
         }
     }
 
@@ -280,7 +303,8 @@ extension StorePartition {
                 guard entry.hash.bitReversed >= position else { return }
                 room -= entry.byteCount
                 let isPassed =
-                    !snapshot.passed.isEmpty && snapshot.passed.remove(Array(entry.key)) != nil
+                    !snapshot.passed.isEmpty
+                    && snapshot.passed.removeValue(forKey: Array(entry.key)) != nil
                 guard isPassed else { return save(entry, in: snapshot) }
                 snapshot.passedByteCount -= entry.keyCount + 64
             }

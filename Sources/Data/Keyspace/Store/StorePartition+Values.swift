@@ -117,6 +117,7 @@ extension StorePartition {
     /// command must remove the key too.
     mutating func discard(_ entry: Entry) {
         willChange(entry)
+        if savesKeys { forgetIfNew(entry) }
         noteChange(of: entry, isRemoved: true)
         if entry.type == .hash { forgetExpiries(of: entry) }
         contents.remove(entry, from: place(of: entry))

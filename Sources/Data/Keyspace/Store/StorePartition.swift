@@ -38,6 +38,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     var isSampled = false { didSet { isObserved = mustBeObserved } }
     /// Slots that are being read in pieces. Almost always empty.
     var snapshots: [SlotSnapshot] = [] { didSet { savesKeys = mustSaveKeys } }
+    var usualCatchUpByteCount = CatchUpLimits.usualByteCount
     /// Set while a script that has written holds the partition.
     var undoLog: UndoLog? { didSet { savesKeys = mustSaveKeys } }
     private var mustSaveKeys: Bool { !snapshots.isEmpty || undoLog != nil }

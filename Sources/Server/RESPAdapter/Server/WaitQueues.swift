@@ -50,6 +50,12 @@ final class WaitQueues {
             || gate.holdsLease && gate.routing === routingOfWait && !gate.routing.hasOpenSlots
     }
 
+    /// Clients that have left must not pile up during a long wait.
+    private func dropClosed(from connections: inout [RESPConnection]) {
+        guard connections.count > server.registry.count else { return }
+        connections.removeAll { $0.state.pointee.context == nil }
+    }
+
     /// Resumes the connection after the loop has polled its sockets.
     ///
     /// `execute` is not enough for that: NIO first runs all tasks that are ready, also new ones. So
@@ -85,7 +91,8 @@ final class WaitQueues {
     private func pollForService() {
         eventLoop.assumeIsolated().scheduleTask(in: Self.waitInterval) {
             self.state.pointee.refresh(self.server, at: 0)
-            guard !self.waitGoesOn else { return self.pollForService() }
+            self.dropClosed(from: &self.waiting)
+            guard self.waiting.isEmpty || !self.waitGoesOn else { return self.pollForService() }
             let connections = self.waiting
             self.waiting = []
             for connection in connections { connection.takeTurn() }
@@ -168,6 +175,7 @@ final class WaitQueues {
                 count += 1
             }
             self.throttled.removeFirst(count)
+            self.dropClosed(from: &self.throttled)
             if !self.throttled.isEmpty { self.pollThrottle() }
         }
     }
