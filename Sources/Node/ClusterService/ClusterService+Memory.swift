@@ -38,6 +38,27 @@ extension ClusterService {
     }
 }
 
+extension ClusterService {
+    /// Warns of each target whose disk may be too small. That blocks nothing, because keys take
+    /// less room in a file than in memory, and only the latter is known.
+    func compareDisks(
+        for migration: MigrationPlan, in view: ClusterView, into plan: inout ChangePlan
+    ) async {
+        let targets = Set(migration.moves.map(\.target)).compactMap {
+            view.state.shards[$0]?.primary
+        }
+        let memory = await published.memory(of: targets, in: view)
+        guard memory.values.contains(where: { $0.diskRoom != nil }),
+            let weights = try? await weighSlots(.memory)
+        else { return }
+        let short = Impact(of: .move(migration, weights: weights), in: view, memory: memory).shards
+            .filter { $0.memory?.diskRoom ?? 0 < 0 }.map(\.id)
+        guard !short.isEmpty else { return }
+        plan.warnings.append(
+            .harm("\(short.names) may lack the disk space for these keys, and then refuse writes"))
+    }
+}
+
 extension [MemoryRoom] {
     /// Each primary as a store that has this much room. A limit of 0 would mean none.
     fileprivate func memory(in state: ClusterState) -> [NodeID: NodeMemory] {

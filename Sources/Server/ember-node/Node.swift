@@ -82,7 +82,7 @@ struct Node {
         let sources = metrics(runtime, resp, service, keyspace, replication)
         api.open(
             service, metrics: sources + [{ certificates.write(to: &$0) }],
-            usage: usage(resp))
+            usage: usage(resp, runtime, hasKeyFiles: service.persistence != nil))
 
         let tokenWatch = Task { try? await tokens.watch() }
         defer { tokenWatch.cancel() }

@@ -1,6 +1,7 @@
 // The part of `/metrics` that `HTTPAdapter` cannot write, because it does not know the RESP server,
 // the keys, the bus or the disk. Dashboards and alerts depend on these names.
 
+import ClusterEngine
 import ClusterService
 import DataPath
 import EmberCluster
@@ -12,10 +13,15 @@ import Synchronization
 
 extension Node {
     /// The source of `/v1/nodes/stats`.
-    func usage(_ resp: RESPServer) -> NodeUsage.Source {
+    func usage(_ resp: RESPServer, _ runtime: NodeRuntime, hasKeyFiles: Bool) -> NodeUsage.Source {
         return {
             var usage = NodeUsage()
             usage.memory = resp.memory
+            if hasKeyFiles, let space = runtime.diskMetrics.metrics.space {
+                // Keys need their size twice: in the log, and in its next base.
+                let free = space.available - space.reserve - usage.memory.byteCount
+                usage.memory.diskRoom = max(0, free / 2)
+            }
             (usage.commandCount, usage.clientCount) = (resp.totals.commands, resp.connections)
             return usage
         }

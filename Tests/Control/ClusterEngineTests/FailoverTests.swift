@@ -93,6 +93,8 @@ import WireCodec
         let cluster = try replicated(seed: 41, isInSync: false)
         cluster.nodes[0].engine?.keysAreWritten(since: cluster.now)
         #expect(!cluster.run(for: .seconds(5)) { !cluster.hasLease(0) })
+        #expect(
+            cluster.run(for: .seconds(5)) { cluster.state(3)?.outages.first?.kind == .unserved })
     }
 
     /// Clients do not wait for the log of the cluster.

@@ -39,6 +39,14 @@ struct FindingHistoryTests {
         #expect(report?.failures.contains { $0.check == "disk_space" } == true)
     }
 
+    @Test(arguments: [false, true])
+    func `a node needs credentials unless it listens only on loopback`(isLocal: Bool) async {
+        let service = ClusterService(ScriptedControl(.one))
+        service.published.isLoopbackOnly = isLocal
+        let found = await service.findings(in: service.view, release: "1.0")
+        #expect(found.contains { $0.code == .noCredentials } == !isLocal)
+    }
+
     @Test func `a member whose address was taken over is named without one`() {
         var draft = ViewDraft.three(at: .highest)
         let former = draft.state.nodes[node(3)]!

@@ -183,6 +183,22 @@ import Testing
         try await expectBlocked(by: .stopsWrites, service(draft.synchronous), move)
     }
 
+    @Test(arguments: [(1_000, false), (999, true)])
+    func `a migration warns of a disk that is too small`(room: Int, warns: Bool) async throws {
+        var weights = SlotWeights()
+        for one in SlotSet.all.slots { weights[one] = 100 }
+        let rooms = [MemoryRoom(of: shard(2), byteCount: nil)]
+        let control = ScriptedControl(
+            Self.six,
+            answers: [.success(.primaries(.rooms(rooms))), .success(.primaries(.weights(weights)))])
+        var memory = NodeMemory(byteCount: 0, limit: NodeMemory.Limit())
+        memory.diskRoom = room
+        control.published.surveyMemory { [memory] _, _ in [node(2): memory] }
+        let move = MigrationRequest(.move(slots(0, 9), from: nil, to: shard(2)))
+        try await expectWarning(
+            warns ? "disk space" : nil, ClusterService(control), submit(.migration(move)))
+    }
+
     // MARK: Settings
 
     @Test func `sync needs a replica in each shard, and warns of only one`() async throws {

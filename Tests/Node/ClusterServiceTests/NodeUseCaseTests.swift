@@ -153,6 +153,10 @@ import Testing
 
     @Test func `a primary with replicas keeps its slots, because it could not leave`() async {
         let control = ScriptedControl(ViewDraft.replicated)
+        var empty = ViewDraft.replicated
+        empty.apply(.unassignSlots(.all, from: nil))
+        let advice = empty.state.blockerOfReplicas(in: shard(1))?.message
+        #expect(advice?.contains("remove its replica first") == true)
         let blocker = ViewDraft.replicated.state.blockerOfReplicas(in: shard(1))
         await #expect(throws: ClusterError.blocked([blocker!])) {
             try await ClusterService(control).resetThisNode()

@@ -1,6 +1,8 @@
 import ClusterEngine
 import ClusterService
 import EmberCluster
+@testable import HTTPAdapter
+import HTTPServer
 import Testing
 
 /// Who sends the keys of a shard, and when a node refuses. `KeyBackupTests` has the content.
@@ -15,6 +17,28 @@ import Testing
             #expect(reply.fields["location"] == "http://127.0.0.1:8001" + target)
             #expect(try await first.send(.get(target)).body.starts(with: "REDIS0010".utf8))
         }
+    }
+
+    @Test func `a redirect keeps the kind of port, and never leaves TLS`() async throws {
+        let cluster = StubCluster(as: 1)
+        let service = ClusterService(control: cluster, keys: StubKeys())
+        let handlers = ControlHandlers(
+            service: service, about: RunningAPI.about, polls: LongPolls(service),
+            forwarder: Forwarder(service), metrics: MetricsCollector(), usage: { NodeUsage() },
+            log: ControlAPI.Settings(about: RunningAPI.about).log)
+        func location(isTLS: Bool) async throws -> String? {
+            var request = HTTPRequest(
+                method: .get, path: path, parameters: ["id": "\(Exchanges.shard)"],
+                requestID: try #require(RequestID("test")))
+            request.isTLS = isTLS
+            return try await handlers.getShardRDB(request).headers.first?.value
+        }
+        let refusal = await #expect(throws: Problem.self) { try await location(isTLS: true) }
+        #expect(refusal?.detail.contains("no port with TLS") == true)
+        cluster.apply(.raiseLevel(.highest, seen: 6))
+        cluster.apply(.announceTLS(StubCluster.nodeIDs[0], TLSPorts(resp: 7_101, http: 8_101)))
+        #expect(try await location(isTLS: true) == "https://127.0.0.1:8101" + path)
+        #expect(try await location(isTLS: false) == "http://127.0.0.1:8001" + path)
     }
 
     @Test func `a primary without its lease sends nothing`() async throws {

@@ -9,6 +9,18 @@ import Testing
         lines.map { $0.rendered(inColor: false) }
     }
 
+    @Test func `a hint names a node to drain, and never a shard`() {
+        func hint(_ code: String, _ subject: String, override: String? = nil) -> String? {
+            BlockerDocument(code: code, subject: subject, message: "", override: override).hint
+        }
+        #expect(hint("serves_slots", "node:abcd") == "run 'emberctl node drain abcd' first")
+        #expect(hint("serves_slots", "shard:abcd") == nil)
+        #expect(hint("has_replicas", "shard:abcd")?.contains("drain") == false)
+        #expect(
+            hint("loses_keys", "shard:abcd", override: "loses_keys")
+                == "'--override loses_keys' does it anyway")
+    }
+
     @Test func `a value cannot send escapes or forge a line`() {
         let hostile = "a\u{1B}[2J\r\n\u{9B}\u{202E}é"
         let text: StyledText = "zone \(hostile, .red)\n"

@@ -170,7 +170,9 @@ private struct Projection {
             func byteCount(_ slots: SlotSet) -> Int {
                 slots.slots.reduce(0) { $0 + Int(weights[$1]) }
             }
-            memory.byteCount += byteCount(slots) - byteCount(view.state.slots.slots(of: shard))
+            let growth = byteCount(slots) - byteCount(view.state.slots.slots(of: shard))
+            memory.byteCount += growth
+            memory.diskRoom? -= growth
         }
         return memory
     }

@@ -21,6 +21,8 @@ package struct NodeMemory: Hashable, Sendable, Codable {
     package var fixedByteCount = 0
     /// About the part that keys with an expiry time take.
     package var volatileByteCount = 0
+    /// About the further keys that the disk takes; nil if they are in memory only.
+    package var diskRoom: Int?
     /// The limit in force.
     package var limit: Limit
     /// The limit of the node's own options. It holds while the cluster's settings have none.
