@@ -15,6 +15,7 @@ const MEANINGS = {
   sync_without_replicas: "In sync, a primary without replicas refuses writes or takes them alone.",
   automatic_failover: "The leader replaces a lost primary.",
   max_lag_ms: "In async, a replica that lags more takes over only in an unsafe failover.",
+  lease_ms: "A primary serves for so long without hearing from the leader.",
   replica_migration: "A shard that has lost all replicas gets one from another shard.",
   replica_migration_barrier: "A shard that gives a replica away keeps so many.",
 };

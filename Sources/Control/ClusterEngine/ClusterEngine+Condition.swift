@@ -59,7 +59,7 @@ extension ClusterEngine {
         if disk.holdsClients { return "the disk hangs" }
         if let thread = dataPath.stuck { return "\(thread.rawValue) is stuck" }
         if leaseKey == nil { return "the node is not a primary any more" }
-        if holder.hasBeenSilent(for: settings.leaseLength, at: now), leader != nil {
+        if holder.hasBeenSilent(for: leaseLength, at: now), leader != nil {
             return "the process did not run"
         }
         return leader == nil ? "no leader is known" : "the leader has not renewed it"
@@ -69,7 +69,7 @@ extension ClusterEngine {
 
     /// Emits one event when the leader is missing for a lease length.
     mutating func watchLeader(at now: Instant) {
-        if guide.watch(isMissing: isLost(at: now), for: settings.leaseLength, at: now) {
+        if guide.watch(isMissing: isLost(at: now), for: leaderTimeout, at: now) {
             outbox.log(.leaderMissing(asked: guide.asked))
         }
     }
@@ -86,6 +86,7 @@ extension ClusterEngine {
         condition.notFormed = formingObstacle
         condition.knowsPast = recovery.isComplete
         condition.secondLeader = splitBrain.secondLeader
+        condition.timingConflict = timingConflict
         condition.sealAwaitingKeyCheck = sealAwaitingKeyCheck
         return condition
     }

@@ -145,6 +145,7 @@ extension ClusterEngine {
         topologyHint = TopologyHint(revision: state.revision, hash: state.topologyHash64)
         gossip.setTopologyHint(topologyHint, at: now)
         addresses.list(state.nodes)
+        timings.keep(state.nodes)
         endDecidedPause(at: now)
         outbox.invalidateView()
         clock.wake(at: now)
@@ -176,9 +177,10 @@ extension ClusterEngine {
             return
         }
         let level = settings.highestLevel
+        let lease = level >= .seventh ? settings.leaseLength : nil
         proposeInternally(
             level > .first
-                ? .found(founder: local.id, address: local.address, at: level)
+                ? .found(founder: local.id, address: local.address, at: level, lease: lease)
                 : .form(founder: local.id, address: local.address), at: now)
     }
 

@@ -25,6 +25,7 @@ extension ClusterEngine {
         followAddress(of: peer, at: now)
         acquaint(with: peer, at: now)
         if message.isOfMember, isOutdated(peer) || hasDied(peer) { return }
+        noteTiming(of: peer)
         switch message {
         case .hello: break
         case .raft(let from, let to, let body):
@@ -41,8 +42,8 @@ extension ClusterEngine {
             gossip.receive(sync, at: now)
         case .request(let id, let request):
             requested(request, as: id, by: peer, at: now)
-        case .reply(let id, .leased(let standing)):
-            leaseGranted(request: id, at: now)
+        case .reply(let id, .leased(let standing, let length)):
+            leaseGranted(request: id, for: length, at: now)
             standingHeard(standing, from: peer, at: now)
         case .reply(let id, .standing(let standing)):
             surveyAnswered(id, by: peer, at: now)

@@ -54,12 +54,13 @@ package struct ClusterEngine: Sendable {
 
     var gossip: GossipCore
     var addresses = AddressBook()
+    var timings: PeerTimings
     var joiner = Joiner()
     var founders: FounderPoll
     /// The host keeps this up to date.
     package var posture = AccessPosture.open
     var readmission = Readmission()
-    var clones: CloneWatch
+    var clones = CloneWatch()
     var splitBrain: SplitBrainGuard
     var levels: LevelWatch
 
@@ -114,7 +115,7 @@ package struct ClusterEngine: Sendable {
         holder = LeaseHolder(settings: settings)
         granter = LeaseGranter(settings: settings)
         controllers = LeaderControllers(settings: settings)
-        clones = CloneWatch(settings: settings)
+        timings = PeerTimings(settings: settings)
         founders = FounderPoll(settings.forming, at: address)
         if settings.keepsEvents {
             let term = applied == .zero ? Term.zero : recovered.snapshot.term
@@ -305,7 +306,7 @@ package struct ClusterEngine: Sendable {
         // 2) Requests that are due, or that are still without an answer.
         retryCalls(at: now)
         snapshots.forget(isSending: raft.isSendingSnapshot, at: now)
-        guide.forget(isFed: isFed(at: now), after: settings.leaseLength, at: now)
+        guide.forget(isFed: isFed(at: now), after: leaderTimeout, at: now)
         renewLease(at: now)
         continueJoin(at: now)
         completeRecovery(at: now)
@@ -358,9 +359,11 @@ package struct ClusterEngine: Sendable {
 
     /// How this node introduces itself on a stream.
     package var peerIdentity: PeerIdentity {
-        PeerIdentity(
+        var identity = PeerIdentity(
             node: local.id, cluster: local.cluster, boot: local.boot, address: local.address,
             level: settings.highestLevel.number)
+        identity.timing = settings.timing
+        return identity
     }
 }
 

@@ -1,6 +1,7 @@
 package import EmberCluster
 package import GossipProtocol
 package import RaftConsensus
+import WireCodec
 
 /// Timing and limits of the engine around its machines.
 package struct EngineSettings: Sendable {
@@ -39,14 +40,13 @@ package struct EngineSettings: Sendable {
     /// Pause between repetitions of a request to a peer that has not answered. Default 300 ms.
     package var retryInterval: Duration = .milliseconds(300)
 
-    /// L: how long a primary may serve after asking for its lease. Default 1.5 s: outlives an
-    /// election, so that the loss of the leader alone refuses no write. Higher delays each forced
-    /// failover by as much.
-    package var leaseLength: Duration = .milliseconds(1_500)
+    /// The first ``ClusterSettings/leaseLength`` of a cluster that this node founds, and its own
+    /// length below feature level 7. ``ClusterEngine/leaseLength`` is the one in force.
+    package var leaseLength = ClusterSettings.defaultLeaseLength
 
-    /// ε: the largest difference in rate between two clocks, in thousandths. Default 10 (1 %), far
-    /// above real oscillators.
-    package var clockDriftPermille: Int64 = 10
+    /// ε: the largest difference in rate between two clocks, in thousandths. It is 10 (1 %), far
+    /// above real oscillators. It is no setting, because all nodes must assume the same.
+    package let clockDriftPermille: Int64 = 10
 
     /// Applied entries kept in the log before a snapshot replaces them. Default 8,192: a restart
     /// replays them in milliseconds.
@@ -91,7 +91,8 @@ package struct EngineSettings: Sendable {
     /// After all nodes of a shard have stopped: how long those that are back wait for the others of
     /// their in-sync set, which may have more data. In `sync` they wait until an operator decides.
     /// Default 10 s. Lower: the last writes of a machine that boots slowly are lost. Higher: a
-    /// machine that is gone for good keeps the shard down for as long.
+    /// machine that is gone for good keeps the shard down for as long. The longest of the leader
+    /// and the shard's members counts.
     package var restartWait: Duration = .seconds(10)
 
     /// Calls waiting at one node, beyond which new ones are refused. Default 10,000.
@@ -110,10 +111,27 @@ package struct EngineSettings: Sendable {
     /// The level that this binary announces, and at which it founds a cluster.
     package var highestLevel: FeatureLevel { featureLevels.last ?? .first }
 
+    /// The shortest lease that outlasts an election, which takes up to three timeouts.
+    package var leaseLengthMin: Duration { raft.electionTimeout * 3 }
+
+    var drift: ClockDrift { ClockDrift(permille: clockDriftPermille) }
+
+    /// What this node says on its streams.
+    var timing: PeerTiming? {
+        guard highestLevel >= .seventh else { return nil }
+        return PeerTiming(leaseLength: leaseLength, restartWait: restartWait)
+    }
+}
+
+/// The margins for the length L of a lease, when clocks differ in rate by ε.
+struct ClockDrift: Sendable {
+    let permille: Int64
+
     /// When a holder must stop: L·(1 − ε) after it *sent* the request.
-    package var holderLease: Duration { leaseLength * Int(1_000 - clockDriftPermille) / 1_000 }
-    /// When the granting side may count on it: L·(1 + ε) after it received the request.
-    package var granterLease: Duration { leaseLength * Int(1_000 + clockDriftPermille) / 1_000 }
+    func shortened(_ length: Duration) -> Duration { length * Int(1_000 - permille) / 1_000 }
+
+    /// When the granting side may count on that: L·(1 + ε) after it received the request.
+    func lengthened(_ length: Duration) -> Duration { length * Int(1_000 + permille) / 1_000 }
 }
 
 /// Settings for the choice and the replacement of voters (DESIGN D2).

@@ -165,7 +165,10 @@ extension BusReply: WireCodable {
         case .readIndex(let revision):
             writer.uint8(3)
             writer.varint(revision)
-        case .leased(let standing): writer.kind(4, standing)
+        case .leased(let standing, nil): writer.kind(4, standing)
+        case .leased(let standing, let length?):
+            writer.kind(48, standing)
+            writer.leaseLength(length)
         case .refused(let error): writer.kind(5, error)
         case .standing(let standing): writer.kind(6, standing)
         case .topology(let reply): writer.kind(7, reply)
@@ -207,6 +210,8 @@ extension BusReply: WireCodable {
         case 2: self = .proposed(try reader.value(), at: try reader.counter("revision"))
         case 3: self = .readIndex(try reader.counter("revision"))
         case 4: self = .leased(try reader.value())
+        case 48 where reader.level >= FeatureLevel.seventh.number:
+            self = .leased(try reader.value(), for: try reader.leaseLength())
         case 5: self = .refused(try reader.value())
         case 6: self = .standing(try reader.value())
         case 7: self = .topology(try reader.value())

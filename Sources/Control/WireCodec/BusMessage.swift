@@ -31,6 +31,8 @@ package struct PeerIdentity: Hashable, Sendable {
     /// Number of the highest ``FeatureLevel`` that its binary knows. The stream says it, not the
     /// encoded identity.
     package var level: Int
+    /// The stream says this too. Nil from binaries that do not know ``FeatureLevel/seventh``.
+    package var timing: PeerTiming?
 
     package init(
         node: NodeID, cluster: ClusterID, boot: Boot, address: NodeAddress,
@@ -41,6 +43,22 @@ package struct PeerIdentity: Hashable, Sendable {
         self.boot = boot
         self.address = address
         self.level = level
+    }
+}
+
+/// The settings of a process that its peers must respect.
+package struct PeerTiming: Hashable, Sendable {
+    /// It holds and grants no longer lease while the log has no length.
+    package let leaseLength: Duration
+    /// How long its shard waits for members that may have more data.
+    package let restartWait: Duration
+
+    /// In milliseconds: a day.
+    package static let restartWaitLimit = 86_400_000
+
+    package init(leaseLength: Duration, restartWait: Duration) {
+        self.leaseLength = leaseLength
+        self.restartWait = restartWait
     }
 }
 
@@ -94,7 +112,9 @@ package enum BusReply: Equatable, Sendable {
     /// The result of the entry at `revision`.
     case proposed(ApplyOutcome, at: Revision)
     case readIndex(Revision)
-    case leased(NodeStanding)
+    /// The lease lasts so long from its request. Binaries that do not know
+    /// ``FeatureLevel/seventh`` name no length, and get none.
+    case leased(NodeStanding, for: Duration? = nil)
     case refused(ClusterError)
     case standing(NodeStanding)
     case topology(TopologyReply)

@@ -2,7 +2,8 @@ package import EmberCluster
 
 // A stream begins with:
 //
-//   hello   who speaks: BusMessage.hello
+//   hello   who speaks: BusMessage.hello. Binaries that know level 7 add their timing to it: lease
+//           length, varint restart wait in milliseconds
 //   level   the highest feature level that the speaker's binary knows, unless it is the first one
 //
 // The first versions do not know the second message. So it has the form of an answer to a question
@@ -13,12 +14,39 @@ private let levelNote = UInt64.max
 extension PeerIdentity {
     /// The frames that a new stream of this node begins with.
     package var greeting: [UInt8] {
-        var bytes = BusFrame.bytes(kind: .join, cluster: cluster, BusMessage.hello(self)) ?? []
+        var bytes = BusFrame.bytes(kind: .join, cluster: cluster, Hello(of: self)) ?? []
         if level > FeatureLevel.first.number {
             let note = BusMessage.reply(id: levelNote, .readIndex(Revision(level)))
             bytes += BusFrame.bytes(kind: .join, cluster: cluster, note) ?? []
         }
         return bytes
+    }
+}
+
+/// The first message, with the fields that older binaries pass over.
+private struct Hello: WireCodable {
+    let message: BusMessage
+    var timing: PeerTiming?
+
+    init(of identity: PeerIdentity) {
+        message = .hello(identity)
+        timing = identity.timing
+    }
+
+    func encode(into writer: inout WireWriter) {
+        writer.value(message)
+        guard let timing else { return }
+        writer.leaseLength(timing.leaseLength)
+        writer.varint(UInt64(timing.restartWait.wholeMilliseconds))
+    }
+
+    init(from reader: inout WireReader) throws(WireError) {
+        message = try reader.value()
+        guard reader.level >= FeatureLevel.seventh.number,
+            let leaseLength = try reader.trailingLeaseLength()
+        else { return }
+        let wait = try reader.number("restart wait", limit: PeerTiming.restartWaitLimit)
+        timing = PeerTiming(leaseLength: leaseLength, restartWait: .milliseconds(wait))
     }
 }
 
@@ -67,7 +95,8 @@ package struct BusStreamReader: Sendable {
                 }
                 return .skipped(error)
             }
-            if case .hello(let identity) = message {
+            if case .hello(var identity) = message {
+                identity.timing = try frame.decode(Hello.self, level: level).timing
                 peer = identity
                 return .greeting(identity)
             }

@@ -2,8 +2,8 @@ import EmberCluster
 
 // Kinds of commands from 32 on are followed by a record, so that a later version can add fields to
 // them. Lower kinds are those of the first feature level:
-//   32 found         founder, address, feature level
-//   33 raise level   feature level, varint seen
+//   32 found         founder, address, feature level, and from level 7 on a lease length
+//   33 raise level   feature level, varint seen, and from level 7 on a lease length
 //   34 admit node    admission, varint level
 //   35 replicate     node, shard, optional varint epoch
 //   36 set in-sync   shard, varint primary since, list of in-sync members
@@ -18,6 +18,7 @@ import EmberCluster
 //   45 count keys    job id, varint count
 //   46 open slot     job
 //   47 close slot    slot closing
+//   48 expire leases varint revision
 //   50 steer import  job id, node, varint boot, import step
 //   51 to 55         users and tokens: `AccessCodecs.swift`
 //   56 requested     change origin, command
@@ -32,19 +33,24 @@ extension ClusterCommand {
     /// The kinds that are followed by a record.
     func encodeRecord(into writer: inout WireWriter) {
         switch self {
-        case .found(let founder, let address, let level):
+        case .found(let founder, let address, let level, let lease):
             writer.uint8(32)
             writer.record { writer in
                 writer.value(founder)
                 writer.value(address)
                 writer.value(level)
+                if let lease { writer.leaseLength(lease) }
             }
-        case .raiseLevel(let level, let seen):
+        case .raiseLevel(let level, let seen, let lease):
             writer.uint8(33)
             writer.record { writer in
                 writer.value(level)
                 writer.varint(seen)
+                if let lease { writer.leaseLength(lease) }
             }
+        case .expireLeases(let revision):
+            writer.uint8(48)
+            writer.record { $0.varint(revision) }
         case .admitNode(let admission):
             writer.uint8(34)
             writer.record { writer in
@@ -163,8 +169,14 @@ extension ClusterCommand {
         switch kind {
         case 32:
             self = .found(
-                founder: try reader.value(), address: try reader.value(), at: try reader.value())
-        case 33: self = .raiseLevel(try reader.value(), seen: try reader.counter("seen"))
+                founder: try reader.value(), address: try reader.value(), at: try reader.value(),
+                lease: try reader.trailingLeaseLength())
+        case 33:
+            self = .raiseLevel(
+                try reader.value(), seen: try reader.counter("seen"),
+                lease: try reader.trailingLeaseLength())
+        case 48 where reader.level >= FeatureLevel.seventh.number:
+            self = .expireLeases(before: try reader.counter("revision"))
         case 34:
             var admission: NodeAdmission = try reader.value()
             admission.level = try reader.levelNumber()

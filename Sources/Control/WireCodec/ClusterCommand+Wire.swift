@@ -59,7 +59,7 @@ extension ClusterCommand: WireCodable {
             encodeRecord(into: &writer)
         case .admitNode, .withdrawNode, .arriveNode, .obstructJob: encodeJoin(into: &writer)
         case .announceTLS: encodeOfMember(into: &writer)
-        case .formation: encodeRecord(into: &writer)
+        case .formation, .expireLeases: encodeRecord(into: &writer)
         case .found, .raiseLevel, .replicate, .setInSync, .failOver, .configure, .describeNode,
             .automate, .pauseSlots, .moveSlots, .resumeSlots, .steerMigration, .countKeys,
             .openSlot, .closeSlot, .steerImport, .steerKeyJob:

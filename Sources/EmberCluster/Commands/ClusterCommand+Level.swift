@@ -9,6 +9,8 @@ extension ClusterCommand {
             .seventh
         case .changeFunctions: .sixth
         case .automate(.skip(let skipped)) where skipped.cause == .processEnded: .third
+        case .expireLeases: .seventh
+        case .configure(let change) where change.leaseLength != nil: .seventh
         case .configure(let change) where !change.parameters.isEmpty: .sixth
         case .replicate, .setInSync, .failOver, .configure, .describeNode, .automate, .pauseSlots,
             .moveSlots, .resumeSlots, .steerMigration, .countKeys:

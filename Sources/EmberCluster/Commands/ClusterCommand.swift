@@ -64,10 +64,16 @@ public enum ClusterCommand: Hashable, Sendable {
     case obstructJob(JobID, [JobObstacle])
     /// The first entry of a cluster above the first feature level; otherwise it is
     /// ``form(founder:address:)``.
-    case found(founder: NodeID, address: NodeAddress, at: FeatureLevel)
+    ///
+    /// From ``FeatureLevel/seventh`` on, `lease` is the first ``ClusterSettings/leaseLength``; nil
+    /// for the default.
+    case found(founder: NodeID, address: NodeAddress, at: FeatureLevel, lease: Duration? = nil)
     /// Every member's binary knows the level. Refused if a node was admitted after `seen`, because
     /// nobody has asked it.
-    case raiseLevel(FeatureLevel, seen: Revision)
+    ///
+    /// With the rise to ``FeatureLevel/seventh``, `lease` is the first
+    /// ``ClusterSettings/leaseLength``. It must be the longest that a member has as its own.
+    case raiseLevel(FeatureLevel, seen: Revision, lease: Duration? = nil)
     /// The node becomes a replica of the shard. Refused if the shard has another epoch by then.
     case replicate(NodeID, ShardID, expecting: ShardEpoch?)
     /// The primary that was set at `primarySince` says whose data is complete; ascending.
@@ -76,6 +82,9 @@ public enum ClusterCommand: Hashable, Sendable {
     case failOver(Failover)
     /// Operators change what holds for the whole cluster.
     case configure(SettingsChange)
+    /// The longer leases from before the entry at this index have ended. It does nothing if the
+    /// length has changed again since.
+    case expireLeases(before: Revision)
     /// An operator sets the zone or the promotion rule of a node.
     case describeNode(NodeID, NodeDescription)
     /// Pauses or resumes automatic failovers, or records what the leader has noticed.

@@ -61,11 +61,14 @@ extension ClusterState {
         case .withdrawNode(let id, let nonce): return withdraw(id, nonce, index)
         case .arriveNode(let id, let nonce): return arrive(id, nonce)
         case .obstructJob(let id, let obstacles): return obstruct(id, obstacles, index)
-        case .found(let founder, let address, let level):
+        case .found(let founder, let address, let level, let lease):
             guard nodes.isEmpty else { return .unchanged }
             begin(level)
+            beginLeases(of: lease)
             return form(founder, address, index)
-        case .raiseLevel(let level, let seen): return raise(to: level, seen: seen, index)
+        case .raiseLevel(let level, let seen, let lease):
+            return raise(to: level, seen: seen, lease: lease, index)
+        case .expireLeases(let revision): return expireLeases(before: revision)
         case .replicate(let node, let shard, let epoch):
             return replicate(node, shard, expecting: epoch, index)
         case .setInSync(let shard, let since, let members):
@@ -405,7 +408,7 @@ extension ClusterCommand {
             .describeNode, .automate, .pauseSlots, .moveSlots, .resumeSlots, .steerMigration,
             .countKeys, .openSlot, .closeSlot, .steerImport, .changeAccess:
             false
-        case .audit, .changeFunctions, .steerKeyJob: false
+        case .audit, .changeFunctions, .steerKeyJob, .expireLeases: false
         case .once, .guarded, .requested: action.isAllowedWhileSealed
         }
     }

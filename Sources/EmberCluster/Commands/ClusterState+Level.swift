@@ -5,13 +5,14 @@ extension ClusterState {
     package var hasInSyncSets: Bool { featureLevel >= .second }
 
     mutating func raise(
-        to level: FeatureLevel, seen: Revision, _ index: Revision
+        to level: FeatureLevel, seen: Revision, lease: Duration?, _ index: Revision
     ) -> ApplyOutcome {
         guard level > featureLevel else { return .unchanged }
         guard nodes.allSatisfy({ $0.raftID <= seen }) else {
             return .refused(.notReady("a node was admitted while the others were asked"))
         }
         begin(level)
+        beginLeases(of: lease)
         // The topology has another form from now on, and so another hash.
         revision = index
         return .changed

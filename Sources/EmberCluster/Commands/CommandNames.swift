@@ -36,6 +36,7 @@ extension ClusterCommand {
         case .setInSync: "set_in_sync"
         case .failOver: "fail_over"
         case .configure: "configure"
+        case .expireLeases: "expire_leases"
         case .describeNode: "describe_node"
         case .automate(.pause): "pause"
         case .automate(.resume): "resume"

@@ -156,6 +156,11 @@ public enum Mutant: String, CaseIterable, Sendable {
     case stuckThreadKeepsLease = "D5-stuck-thread-keeps-lease"
     case quarantineReleasedEarly = "D5-quarantine-released-early"
     case newLeaderForgetsLeases = "D5-new-leader-forgets-leases"
+    case ownLeaseLengthCounts = "D5-own-lease-length-counts"
+    case formerLeaseForgotten = "D5-former-lease-forgotten"
+    case formerLeaseExpiredEarly = "D5-former-lease-expired-early"
+    case renewalShortensLease = "D5-renewal-shortens-lease"
+    case peerLeaseLengthIgnored = "D5-peer-lease-length-ignored"
 
     // Forming by itself.
     case silentFounderIgnored = "D18-silent-founder-ignored"

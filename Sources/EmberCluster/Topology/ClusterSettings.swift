@@ -32,6 +32,12 @@ public struct ClusterSettings: Hashable, Sendable {
     /// not take over by itself. Default 10 s. Higher: more writes can be lost. Lower: a slow
     /// replica leaves its shard without a successor.
     public var lagMax = Duration.seconds(10)
+    /// How long a primary serves after it has asked for its lease (DESIGN D5). Higher: a failover
+    /// without proof of death waits as much longer. Lower than three election timeouts: the loss of
+    /// the leader stops writes. Nil below ``FeatureLevel/seventh``, where each node has its own.
+    public var leaseLength: Duration?
+    /// Set from a lowering of ``leaseLength`` until the longer leases have ended.
+    package var formerLease: FormerLease?
     /// Parameters of Redis' `CONFIG SET` that hold for every node, by name. The log does not know
     /// their meaning: a node checks them before it proposes them. They need
     /// ``FeatureLevel/sixth``.
@@ -43,6 +49,10 @@ public struct ClusterSettings: Hashable, Sendable {
     public static let replicaMigrationBarrierRange = 1...255
     /// In milliseconds. Replicas report ten times a second, and lag by that much without any fault.
     public static let lagMaxRange: ClosedRange<Int64> = 1_000...3_600_000
+    /// In milliseconds. The lower end is a few round trips and a flush.
+    public static let leaseLengthRange: ClosedRange<Int64> = 200...120_000
+    /// It outlasts an election, so the loss of the leader alone refuses no write.
+    public static let defaultLeaseLength = Duration.milliseconds(1_500)
     /// Redis has about 190 parameters, and only some of them can change here.
     public static let parameterLimit = 256
     /// For the name and for the value of a parameter, in bytes of UTF-8.
@@ -69,6 +79,8 @@ public struct SettingsChange: Hashable, Sendable {
     public var replicaMigrationBarrier: Int?
     /// Within ``ClusterSettings/lagMaxRange``, in whole milliseconds.
     public var lagMax: Duration?
+    /// Within ``ClusterSettings/leaseLengthRange``, in whole milliseconds.
+    public var leaseLength: Duration?
     /// See ``ClusterSettings/parameters``. A nil value removes the parameter.
     public var parameters: [String: String?]
 
@@ -77,7 +89,7 @@ public struct SettingsChange: Hashable, Sendable {
         durability: ClusterSettings.Durability? = nil,
         withoutReplicas: ClusterSettings.WithoutReplicas? = nil, failsOver: Bool? = nil,
         migratesReplicas: Bool? = nil, replicaMigrationBarrier: Int? = nil, lagMax: Duration? = nil,
-        parameters: [String: String?] = [:]
+        leaseLength: Duration? = nil, parameters: [String: String?] = [:]
     ) {
         self.durability = durability
         self.withoutReplicas = withoutReplicas
@@ -85,6 +97,7 @@ public struct SettingsChange: Hashable, Sendable {
         self.migratesReplicas = migratesReplicas
         self.replicaMigrationBarrier = replicaMigrationBarrier
         self.lagMax = lagMax
+        self.leaseLength = leaseLength
         self.parameters = parameters
     }
 
@@ -98,6 +111,7 @@ public struct SettingsChange: Hashable, Sendable {
         settings.replicaMigrationBarrier =
             replicaMigrationBarrier ?? settings.replicaMigrationBarrier
         settings.lagMax = lagMax ?? settings.lagMax
+        settings.leaseLength = leaseLength ?? settings.leaseLength
         for (name, value) in parameters { settings.parameters[name] = value }
         return settings
     }
@@ -114,9 +128,13 @@ extension ClusterState {
         guard change.parameters.isEmpty || featureLevel >= .sixth else {
             return .refused(.needs(.sixth))
         }
-        let changed = change.changed(settings)
+        guard change.leaseLength == nil || featureLevel >= .seventh else {
+            return .refused(.needs(.seventh))
+        }
+        var changed = change.changed(settings)
         guard changed.areValid else { return .refused(.wrongSettings) }
         guard changed != settings else { return .unchanged }
+        changed.noteLeases(of: settings, at: index)
         settings = changed
         settings.revision = index
         // Nodes that are not in the Raft group poll for a later revision.
@@ -129,6 +147,7 @@ extension ClusterSettings {
     fileprivate var areValid: Bool {
         Self.replicaMigrationBarrierRange.contains(replicaMigrationBarrier)
             && Self.lagMaxRange.contains(lagMax.wholeMilliseconds)
+            && leaseLength.map { Self.leaseLengthRange.contains($0.wholeMilliseconds) } != false
             && parameters.count <= Self.parameterLimit
             && parameters.allSatisfy {
                 max($0.utf8.count, $1.utf8.count) <= Self.parameterByteLimit

@@ -48,7 +48,7 @@ extension ChangeSummary {
         case .closeSlot(let closing): self.init(name, of: "slot:\(closing.slot)")
         case .bumpEpoch(let shard): self.init(name, of: "shard:\(shard)")
         case .configure(let change): self.init(name, of: whole, change.summary)
-        case .raiseLevel(let level, _):
+        case .raiseLevel(let level, _, _):
             self.init("raise_feature_level", of: whole, "\(level.number)")
         case .changeFunctions(.load(let libraries, let policy)) where !libraries.isEmpty:
             let names = libraries.map(\.name).joined(separator: " ")
@@ -81,7 +81,7 @@ extension SettingsChange {
         let own = list(
             ("durability", durability), ("sync_without_replicas", withoutReplicas),
             ("automatic_failover", failsOver), ("max_lag_ms", lagMax?.wholeMilliseconds),
-            ("replica_migration", migratesReplicas),
+            ("lease_ms", leaseLength?.wholeMilliseconds), ("replica_migration", migratesReplicas),
             ("replica_migration_barrier", replicaMigrationBarrier))
         let changed = parameters.map { "\($0)=\($1 ?? "null")" }.sorted()
         return ((own.isEmpty ? [] : [own]) + changed).joined(separator: " ")

@@ -52,7 +52,7 @@ extension ClusterService {
                 message: Self.reason(of: member, level, state))
         }
         if !blockers.isEmpty { plan.blockers = [.blocked(blockers)] }
-        return (plan, .raiseLevel(level, seen: survey.seen))
+        return (plan, survey.command(raisingTo: level))
     }
 
     private static func level(

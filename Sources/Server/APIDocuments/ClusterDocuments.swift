@@ -190,6 +190,8 @@ public struct ClusterConfigDocument: Codable, Hashable, Sendable {
     public var automatic_failover: Bool
     /// In `async`, a replica whose data is older does not take over by itself.
     public var max_lag_ms: Int64
+    /// How long a primary serves without hearing from the leader. Nil below feature level 7.
+    public var lease_ms: Int64?
     /// Whether a shard without replicas gets one from a shard that can spare it.
     public var replica_migration: Bool
     /// Replicas that a shard keeps when it gives one away.
@@ -199,9 +201,10 @@ public struct ClusterConfigDocument: Codable, Hashable, Sendable {
 
     package init(
         durability: String, sync_without_replicas: String, automatic_failover: Bool,
-        max_lag_ms: Int64, replica_migration: Bool, replica_migration_barrier: Int,
-        parameters: [String: String]
+        max_lag_ms: Int64, lease_ms: Int64? = nil, replica_migration: Bool,
+        replica_migration_barrier: Int, parameters: [String: String]
     ) {
+        self.lease_ms = lease_ms
         self.durability = durability
         self.sync_without_replicas = sync_without_replicas
         self.automatic_failover = automatic_failover
@@ -222,6 +225,8 @@ public struct ClusterConfigChangeDocument: Codable, Hashable, Sendable {
     public var automatic_failover: Bool?
     /// From 1,000 to 3,600,000.
     public var max_lag_ms: Int64?
+    /// From 200 to 120,000.
+    public var lease_ms: Int64?
     /// False: replicas stay in their shards.
     public var replica_migration: Bool?
     /// From 1 to 255.
@@ -232,9 +237,11 @@ public struct ClusterConfigChangeDocument: Codable, Hashable, Sendable {
     /// The body of `PATCH /v1/cluster/config`.
     public init(
         durability: String? = nil, sync_without_replicas: String? = nil,
-        automatic_failover: Bool? = nil, max_lag_ms: Int64? = nil, replica_migration: Bool? = nil,
-        replica_migration_barrier: Int? = nil, parameters: [String: String?]? = nil
+        automatic_failover: Bool? = nil, max_lag_ms: Int64? = nil, lease_ms: Int64? = nil,
+        replica_migration: Bool? = nil, replica_migration_barrier: Int? = nil,
+        parameters: [String: String?]? = nil
     ) {
+        self.lease_ms = lease_ms
         self.durability = durability
         self.sync_without_replicas = sync_without_replicas
         self.automatic_failover = automatic_failover

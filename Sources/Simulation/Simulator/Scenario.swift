@@ -246,6 +246,10 @@ package struct Scenario: Sendable {
             plan.workload = Workload(drawnBy: &random)
             return plan
         },
+        Scenario(name: "own-settings", summary: "nodes differ in their settings, and leases change")
+        {
+            .ownSettings(&$0)
+        },
         Scenario(name: "stuck-threads", summary: "threads of the data path stop for seconds") {
             random in
             var plan = Plan(nodeCount: 3)

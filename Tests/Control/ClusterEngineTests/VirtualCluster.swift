@@ -70,6 +70,8 @@ final class VirtualCluster {
     var oldNodes: Set<Int>
     /// Nodes that have keys other than strings.
     var nodesWithHashes: Set<Int> = []
+    /// Changes the settings with which a node starts.
+    var ownSettings: (_ node: Int, inout EngineSettings) -> Void
     let seed: UInt64
     var settings: EngineSettings
     private let zones: [String]
@@ -77,8 +79,10 @@ final class VirtualCluster {
     /// Nodes beyond `zones` say nothing of where they stand.
     init(
         nodes count: Int, seed: UInt64, settings: EngineSettings = EngineSettings(),
-        zones: [String] = [], old: Set<Int> = []
+        zones: [String] = [], old: Set<Int> = [],
+        ownSettings: @escaping (Int, inout EngineSettings) -> Void = { _, _ in }
     ) {
+        self.ownSettings = ownSettings
         oldNodes = old
         self.seed = seed
         self.settings = settings
@@ -118,6 +122,7 @@ final class VirtualCluster {
         var settings = settings
         if index < zones.count { settings.zone = zones[index] }
         if oldNodes.contains(index) { settings.featureLevels = [.first] }
+        ownSettings(index, &settings)
         do {
             nodes[index].engine = try ClusterEngine(
                 StoredIdentity(

@@ -136,6 +136,7 @@ extension Draw {
         return [
             ("introduced", .introduced(introduction())), ("joined", .joined(acceptance)),
             ("read index", .readIndex(counter())), ("leased", .leased(nodeStanding())),
+            ("leased for a length", .leased(nodeStanding(), for: leaseLength())),
             ("standing", .standing(nodeStanding())),
             ("superseded", .superseded(by: boot())), ("no twin", .clone(.unknown)),
             ("perhaps a twin", .clone(.unsure)), ("heard a twin", .clone(.heard)),

@@ -242,6 +242,9 @@ extension Draw {
             .arriveNode(node(), nonce: generator.next()),
             .obstructJob(jobID(), list(0...2) { $0.obstacle() }),
             .found(founder: node(), address: address(), at: level()),
+            .found(founder: node(), address: address(), at: .seventh, lease: leaseLength()),
+            .raiseLevel(.seventh, seen: counter(), lease: leaseLength()),
+            .expireLeases(before: counter()),
             .raiseLevel(level(), seen: counter()), .admitNode(leveledAdmission()),
             .replicate(
                 node(), shardID(), expecting: optional { ShardEpoch(rawValue: $0.counter()) }),
@@ -337,7 +340,16 @@ extension Draw {
         settings.lagMax = .milliseconds(
             Int64.random(in: ClusterSettings.lagMaxRange, using: &generator))
         if bool() { settings.parameters = ["maxmemory": "\(counter())", "other": ""] }
+        guard bool() else { return settings }
+        settings.leaseLength = leaseLength()
+        settings.formerLease = optional {
+            FormerLease(length: $0.leaseLength(), revision: $0.counter())
+        }
         return settings
+    }
+
+    mutating func leaseLength() -> Duration {
+        .milliseconds(Int64.random(in: ClusterSettings.leaseLengthRange, using: &generator))
     }
 
     private mutating func settingsChange() -> SettingsChange {
@@ -348,7 +360,7 @@ extension Draw {
             failsOver: bool() ? settings.failsOver : nil,
             migratesReplicas: bool() ? settings.migratesReplicas : nil,
             replicaMigrationBarrier: bool() ? settings.replicaMigrationBarrier : nil,
-            lagMax: bool() ? settings.lagMax : nil,
+            lagMax: bool() ? settings.lagMax : nil, leaseLength: settings.leaseLength,
             parameters: bool() ? ["maxmemory": "\(counter())", "other": nil] : [:])
     }
 

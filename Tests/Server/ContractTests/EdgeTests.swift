@@ -81,6 +81,7 @@ import Testing
 
     @Test(arguments: [
         (#"{"replica_migration_barrier":0}"#, "/replica_migration_barrier"),
+        (#"{"lease_ms":199}"#, "/lease_ms"),
         (#"{"max_lag_ms":999}"#, "/max_lag_ms"), (#"{"durability":"maybe"}"#, "/durability"),
     ])
     func `a setting out of its range is refused with a pointer`(

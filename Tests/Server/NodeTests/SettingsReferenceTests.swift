@@ -119,9 +119,9 @@ import Testing
             }
             let type = try #require(schema["type"] as? String)
             let meaning = try #require(schema["description"] as? String)
-            return [
-                "`\(name)`", type, type == "object" ? "empty" : "\(field.value)", limits, meaning,
-            ]
+            var value = type == "object" ? "empty" : "\(field.value)"
+            if name == "lease_ms" { value = "`--lease-ms` of the founder" }
+            return ["`\(name)`", type, value, limits, meaning]
         }
         return table(["field", "type", "default", "limits", "meaning"], rows)
     }

@@ -23,6 +23,7 @@ extension ClusterEngine {
         attendArrivals(at: now)
         if followRumors(at: now) || separateAddresses(at: now) || releaseQuarantine(at: now)
             || reportOutages(at: now) || placeNewcomers(at: now) || migrateReplica(at: now)
+            || expireFormerLeases(at: now)
         {
             return
         }

@@ -34,6 +34,8 @@ extension ClusterEngine {
         view.endedAt = view.hasEnded ? gossip.report(of: shard.primary)?.since : nil
         if controllers.failovers.isDeciding(shard.id, since: shard.primarySince) {
             view.state = state
+            let members = [shard.primary] + shard.replicas
+            view.restartWait = members.compactMap { timings[$0]?.restartWait }.max() ?? .zero
         }
         view.missingSince = missingSince(of: shard)
         view.closing = evidence.closings[shard.id]

@@ -62,6 +62,8 @@ struct FailoverController: Sendable {
         var missingSince: Instant?
         /// The last open slot of the shard that this process has seen close.
         var closing: CatchUpRule.Closing?
+        /// The longest ``EngineSettings/restartWait`` of the shard's members.
+        var restartWait = Duration.zero
     }
 
     private struct Return {
@@ -346,7 +348,8 @@ struct FailoverController: Sendable {
             return ask(missing + (mayGoOn ? [shard.primary] : []), &attempt, at: now)
         }
         let waitingSince = returned[shard.id]?.at ?? waiting[shard.id]?.at
-        let isLate = waitingSince.map { $0.advanced(by: restartWait) <= now } ?? false
+        let wait = max(restartWait, view.restartWait)
+        let isLate = waitingSince.map { $0.advanced(by: wait) <= now } ?? false
         let plan = FailoverPlan(
             FailoverPlan.Situation(
                 shard: shard, mode: attempt.mode, named: attempt.named, answers: attempt.answers,

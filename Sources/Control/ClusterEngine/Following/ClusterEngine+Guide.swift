@@ -39,7 +39,13 @@ extension ClusterEngine {
         if isFed(at: now) { return false }
         if raft.configuration.isVoter(local.raftID), raft.leader != nil { return false }
         let confirmed = guide.hint?.confirmedAt ?? .zero
-        return confirmed.advanced(by: settings.leaseLength) <= now
+        return confirmed.advanced(by: leaderTimeout) <= now
+    }
+
+    /// Whether nothing has been heard of a leader for this time, whatever this node's timeouts are.
+    func hasMissedLeader(for duration: Duration, at now: Instant) -> Bool {
+        let heard = max(raft.lastHeardLeader ?? .zero, guide.hint?.confirmedAt ?? .zero)
+        return heard.advanced(by: duration) <= now
     }
 
     // MARK: Standing

@@ -124,6 +124,7 @@ extension ClusterEngine {
         // Older members could not read the request.
         guard max(state.featureLevel, levels.recorded) >= .fourth,
             raft.isLeader || isLost(at: now)
+                || hasMissedLeader(for: FounderPoll.leaderSilence, at: now)
         else { return }
         let alive = raft.isLeader ? state.nodes.filter { isAlive($0.id) } : []
         let present = Set(alive.map(\.address.bus))

@@ -16,6 +16,9 @@ struct FounderPoll: Sendable {
     static let interval = Duration.milliseconds(200)
     /// Time between two polls of a member.
     static let memberInterval = Duration.seconds(1)
+    /// A member polls at the latest when it has not heard of a leader for this time. It is no
+    /// setting, because founders without a disk must outwait it: ``FormingSettings/graceTime``.
+    static let leaderSilence = Duration.milliseconds(1_500)
     /// An older answer counts as silence.
     private static let answerLifetime = Duration.seconds(3)
     /// How long a survivor's word prevents a founding. It outlasts a short partition.

@@ -78,10 +78,14 @@ extension ClusterEngine {
     }
 
     /// The leader has granted this node's request.
-    mutating func leaseGranted(request id: UInt64, at now: Instant) {
+    ///
+    /// - Parameter granted: Nil from an older binary, which names no length.
+    mutating func leaseGranted(request id: UInt64, for granted: Duration?, at now: Instant) {
+        var length = min(granted ?? leaseLength, leaseLength)
+        if Mutant.ownLeaseLengthCounts.isPlanted { length = leaseLength }
         let key = leaseKey
         let wasHeld = holder.deadline(for: key) > now
-        guard holder.granted(id, for: key, at: now) else { return }
+        guard holder.granted(id, for: key, lasting: length, at: now) else { return }
         if !wasHeld, holder.deadline(for: key) > now {
             // The end of the former lease may not have been reported yet.
             watchLease(until: .zero, at: now)
@@ -106,7 +110,8 @@ extension ClusterEngine {
         guard let key = state.leaseKey(of: node, boot: peer?.boot ?? local.boot),
             key.shard == lease.shard, state.shards[key.shard]?.epoch == lease.epoch
         else { return keepIfEarly(lease, as: id, by: peer) }
-        let request = LeaseGranter.Request(id: id, key: key, lease: lease, peer: peer)
+        let request = LeaseGranter.Request(
+            id: id, key: key, lease: lease, peer: peer, length: leaseLength(for: peer))
         guard isUpToDate(request) else { return refuse(request, at: now) }
         guard isNamed(request) else {
             if isEarly(lease) { return keepIfEarly(lease, as: id, by: peer) }
@@ -200,7 +205,9 @@ extension ClusterEngine {
     /// This node leads now. Its log may hold entries of earlier leaders that end leases.
     mutating func beganToGrant(at now: Instant) {
         granter = LeaseGranter(settings: settings, leadsSince: now)
-        for entry in raft.entries(from: applied.next, through: raft.lastIndex) {
+        let entries = raft.entries(from: applied.next, through: raft.lastIndex)
+        granter.inherit(inheritedLeaseLength(after: entries))
+        for entry in entries {
             if case .command(let command) = entry.payload { appended(command, at: entry.index) }
         }
     }
@@ -212,7 +219,13 @@ extension ClusterEngine {
 
     private mutating func grant(_ request: LeaseGranter.Request, at now: Instant) {
         granter.granted(request.key)
-        guard let peer = request.peer else { return leaseGranted(request: request.id, at: now) }
-        outbox.reply(.leased(standing(at: now)), as: request.id, to: peer)
+        // The round may have brought word of a voter with a shorter length.
+        let length = min(request.length, leaseLength)
+        guard let peer = request.peer else {
+            return leaseGranted(request: request.id, for: length, at: now)
+        }
+        // An older binary could not read the length.
+        let named = peer.timing == nil ? nil : length
+        outbox.reply(.leased(standing(at: now), for: named), as: request.id, to: peer)
     }
 }

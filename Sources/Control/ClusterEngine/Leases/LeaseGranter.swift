@@ -8,7 +8,7 @@ import WireCodec
 /// can have led at the moment of the request. All requests of a moment share one round.
 ///
 /// Grants are not logged. A new leader therefore assumes that its predecessor has granted every
-/// lease until the last moment, and waits a full length: ``latestEnd(of:)``.
+/// lease until the last moment, and waits for the longest length: ``latestEnd(of:)``.
 struct LeaseGranter: Sendable {
     struct Request: Sendable {
         let id: UInt64
@@ -16,6 +16,8 @@ struct LeaseGranter: Sendable {
         let lease: LeaseRequest
         /// Nil for the leader's own.
         let peer: PeerIdentity?
+        /// How long the lease will last, if it is granted.
+        let length: Duration
     }
 
     /// The last request of a primary for its lease.
@@ -26,6 +28,8 @@ struct LeaseGranter: Sendable {
         /// None of the I/O threads serves a slot that was taken from the shard up to this revision.
         let seen: Revision
         let at: Instant
+        /// No lease that this leader may have granted for the shard lasts beyond this instant.
+        fileprivate let until: Instant
         fileprivate(set) var trail = StreamTrail()
         /// What the primary cannot do although it has the lease.
         let outage: Outage.Kind?
@@ -33,10 +37,14 @@ struct LeaseGranter: Sendable {
         fileprivate(set) var isGranted: Bool
     }
 
-    /// How long a lease may last after its request arrived here.
-    private let length: Duration
+    private let drift: ClockDrift
+    private let heartbeatInterval: Duration
     /// Since when this node leads.
     private let leadsSince: Instant
+    /// No lease of a former leader lasts beyond this instant.
+    private var inheritedEnd: Instant
+    /// The lowering of the length that this leader has seen last, and when its leases have ended.
+    private var former: (revision: Revision, end: Instant)?
     private var reports = OrderedTable<Report>()
     /// The round of heartbeats that confirms leadership for `waiting`.
     private(set) var round: ReadToken?
@@ -57,8 +65,25 @@ struct LeaseGranter: Sendable {
 
     /// Each term of leadership has a granter of its own.
     init(settings: EngineSettings, leadsSince: Instant = .zero) {
-        length = settings.granterLease
+        drift = settings.drift
+        heartbeatInterval = settings.raft.heartbeatInterval
         self.leadsSince = leadsSince
+        inheritedEnd = leadsSince
+    }
+
+    /// A former leader may have granted leases of this length.
+    mutating func inherit(_ length: Duration) {
+        if Mutant.newLeaderForgetsLeases.isPlanted { return }
+        inheritedEnd = max(inheritedEnd, leadsSince.advanced(by: drift.lengthened(length)))
+    }
+
+    /// When all leases of a former length have ended. The time counts from the first call, because
+    /// this leader has applied the lowering by then.
+    mutating func end(of lease: FormerLease, at now: Instant) -> Instant {
+        if let former, former.revision == lease.revision { return former.end }
+        let end = now.advanced(by: drift.lengthened(lease.length))
+        former = (lease.revision, end)
+        return end
     }
 
     // MARK: Queries
@@ -68,9 +93,7 @@ struct LeaseGranter: Sendable {
     /// The latest instant at which anybody can hold a lease for the shard, on this leader's clock,
     /// unless it is renewed. This includes leases from the previous leader.
     func latestEnd(of shard: ShardID) -> Instant {
-        var since = leadsSince
-        if Mutant.newLeaderForgetsLeases.isPlanted { since = .zero }
-        return (reports[shard]?.at ?? since).advanced(by: length)
+        max(inheritedEnd, reports[shard]?.until ?? .zero)
     }
 
     /// Whether an entry of the log will end the lease. It is not renewed any more, unless the entry
@@ -110,20 +133,30 @@ struct LeaseGranter: Sendable {
             request.lease.seen <= request.lease.applied,
             "threads at \(request.lease.seen), their engine at \(request.lease.applied)")
         let last = reports[key.shard].flatMap { $0.key == key ? $0 : nil }
+        // A renewal does not shorten a lease from before a lowering.
+        var earlier = reports[key.shard]?.until ?? .zero
+        if Mutant.renewalShortensLease.isPlanted { earlier = .zero }
         var report = Report(
             key: key, applied: request.lease.applied, seen: request.lease.seen, at: now,
+            until: max(earlier, now.advanced(by: drift.lengthened(request.length))),
             trail: last?.trail ?? StreamTrail(), outage: request.lease.outage,
             isGranted: last?.isGranted == true)
         report.trail.note(request.lease.offset, at: now, keeping: length)
         reports[key.shard] = report
-        if !report.isGranted { canWait = false }
+        if !hasTime(request) { canWait = false }
         guard round == nil else {
             if joinsRound { waiting.append(request) } else { queued.append(request) }
             return false
         }
         waiting = [request]
-        canWait = report.isGranted
+        canWait = hasTime(request)
         return true
+    }
+
+    /// Whether the request can wait for the next heartbeat. This node's interval may be too long
+    /// for the cluster's leases.
+    private func hasTime(_ request: Request) -> Bool {
+        reports[request.key.shard]?.isGranted == true && heartbeatInterval * 5 <= request.length
     }
 
     mutating func began(_ round: ReadToken) {
@@ -142,7 +175,7 @@ struct LeaseGranter: Sendable {
             round = nil
             waiting = queued
             queued = []
-            canWait = waiting.allSatisfy { reports[$0.key.shard]?.isGranted ?? false }
+            canWait = waiting.allSatisfy(hasTime)
         }
         return waiting
     }

@@ -12,11 +12,13 @@ struct LeaseHolder: Sendable {
         let sentAt: Instant
     }
 
-    /// How long a lease lasts after its request.
-    private let length: Duration
-    /// Pause between two requests. What is left of a lease when its renewal finds the leader gone
-    /// must outlast an election.
-    private let interval: Duration
+    private let drift: ClockDrift
+    /// How long an election may take.
+    private let electionTime: Duration
+    /// The length of the latest grant. Renewals follow it.
+    private var length: Duration
+    /// The longest length of all grants.
+    private var longest = Duration.zero
     private var lease: (key: LeaseKey, until: Instant)?
     /// Requests without an answer, oldest first.
     private var requests: [Request] = []
@@ -33,11 +35,14 @@ struct LeaseHolder: Sendable {
     private static let urgentInterval = Duration.milliseconds(50)
 
     init(settings: EngineSettings) {
-        length = settings.holderLease
-        // An election takes up to three timeouts. A short lease is renewed earlier for that.
-        let spare = settings.leaseLength - settings.raft.electionTimeout * 3
-        interval = min(max(spare, settings.leaseLength / 5), settings.leaseLength * 2 / 5)
+        drift = settings.drift
+        electionTime = settings.leaseLengthMin
+        length = settings.leaseLength
     }
+
+    /// Pause between two requests. What is left of a lease when its renewal finds the leader gone
+    /// must outlast an election, so a short lease is renewed earlier.
+    private var interval: Duration { min(max(length - electionTime, length / 5), length * 2 / 5) }
 
     /// Until when this process may serve under the key; zero without such a lease.
     func deadline(for key: LeaseKey?) -> Instant {
@@ -49,7 +54,7 @@ struct LeaseHolder: Sendable {
 
     func isRequestDue(for key: LeaseKey, at now: Instant) -> Bool {
         if nextRequest <= now { return true }
-        return deadline(for: key) <= now.advanced(by: length / 3)
+        return deadline(for: key) <= now.advanced(by: drift.shortened(length) / 3)
             && lastRequest.advanced(by: Self.urgentInterval) <= now
     }
 
@@ -79,10 +84,14 @@ struct LeaseHolder: Sendable {
 
     /// The leader has granted a request.
     ///
-    /// - Parameter key: The lease that this process can hold now. The answer to a request for
-    ///   another one is worth nothing.
+    /// - Parameters:
+    ///   - key: The lease that this process can hold now. The answer to a request for another one
+    ///     is worth nothing.
+    ///   - length: How long the lease lasts after its request.
     /// - Returns: Whether the request is known.
-    mutating func granted(_ id: UInt64, for key: LeaseKey?, at now: Instant) -> Bool {
+    mutating func granted(
+        _ id: UInt64, for key: LeaseKey?, lasting length: Duration, at now: Instant
+    ) -> Bool {
         guard let request = requests.first(where: { $0.id == id }) else { return false }
         requests.removeAll { $0.id <= id }
         guard request.key == key else {
@@ -91,7 +100,11 @@ struct LeaseHolder: Sendable {
         }
         var start = request.sentAt
         if Mutant.leaseFromReceipt.isPlanted { start = now }
-        lease = (request.key, max(deadline(for: key), start.advanced(by: length)))
+        let end = start.advanced(by: drift.shortened(length))
+        lease = (request.key, max(deadline(for: key), end))
+        self.length = length
+        longest = max(longest, length)
+        nextRequest = min(nextRequest, lastRequest.advanced(by: interval + .milliseconds(Self.tolerance)))
         return true
     }
 
@@ -140,7 +153,7 @@ struct LeaseHolder: Sendable {
         if Mutant.leaseFromReceipt.isPlanted { return }
         if let lease {
             precondition(
-                lease.until <= lastRequest.advanced(by: length),
+                lease.until <= lastRequest.advanced(by: drift.shortened(longest)),
                 "the lease lasts until \(lease.until), the last request was at \(lastRequest)")
         }
     }

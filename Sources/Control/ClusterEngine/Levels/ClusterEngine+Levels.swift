@@ -57,7 +57,7 @@ extension ClusterEngine {
             return levels.restartDelay()
         }
         guard levels.higherLevelFound(delay: settings.levelDelay, at: now) else { return }
-        proposeInternally(.raiseLevel(level, seen: ended.result.seen), at: now)
+        proposeInternally(ended.result.command(raisingTo: level), at: now)
     }
 
     // MARK: Joining

@@ -19,6 +19,8 @@ package struct LevelSurvey: Equatable, Sendable {
     package let levels: [FeatureLevel]
     /// Index that was applied when the members were asked. Later members were not asked.
     package let seen: Revision
+    /// The longest lease that a member has as its own.
+    package var longestLease: Duration?
 
     package init(members: [Member], levels: [FeatureLevel], seen: Revision) {
         self.members = members
@@ -31,6 +33,11 @@ package struct LevelSurvey: Equatable, Sendable {
         var silent = 0
         if Mutant.silenceTakenForUpgrade.isPlanted { silent = .max }
         return members.filter { $0.level ?? silent < level.number }
+    }
+
+    /// The entry that takes the cluster to the level.
+    package func command(raisingTo level: FeatureLevel) -> ClusterCommand {
+        .raiseLevel(level, seen: seen, lease: level >= .seventh ? longestLease : nil)
     }
 
     /// The highest level that every member knows; nil when some member did not answer.

@@ -12,6 +12,7 @@ struct LevelWatch: Sendable {
         /// The leader asks for itself. Calls may join.
         let isPeriodic: Bool
         var answers: [NodeID: Int] = [:]
+        var longestLease = Duration.zero
     }
 
     /// How long members may take to answer.
@@ -64,7 +65,8 @@ struct LevelWatch: Sendable {
     mutating func answered(
         _ id: UInt64, by peer: PeerIdentity, among nodes: OrderedTable<ClusterNode>
     ) -> Bool {
-        guard survey?.id == id else { return false }
+        guard let before = survey?.longestLease, survey?.id == id else { return false }
+        survey?.longestLease = max(before, peer.timing?.leaseLength ?? .zero)
         survey?.answers[peer.node] = peer.level
         return nodes.allSatisfy { survey?.answers[$0.id] != nil }
     }
@@ -78,7 +80,8 @@ struct LevelWatch: Sendable {
         guard let ended = survey.take() else { return nil }
         defer { callers = [] }
         let members = nodes.map { LevelSurvey.Member(node: $0.id, level: ended.answers[$0.id]) }
-        let result = LevelSurvey(members: members, levels: known, seen: ended.seen)
+        var result = LevelSurvey(members: members, levels: known, seen: ended.seen)
+        if ended.longestLease > .zero { result.longestLease = ended.longestLease }
         return (result, callers, ended.isPeriodic)
     }
 

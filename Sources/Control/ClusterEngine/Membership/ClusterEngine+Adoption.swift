@@ -61,6 +61,7 @@ extension ClusterEngine {
         recovery = LogRecovery()
         snapshots = SnapshotShelf()
         addresses = AddressBook()
+        timings = PeerTimings(settings: settings)
         follower = LogFollower()
         applyWatch = ApplyWatch()
         guide = LeaderGuide()

@@ -43,16 +43,12 @@ struct CloneWatch: Sendable {
     /// Maximum number of stored questions. A question that is dropped is asked again.
     private static let questionLimit = 64
 
-    /// How long an ended process may still be remembered as heard.
-    private let leaseLength: Duration
     private(set) var search: Search?
     private var questions: [Question] = []
     /// The last process that this node refused as a second process with its identity.
     private var refused: Boot?
     /// The last process that this node refused because a later one of its node is known.
     private var outdated: (node: NodeID, boot: Boot)?
-
-    init(settings: EngineSettings) { leaseLength = settings.granterLease }
 
     var isSearching: Bool { search?.isFound == false }
 
@@ -74,9 +70,11 @@ struct CloneWatch: Sendable {
 
     /// Whether the search has found nobody, and has asked enough members for long enough.
     ///
-    /// - Parameter needed: How many members are a majority together with this node. Without one, a
-    ///   process can do no harm.
-    func isOver(needed: Int, at now: Instant) -> Bool {
+    /// - Parameters:
+    ///   - needed: How many members are a majority together with this node. Without one, a process
+    ///     can do no harm.
+    ///   - leaseLength: How long an ended process may still be remembered as heard.
+    func isOver(needed: Int, leaseLength: Duration, at now: Instant) -> Bool {
         guard let search else { return true }
         if search.clear.count >= max(1, needed) { return true }
         let deaf = search.answered.count - search.hearing.count

@@ -41,7 +41,13 @@ extension ClusterEngine {
     private func isCloneSearchOver(at now: Instant) -> Bool {
         let voters = raft.configuration.voters
         let needed = voters.count / 2 + (voters.contains(local.raftID) ? 0 : 1)
-        return clones.isOver(needed: needed, at: now)
+        return clones.isOver(needed: needed, leaseLength: hearingTime, at: now)
+    }
+
+    /// For so long a process counts as heard. A silent process has not applied its log yet.
+    private var hearingTime: Duration {
+        let length = recovery.remembered?.settings.leaseLength ?? leaseLength
+        return settings.drift.lengthened(length)
     }
 
     private mutating func endCloneSearch(at now: Instant) {
@@ -82,7 +88,7 @@ extension ClusterEngine {
         places.removeAll { $0 == peer.address }
         if places.count == 2, places[0] == places[1] { places.removeLast() }
         let heard = report?.boot == boot ? nil : report?.lastHeardAt
-        let isQuiet = heard.map { $0.advanced(by: settings.granterLease) <= now } ?? true
+        let isQuiet = heard.map { $0.advanced(by: hearingTime) <= now } ?? true
         let answer: CloneAnswer = !isQuiet ? .heard : places.isEmpty ? .unknown : .unsure
         outbox.reply(.clone(answer), as: request, to: peer)
         for place in places {

@@ -20,8 +20,18 @@ package struct OwnCondition: Hashable, Sendable {
     package var knowsPast = false
     /// This node was forced to lead, and that one leads, too, with a log of its own.
     package var secondLeader: NodeID?
+    /// A setting of this node does not fit the cluster.
+    package var timingConflict: TimingConflict?
     /// The nonce of a join that goes on only if this node has no keys but strings.
     package var sealAwaitingKeyCheck: UInt64?
 
     package init() {}
+}
+
+/// How the timing of a node differs from what its cluster needs (DESIGN D5).
+package enum TimingConflict: Hashable, Sendable {
+    /// The log has no length of leases yet, and the leader has another one than this node.
+    case otherLease(own: Duration, ofLeader: Duration)
+    /// The cluster's leases may end during an election that waits for this node.
+    case shortLease(Duration, electionTimeout: Duration)
 }

@@ -2,11 +2,15 @@ import EmberCluster
 
 // ClusterSettings  u8 durability, u8 without replicas, varint revision, bool fails over, bool
 //                  migrates replicas, varint replica migration barrier, varint lag max in
-//                  milliseconds, Parameters unless there are none; later settings follow
+//                  milliseconds, Parameters, lease length, optional FormerLease; later settings
+//                  follow. Without a lease length it ends before that, and without Parameters
+//                  before those
+// FormerLease      lease length, varint revision
+// lease length     varint milliseconds
 // SettingsChange   varint count, then for each setting: u8 number, varint value
 //                    1 durability   2 without replicas   3 fails over   4 migrates replicas
 //                    5 replica migration barrier   6 lag max in milliseconds
-//                    7 Parameters, in place of the varint
+//                    7 Parameters, in place of the varint   8 lease length
 // Parameters       varint count, then in the order of the names: text name, bool has value, and
 //                  text value if it has one
 
@@ -19,7 +23,11 @@ extension ClusterSettings: WireCodable {
         writer.bool(migratesReplicas)
         writer.varint(UInt64(replicaMigrationBarrier))
         writer.varint(UInt64(lagMax.wholeMilliseconds))
-        if !parameters.isEmpty { writer.parameters(parameters.mapValues { $0 }) }
+        guard !parameters.isEmpty || leaseLength != nil else { return }
+        writer.parameters(parameters.mapValues { $0 })
+        guard let leaseLength else { return }
+        writer.leaseLength(leaseLength)
+        writer.optional(formerLease)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -37,6 +45,19 @@ extension ClusterSettings: WireCodable {
         guard parameters.count == read.count else {
             throw reader.error("parameter", .malformed("no value"))
         }
+        leaseLength = try reader.trailingLeaseLength()
+        if leaseLength != nil { formerLease = try reader.optional("former lease") }
+    }
+}
+
+extension FormerLease: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.leaseLength(length)
+        writer.varint(revision)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(length: try reader.leaseLength(), revision: try reader.counter("revision"))
     }
 }
 
@@ -53,14 +74,20 @@ extension SettingsChange: WireCodable {
         let changes = values.enumerated().compactMap { index, value in
             value.map { (number: UInt8(index + 1), value: $0) }
         }
-        writer.varint(UInt64(changes.count + (parameters.isEmpty ? 0 : 1)))
+        let laterCount = [!parameters.isEmpty, leaseLength != nil].count { $0 }
+        writer.varint(UInt64(changes.count + laterCount))
         for (number, value) in changes {
             writer.uint8(number)
             writer.varint(value)
         }
-        guard !parameters.isEmpty else { return }
-        writer.uint8(7)
-        writer.parameters(parameters)
+        if !parameters.isEmpty {
+            writer.uint8(7)
+            writer.parameters(parameters)
+        }
+        if let leaseLength {
+            writer.uint8(8)
+            writer.leaseLength(leaseLength)
+        }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -80,7 +107,11 @@ extension SettingsChange: WireCodable {
             case 4: migratesReplicas = try reader.bool("migrates replicas")
             case 5: replicaMigrationBarrier = try reader.replicaMigrationBarrier()
             case 6: lagMax = try reader.lagMax()
-            case 7: parameters = try reader.parameters()
+            case 7:
+                parameters = try reader.parameters()
+                if parameters.isEmpty { throw reader.error("parameters", .malformed("none")) }
+            case 8 where reader.level >= FeatureLevel.seventh.number:
+                leaseLength = try reader.leaseLength()
             default: throw reader.error("setting", .unknownKind(UInt64(number)))
             }
         }
@@ -88,6 +119,8 @@ extension SettingsChange: WireCodable {
 }
 
 extension WireWriter {
+    mutating func leaseLength(_ length: Duration) { varint(UInt64(length.wholeMilliseconds)) }
+
     fileprivate mutating func parameters(_ parameters: [String: String?]) {
         varint(UInt64(parameters.count))
         for (name, value) in parameters.sorted(by: { $0.key < $1.key }) {
@@ -99,6 +132,20 @@ extension WireWriter {
 }
 
 extension WireReader {
+    mutating func leaseLength() throws(WireError) -> Duration {
+        let range = ClusterSettings.leaseLengthRange
+        let milliseconds = try number("lease length", limit: Int(range.upperBound))
+        guard milliseconds >= range.lowerBound else {
+            throw error("lease length", .malformed("\(milliseconds) ms are too few"))
+        }
+        return .milliseconds(milliseconds)
+    }
+
+    /// Nil at the end of the record.
+    mutating func trailingLeaseLength() throws(WireError) -> Duration? {
+        remaining > 0 ? try leaseLength() : nil
+    }
+
     fileprivate mutating func parameters() throws(WireError) -> [String: String?] {
         let count = try count(
             "parameters", limit: ClusterSettings.parameterLimit, elementByteCountMin: 2)

@@ -65,6 +65,7 @@ extension ClusterService {
         if published.access.table.anonymous != nil, !published.isLoopbackOnly {
             failing.append((FindingRules.credentialsCheck, "clients need no credentials"))
         }
+        if let conflict = view.condition.timingConflict { failing.append(conflict.failure) }
         return published.findings.report(failing, release: release, at: wallMilliseconds())
     }
 }

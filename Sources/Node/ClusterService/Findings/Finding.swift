@@ -71,6 +71,12 @@ package struct Finding: Hashable, Sendable {
         case noCredentials = "no_credentials"
         /// Another check of a node's `/readyz` has failed for five seconds.
         case nodeCheckFailed = "node_check_failed"
+        /// Below feature level 7, a node has another `--lease-ms` than the leader. A shard can get
+        /// two primaries.
+        case leaseMismatch = "lease_mismatch"
+        /// The cluster's `lease_ms` is less than three election timeouts of a node. The loss of the
+        /// leader can stop all shards until the next election ends.
+        case leaseTooShort = "lease_too_short"
         /// The clock of a node is more than a second away from the median of all clocks. Keys and
         /// tokens expire by these clocks.
         case clockSkew = "clock_skew"
@@ -84,7 +90,7 @@ package struct Finding: Hashable, Sendable {
             [
                 .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .noCredentials,
                 .nodeCheckFailed, .clockSkew, .mixedVersions,
-                .reportsMissing,
+                .reportsMissing, .leaseMismatch, .leaseTooShort,
             ].contains(self)
         }
 
@@ -92,13 +98,13 @@ package struct Finding: Hashable, Sendable {
         package var severity: Severity {
             switch self {
             case .noLeader, .secondLeader, .slotsUnassigned, .slotsUnserved, .writesRefused,
-                .failoverBlocked, .notFormed:
+                .failoverBlocked, .notFormed, .leaseMismatch:
                 .critical
             case .nodeDown, .uploadUnfinished, .lowFailureTolerance, .noPromotableReplica,
                 .replicaBehind, .replicasMissing, .mixedTLS,
                 .replicaInPrimaryZone, .openSlot, .failoverDisabled, .diskNearlyFull,
                 .memoryNearlyFull, .certificateExpiring, .noCredentials, .nodeCheckFailed,
-                .clockSkew:
+                .clockSkew, .leaseTooShort:
                 .warning
             case .failoverPaused, .joining, .mixedVersions, .reportsMissing: .info
             }

@@ -58,6 +58,7 @@ package struct FindingRules: Sendable {
         case .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .nodeCheckFailed:
             failedChecks(code)
         case .mixedTLS: mixedTLS
+        case .leaseMismatch, .leaseTooShort: timingConflicts(code)
         case .noCredentials: noCredentials
         case .clockSkew: clockSkew
         case .mixedVersions: mixedVersions

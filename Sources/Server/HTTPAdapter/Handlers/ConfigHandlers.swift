@@ -33,6 +33,7 @@ extension ClusterConfigDocument {
             sync_without_replicas: settings.withoutReplicas.name,
             automatic_failover: settings.failsOver,
             max_lag_ms: settings.lagMax.wholeMilliseconds,
+            lease_ms: settings.leaseLength?.wholeMilliseconds,
             replica_migration: settings.migratesReplicas,
             replica_migration_barrier: settings.replicaMigrationBarrier,
             parameters: settings.parameters)
@@ -43,6 +44,7 @@ extension ClusterConfigChangeDocument {
     fileprivate var change: SettingsChange {
         get throws(Problem) {
             let lagRange = ClusterSettings.lagMaxRange
+            let leaseRange = ClusterSettings.leaseLengthRange
             return SettingsChange(
                 durability: try durability?.choice(
                     \ClusterSettings.Durability.name, at: "/durability"),
@@ -53,6 +55,8 @@ extension ClusterConfigChangeDocument {
                     to: ClusterSettings.replicaMigrationBarrierRange,
                     at: "/replica_migration_barrier"),
                 lagMax: (try max_lag_ms?.limited(to: lagRange, at: "/max_lag_ms"))
+                    .map { .milliseconds($0) },
+                leaseLength: (try lease_ms?.limited(to: leaseRange, at: "/lease_ms"))
                     .map { .milliseconds($0) },
                 parameters: parameters ?? [:])
         }

@@ -199,8 +199,8 @@ extension Setting {
                     + "least three heartbeat intervals"),
             Setting(
                 "lease-ms", \.engine.leaseLength, .milliseconds(200...120_000),
-                help: "how long a primary serves without hearing from the leader; at least three "
-                    + "election timeouts"),
+                help: "the first lease_ms of a cluster that this node founds, and its own below "
+                    + "feature level 7; at least three election timeouts"),
             Setting(
                 "thread-timeout-ms", \.engine.threadTimeout, .milliseconds(500...3_600_000),
                 help: "how long a thread of the data path may be stuck before the probes fail and "
@@ -231,7 +231,7 @@ extension Setting {
             Setting(
                 "restart-wait-ms", \.engine.restartWait, .milliseconds(0...86_400_000),
                 help: "after all nodes of a shard have stopped, how long it waits for those that "
-                    + "may have more keys; the value of the Raft leader counts"),
+                    + "may have more keys; the longest of the shard's nodes and the leader counts"),
         ]
     }
 

@@ -49,7 +49,7 @@ final class DataDriverChecker: Checker {
         guard isWrite, process.gate.refreshedAt == node.clock.now(at: world.time) else { return }
         let end = process.replicator.store.offset
         for link in process.replicator.replicas where isAwaited(link.member, by: process) {
-            guard end - link.sent > world.plan.backlogByteLimit else { continue }
+            guard end - link.sent > process.backlogByteLimit else { continue }
             world.fail("D13", "n\(node.index) admits a write with \(end - link.sent) bytes unsent")
         }
     }

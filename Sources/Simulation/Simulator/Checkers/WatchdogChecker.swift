@@ -34,8 +34,8 @@ final class WatchdogChecker: Checker {
         if let last, last.until == until, world.time - last.seenAt < Self.pauseMin { stall = last }
         stall.seenAt = world.time
         stalls[node.index] = stall
-        let settings = world.plan.settings
-        let limit = (settings.threadTimeout + settings.leaseLength).wholeNanoseconds
+        let settings = process.engine.settings
+        let limit = (settings.threadTimeout + world.plan.longestLease).wholeNanoseconds
         guard world.time - stall.since > limit + Self.allowance,
             process.published.leaseDeadline > node.clock.now(at: world.time)
         else { return }

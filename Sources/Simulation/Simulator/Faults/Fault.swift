@@ -72,6 +72,8 @@ package struct Fault: Hashable, Sendable {
         case remove(Int)
         /// An operator says whether a node should vote.
         case voting(Int, VotingPreference)
+        /// An operator asks the node to change the length of the cluster's leases.
+        case setLease(Int, milliseconds: Int)
         /// An operator wants a node to lead.
         case transfer(Int)
         /// An operator wants the shard of the node to have another primary: this node, if it is a
@@ -177,6 +179,7 @@ extension Fault.Action: CustomStringConvertible {
         case .remove(let node): "remove n\(node)"
         case .voting(let node, let preference): "\(preference) n\(node)"
         case .transfer(let node): "transfer n\(node)"
+        case .setLease(let node, let milliseconds): "lease n\(node) \(milliseconds)"
         case .handOver(let node): "handover n\(node)"
         case .takeOver(let node): "takeover n\(node)"
         case .migrate(let node, let slot, let count): "migrate n\(node) \(slot) \(count)"
@@ -218,6 +221,7 @@ extension Fault.Action: CustomStringConvertible {
         case ("lag", 1, 0, 1): self = .lag(numbers[0])
         case ("drift", 2, 1, 1): self = .drift(nodes[0], numbers[0])
         case ("jump", 2, 1, 1): self = .jump(nodes[0], numbers[0])
+        case ("lease", 2, 1, 1): self = .setLease(nodes[0], milliseconds: numbers[0])
         case ("slow", 2, 1, 1): self = .slow(nodes[0], numbers[0])
         case ("migrate", 3, 1, 2):
             self = .migrate(nodes[0], slot: numbers[0], count: numbers[1])

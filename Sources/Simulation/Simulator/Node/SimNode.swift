@@ -45,6 +45,10 @@ package final class SimNode {
     /// The events that arrived while it was paused.
     var backlog: [World.Event] = []
     var random: SplitMix64
+    /// Draws the settings of its processes; see ``Plan/hasOwnSettings``.
+    var settingsRandom = SplitMix64(seed: 0)
+    /// The `--lease-ms` that was drawn last.
+    var leaseLength: Duration?
     /// Added to each disk operation, in nanoseconds.
     var extraDiskLatency: Int64 = 0
 
@@ -187,6 +191,7 @@ package final class SimProcess {
     /// With the disk now.
     var underWay: [StoreTask] = []
     /// The disk has what is under way, and no room for it.
+    let backlogByteLimit: Int
     var isDiskFull = false
     /// The instant the timer is set to, on the node's clock, and which timer that is.
     var timer: (at: Instant, number: UInt64)?
@@ -213,6 +218,7 @@ package final class SimProcess {
         summary = engine.summary()
         self.engine = engine
         self.store = store
+        backlogByteLimit = plan.backlogByteLimit
         keyspace = EmbeddedKeyspace(
             UnguardedPartitions(partitionCount: 4, seed: HashSeed(low: seed, high: ~seed)))
         let keys = ReplicatedStore(

@@ -55,11 +55,7 @@ extension World {
     /// their primaries.
     func expectService(within limit: Int64) {
         guard plan.replicaCount > 0, violation == nil else { return }
-        // A slow command can outlast the faults, and a failover waits for its thread.
-        let busy = max(0, (nodes.compactMap(\.process?.busyUntil).max() ?? 0) - time)
-        if !run(for: busy + limit, until: { [self] in unserved.isEmpty }), violation == nil {
-            fail("F5", "nobody serves \(unserved.map { "\($0)" }.joined(separator: ", "))")
-        }
+        expectPrimaries(within: limit + (plan.longestLease - plan.settings.leaseLength).wholeNanoseconds)
         // A copy that has failed several times is begun again after a minute.
         run(for: 100_000_000_000) { [self] in
             unshared.isEmpty && differences(of: isElsewhere).isEmpty
@@ -70,6 +66,25 @@ extension World {
         }
         let found = differences(of: isElsewhere) + differences(of: hasOtherKeys)
         if !found.isEmpty { fail("D12", "not like its primary: \(found.joined(separator: ", "))") }
+    }
+
+    /// A slow command can outlast the faults, and a failover waits for its thread. That excuses
+    /// only the shard of its node.
+    private func expectPrimaries(within limit: Int64) {
+        var deadlines: [ShardID: Int64] = [:]
+        for shard in reference?.state.shards ?? OrderedTable() {
+            let members = ([shard.primary] + shard.replicas).compactMap(node(of:))
+            deadlines[shard.id] = members.compactMap(\.process?.busyUntil).reduce(time, max) + limit
+        }
+        let first = time + limit
+        for deadline in Set(deadlines.values).union([first]).sorted() {
+            if run(for: deadline - time, until: { [self] in unserved.isEmpty }) { return }
+            guard violation == nil else { return }
+            let late = unserved.filter { deadlines[$0, default: first] <= deadline }
+            guard late.isEmpty else {
+                return fail("F5", "nobody serves \(late.map { "\($0)" }.joined(separator: ", "))")
+            }
+        }
     }
 
     private var unserved: [ShardID] {

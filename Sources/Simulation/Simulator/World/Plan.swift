@@ -22,6 +22,8 @@ package struct Plan: Sendable {
     /// Every node begins with a binary that knows the first feature level alone.
     package var startsOld = false
     package var settings = EngineSettings()
+    /// Whether each process draws the settings that an operator can give a node.
+    package var hasOwnSettings = false
     package var network = NetworkConditions()
     /// Mean of the exponential part of a disk operation, in nanoseconds; 100 µs come on top.
     package var diskLatencyMean: Int64 = 300_000

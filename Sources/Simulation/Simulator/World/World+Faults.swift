@@ -45,6 +45,7 @@ extension World {
         case .remove(let index): letGo(nodes[index])
         case .voting(let index, let preference): setVoting(of: nodes[index], to: preference)
         case .transfer(let index): letLead(nodes[index])
+        case .setLease(let index, let milliseconds): setLease(milliseconds, through: nodes[index])
         case .meet(let first, let second): letMeet(nodes[first], nodes[second])
         case .gather(let index): letGather(nodes[index])
         case .handOver(let index): failOver(nodes[index], .graceful)
@@ -94,7 +95,7 @@ extension World {
             start(nodes[index])
         case .restart, .drift, .jump, .failFlush, .reset, .copy, .join, .remove, .voting, .transfer,
             .meet, .gather, .handOver, .takeOver, .migrate, .cancel, .steer, .ambush, .stall,
-            .stallData, .hangKeys, .interrupt:
+            .stallData, .hangKeys, .interrupt, .setLease:
             break
         }
     }
@@ -225,6 +226,12 @@ extension World {
         spawn(on: contact) { api in
             try? await api.service.setVoting(of: id, to: preference)
         }
+    }
+
+    private func setLease(_ milliseconds: Int, through node: SimNode) {
+        guard node.process != nil else { return }
+        let change = SettingsChange(leaseLength: .milliseconds(milliseconds))
+        spawn(on: node) { api in _ = try? await api.service.perform(.configure(change)) }
     }
 
     private func letLead(_ node: SimNode) {

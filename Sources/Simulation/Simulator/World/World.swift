@@ -168,6 +168,7 @@ package final class World: @unchecked Sendable {
                 index: index, address: address, clock: clock,
                 random: streams.stream("node \(index)"))
             if plan.startsOld { node.highestLevel = .first }
+            node.settingsRandom = streams.stream("settings of node \(index)")
             nodes.append(node)
             nodeOfPort[address.busPort] = index
         }

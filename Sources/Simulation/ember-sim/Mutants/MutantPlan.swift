@@ -46,6 +46,9 @@ enum MutantPlan {
             .newLeaderForgetsLeases, .readUnconfirmed, .olderRoundConfirms:
             ["stale-reads", "lease-drift"]
         case .servedWithoutLease: ["stale-reads", "failovers"]
+        case .ownLeaseLengthCounts, .formerLeaseForgotten, .formerLeaseExpiredEarly,
+            .renewalShortensLease, .peerLeaseLengthIgnored:
+            ["own-settings"]
         case .unfitServesOn: ["wrong-topology", "copies", "old-disk"]
         case .stuckThreadKeepsLease: ["stuck-threads"]
         case .engineSpeaksForThreads: ["slots-return", "stale-reads"]

@@ -40,6 +40,8 @@ struct RestorePlan {
         let path = "/v1/cluster/config"
         var saved = manifest.settings
         let present: ClusterConfigDocument = try client.get(path)
+        // The length of leases belongs to the network of a cluster, not to its data.
+        saved.lease_ms = present.lease_ms
         let fields = zip(Mirror(reflecting: saved).children, Mirror(reflecting: present).children)
         var changed = fields.filter {
             $0.0.label != "parameters" && "\($0.0.value)" != "\($0.1.value)"
@@ -50,6 +52,7 @@ struct RestorePlan {
             present.parameters?[$0.key] != $0.value
         }
         changed += parameters.map { "\($0.key)=\($0.value)" }.sorted()
+        saved.lease_ms = nil
         saved.parameters = parameters.isEmpty ? nil : parameters
         try add(
             APIRequest("PATCH", path, json: saved), "set \(changed.joined(separator: ", "))",

@@ -9,6 +9,10 @@ struct LeaseMachineTests {
     private let node = NodeID(high: 1, middle: 1, low: 1)
     private let start = Instant(nanoseconds: 1_000_000_000)
 
+    private var length: Duration { settings.leaseLength }
+    private var held: Duration { settings.drift.shortened(length) }
+    private var awaited: Duration { settings.drift.lengthened(length) }
+
     private var shard: Shard {
         Shard(id: ShardID(ofFirstPrimary: node), primary: node, configEpoch: 5, revision: 5)
     }
@@ -23,9 +27,9 @@ struct LeaseMachineTests {
         var holder = LeaseHolder(settings: settings)
         let key = LeaseKey(of: shard, boot: 1)
         holder.requested(key, as: 1, at: start)
-        let isKnown = holder.granted(1, for: key, at: after(400))
+        let isKnown = holder.granted(1, for: key, lasting: length, at: after(400))
         #expect(isKnown)
-        #expect(holder.deadline(for: key) == start.advanced(by: settings.holderLease))
+        #expect(holder.deadline(for: key) == start.advanced(by: held))
         holder.checkInvariants()
     }
 
@@ -36,7 +40,7 @@ struct LeaseMachineTests {
         var holder = LeaseHolder(settings: settings)
         holder.requested(LeaseKey(of: shard, boot: 1), as: 1, at: start)
         let elected = holder.nextRequest.advanced(by: settings.raft.electionTimeout * 2)
-        #expect(elected < start.advanced(by: settings.holderLease))
+        #expect(elected < start.advanced(by: settings.drift.shortened(settings.leaseLength)))
     }
 
     @Test func `an answer to an older request does not shorten a lease`() {
@@ -44,18 +48,18 @@ struct LeaseMachineTests {
         let key = LeaseKey(of: shard, boot: 1)
         holder.requested(key, as: 1, at: start)
         holder.requested(key, as: 2, at: after(300))
-        let isLaterKnown = holder.granted(2, for: key, at: after(310))
+        let isLaterKnown = holder.granted(2, for: key, lasting: length, at: after(310))
         #expect(isLaterKnown)
-        let isEarlierKnown = holder.granted(1, for: key, at: after(320))
+        let isEarlierKnown = holder.granted(1, for: key, lasting: length, at: after(320))
         #expect(!isEarlierKnown)
-        #expect(holder.deadline(for: key) == after(300).advanced(by: settings.holderLease))
+        #expect(holder.deadline(for: key) == after(300).advanced(by: held))
     }
 
     @Test func `a demoted primary has no lease at once, and its old one does not come back`() {
         var holder = LeaseHolder(settings: settings)
         let key = LeaseKey(of: shard, boot: 1)
         holder.requested(key, as: 1, at: start)
-        let isGranted = holder.granted(1, for: key, at: after(1))
+        let isGranted = holder.granted(1, for: key, lasting: length, at: after(1))
         #expect(isGranted)
         #expect(holder.deadline(for: nil) == .zero)
         var again = shard
@@ -72,7 +76,7 @@ struct LeaseMachineTests {
         var promoted = shard
         promoted.primarySince += 1
         let key = LeaseKey(of: promoted, boot: 1)
-        let isKnown = holder.granted(1, for: key, at: after(5))
+        let isKnown = holder.granted(1, for: key, lasting: length, at: after(5))
         #expect(isKnown)
         #expect(holder.deadline(for: key) == .zero)
         #expect(holder.deadline(for: former) == .zero)
@@ -82,17 +86,17 @@ struct LeaseMachineTests {
         var holder = LeaseHolder(settings: settings)
         let unnamed = LeaseKey(of: shard, boot: 1)
         holder.requested(unnamed, as: 1, at: start)
-        let isGranted = holder.granted(1, for: unnamed, at: after(5))
+        let isGranted = holder.granted(1, for: unnamed, lasting: length, at: after(5))
         #expect(isGranted)
         holder.requested(unnamed, as: 2, at: after(10))
         var named = shard
         named.primarySince += 1
         let key = LeaseKey(of: named, boot: 1)
         holder.named(as: key)
-        #expect(holder.deadline(for: key) == start.advanced(by: settings.holderLease))
-        let isRenewed = holder.granted(2, for: key, at: after(15))
+        #expect(holder.deadline(for: key) == start.advanced(by: held))
+        let isRenewed = holder.granted(2, for: key, lasting: length, at: after(15))
         #expect(isRenewed)
-        #expect(holder.deadline(for: key) == after(10).advanced(by: settings.holderLease))
+        #expect(holder.deadline(for: key) == after(10).advanced(by: held))
         // What another process had is not this one's.
         holder.named(as: LeaseKey(of: shard, boot: 2))
         #expect(holder.deadline(for: LeaseKey(of: shard, boot: 2)) == .zero)
@@ -103,7 +107,7 @@ struct LeaseMachineTests {
         let key = LeaseKey(of: shard, boot: 1)
         holder.requested(key, as: 1, at: start)
         holder.release()
-        let isKnown = holder.granted(1, for: key, at: after(5))
+        let isKnown = holder.granted(1, for: key, lasting: length, at: after(5))
         #expect(!isKnown)
         #expect(holder.deadline(for: key) == .zero)
     }
@@ -121,20 +125,31 @@ struct LeaseMachineTests {
         LeaseGranter.Request(
             id: id, key: LeaseKey(of: shard, boot: 1),
             lease: LeaseRequest(shard: shard.id, epoch: shard.epoch, place: .unknown, applied: 5),
-            peer: nil)
+            peer: nil, length: length)
     }
 
     @Test func `a new leader waits until its predecessor's leases have ended`() {
         var granter = LeaseGranter(settings: settings, leadsSince: start)
-        #expect(granter.latestEnd(of: shard.id) == start.advanced(by: settings.granterLease))
+        granter.inherit(length)
+        #expect(granter.latestEnd(of: shard.id) == start.advanced(by: awaited))
         let mustBegin = granter.add(request(1), at: after(200))
         #expect(mustBegin)
-        #expect(granter.latestEnd(of: shard.id) == after(200).advanced(by: settings.granterLease))
+        #expect(granter.latestEnd(of: shard.id) == after(200).advanced(by: awaited))
+    }
+
+    @Test func `a renewal does not wait for heartbeats that are too slow for its lease`() {
+        var settings = settings
+        settings.raft.heartbeatInterval = .seconds(1)
+        var granter = LeaseGranter(settings: settings, leadsSince: start)
+        _ = granter.add(request(1), at: after(1))
+        granter.granted(request(1).key)
+        _ = granter.add(request(2), at: after(2))
+        #expect(!granter.canWait)
     }
 
     @Test func `the granter counts longer than the holder, whatever the message took`() {
-        #expect(settings.holderLease < settings.leaseLength)
-        #expect(settings.leaseLength < settings.granterLease)
+        #expect(held < settings.leaseLength)
+        #expect(settings.leaseLength < awaited)
     }
 
     @Test func `a request that comes during a round waits for the next one`() {
@@ -164,7 +179,7 @@ struct LeaseMachineTests {
         #expect(granter.canWait, "it renews its lease")
         granter.began(ReadToken(1))
         let next = LeaseGranter.Request(
-            id: 3, key: LeaseKey(of: shard, boot: 2), lease: request(3).lease, peer: nil)
+            id: 3, key: LeaseKey(of: shard, boot: 2), lease: request(3).lease, peer: nil, length: length)
         _ = granter.add(next, at: after(3))
         #expect(!granter.canWait, "the round that is under way must end soon")
     }

@@ -1,0 +1,91 @@
+// The plans of runs in which nodes differ in their settings, and operators change the length of
+// leases (DESIGN D5).
+
+import ClusterEngine
+import EmberCluster
+import GossipProtocol
+import RaftConsensus
+
+extension Plan {
+    /// In milliseconds, ascending. The shortest is less than three of the longest election timeouts.
+    private static let leaseLengths = [600, 1_500, 4_000]
+    private static let electionTimeouts = [150, 300, 450]
+
+    /// No process of the run holds a longer lease.
+    var longestLease: Duration {
+        hasOwnSettings ? .milliseconds(Self.leaseLengths.max() ?? 0) : settings.leaseLength
+    }
+
+    /// No process of the run has a longer election timeout.
+    var longestElectionTimeout: Duration {
+        hasOwnSettings
+            ? .milliseconds(Self.electionTimeouts.max() ?? 0) : settings.raft.electionTimeout
+    }
+
+    /// Leases are raised and lowered, and nodes are cut off just after that.
+    static func ownSettings(_ random: inout SplitMix64) -> Plan {
+        var plan = Plan(nodeCount: 3)
+        plan.vary(&random)
+        plan.drawReplicas(&random)
+        plan.hasOwnSettings = true
+        plan.hasWitness = random.chance(500)
+        plan.faultDuration = 16_000_000_000
+        plan.addFaults([.crash, .crash, .pause, .clock], count: 2 + random.below(5), &random)
+        plan.addLeaseChanges(&random)
+        if random.chance(300) { plan.startBelowLeaseLevel(&random) }
+        return plan
+    }
+
+    private mutating func addLeaseChanges(_ random: inout SplitMix64) {
+        let count = nodeCount + spareCount
+        var faults = schedule.faults
+        for round in 0..<2 {
+            var at = Int64(round) * 8_000_000_000
+            for length in [Self.leaseLengths[2], random.pick(Self.leaseLengths)] {
+                at += Int64(500 + random.below(1_500)) * 1_000_000
+                faults.append(Fault(at: at, .setLease(random.below(count), milliseconds: length)))
+            }
+            at += Int64(random.below(1_000)) * 1_000_000
+            let alone: UInt64 = 1 << UInt64(random.below(nodeCount))
+            let others = ((1 << UInt64(count)) - 1) & ~alone
+            faults.append(Fault(at: at, .split(alone, others), for: 3_500_000_000))
+        }
+        schedule = Schedule(faults)
+    }
+
+    /// All binaries are upgraded when the faults begin. The level rises some time later, or never.
+    private mutating func startBelowLeaseLevel(_ random: inout SplitMix64) {
+        startsOld = true
+        if random.chance(700) { settings.levelDelay = .milliseconds(400 + random.below(4_000)) }
+        let installs = (0..<nodeCount + spareCount).map {
+            Fault(at: 0, .install($0, level: FeatureLevel.highest.number), for: 50_000_000)
+        }
+        schedule = Schedule(installs + schedule.faults)
+    }
+
+    /// The plan as the next process of the node sees it.
+    ///
+    /// - Parameter level: The one that the node has recorded.
+    func drawn(forProcessOf node: SimNode, at level: FeatureLevel) -> Plan {
+        // Nothing protects a cluster of older binaries from different lengths.
+        guard hasOwnSettings, node.highestLevel >= .seventh else { return self }
+        var plan = self
+        plan.drawOwnSettings(&node.settingsRandom)
+        // Below this level, a restart with another length is not safe, as the manual says.
+        if level < .seventh, let length = node.leaseLength { plan.settings.leaseLength = length }
+        node.leaseLength = plan.settings.leaseLength
+        return plan
+    }
+
+    private mutating func drawOwnSettings(_ random: inout SplitMix64) {
+        settings.leaseLength = .milliseconds(random.pick(Self.leaseLengths))
+        settings.raft.electionTimeout = .milliseconds(random.pick(Self.electionTimeouts))
+        settings.raft.heartbeatInterval = settings.raft.electionTimeout / random.pick([3, 3, 6])
+        settings.gossip.probeInterval = .milliseconds(random.pick([150, 200, 250]))
+        settings.threadTimeout = .seconds(random.pick([2, 5]))
+        settings.restartWait = .seconds(random.pick([0, 1, 10]))
+        settings.autopilot.stabilizationTime = .seconds(random.pick([1, 10]))
+        settings.autopilot.deadVoterTimeout = .seconds(random.pick([1, 5]))
+        backlogByteLimit = random.pick([1, 100_000, 1 << 20])
+    }
+}

@@ -1,0 +1,143 @@
+import EmberCluster
+import Testing
+import WireCodec
+
+@testable import ClusterEngine
+
+/// Nodes differ in `--lease-ms`, and the cluster's length changes (DESIGN D5).
+@Suite struct LeaseLengthTests {
+    private static let long = Duration.seconds(10)
+    private static let short = ClusterSettings.defaultLeaseLength
+
+    /// Node 1 is the primary of all slots, and node 2 its replica. Node 0 has founded the cluster.
+    ///
+    /// - Parameter isOld: The cluster has level 6, and all binaries know level 7.
+    private func replicated(longAt nodes: Set<Int>, isOld: Bool = false) throws -> VirtualCluster {
+        let cluster = VirtualCluster(nodes: 3, seed: 1) { _, settings in
+            if isOld { settings.featureLevels.removeAll { $0 > .sixth } }
+        }
+        cluster.ownSettings = { node, settings in
+            if nodes.contains(node) { settings.leaseLength = Self.long }
+        }
+        cluster.run(for: .seconds(1))
+        for node in 0...2 { cluster.restart(node) }
+        cluster.run(for: .seconds(1))
+        for other in 1...2 { #expect(cluster.meet(0, other) != nil) }
+        let shard = try #require(cluster.state(0)?.nodes[cluster.id(1)]?.shard)
+        cluster.expectChange(.assignSlots([SlotAssignment(shard: shard, slots: .all)]))
+        cluster.expectChange(.replicate(cluster.id(2), shard, expecting: nil))
+        #expect(cluster.convergeVoters(3, standbys: 0))
+        cluster.run(for: .seconds(1))
+        let record = try #require(cluster.state(0)?.shards[shard])
+        let boot = try #require(cluster.nodes[2].engine?.boot)
+        let members = record.inSync + [InSyncMember(node: cluster.id(2), boot: boot)]
+        cluster.expectChange(.setInSync(shard, primarySince: record.primarySince, members.sorted()))
+        let position = StreamPosition(history: record.primarySince, offset: 500)
+        cluster.report = { _ in StreamReport(position: position, isComplete: true) }
+        return cluster
+    }
+
+    private func lead(_ node: Int, in cluster: VirtualCluster) {
+        if cluster.leaders != [node] { _ = cluster.call(node, .transfer(to: cluster.id(node))) }
+        #expect(cluster.run(for: .seconds(5)) { cluster.leaders == [node] })
+        cluster.run(for: .seconds(1))
+    }
+
+    /// Cuts the primary off. Its replica must serve within the limit, and never beside it.
+    private func expectFailover(
+        in cluster: VirtualCluster, within limit: Duration,
+        at location: SourceLocation = #_sourceLocation
+    ) {
+        #expect(cluster.holdsLease(1), sourceLocation: location)
+        cluster.cuts = [[0, 1], [1, 2]]
+        let isDone = cluster.run(for: limit) { cluster.holdsLease(2) }
+        #expect(isDone, "\(cluster.trace)", sourceLocation: location)
+        #expect(!cluster.holdsLease(1), "two primaries", sourceLocation: location)
+    }
+
+    @Test(arguments: [false, true], [0, 1])
+    func `a primary's own length does not outlast the leader's wait`(isOld: Bool, leader: Int)
+        throws
+    {
+        let cluster = try replicated(longAt: [1], isOld: isOld)
+        lead(leader, in: cluster)
+        // Below level 7 a new leader cannot know what its predecessor has granted.
+        expectFailover(in: cluster, within: isOld ? .seconds(13) : .seconds(4))
+    }
+
+    @Test(arguments: [0, 1])
+    func `a lowering does not shorten the leases before it`(leader: Int) throws {
+        let cluster = try replicated(longAt: [])
+        lead(leader, in: cluster)
+        cluster.expectChange(.configure(SettingsChange(leaseLength: Self.long)))
+        cluster.run(for: .seconds(1))
+        let deadline = try #require(cluster.nodes[1].engine?.leaseDeadline)
+        #expect(cluster.now.duration(to: deadline) > .seconds(8))
+        cluster.expectChange(.configure(SettingsChange(leaseLength: Self.short)))
+        cluster.run(for: .seconds(4))
+        expectFailover(in: cluster, within: .seconds(13))
+    }
+
+    @Test func `a lowering shortens failovers once the longer leases have ended`() throws {
+        let cluster = try replicated(longAt: [])
+        lead(1, in: cluster)
+        for length in [Self.long, .seconds(5), Self.short] {
+            cluster.expectChange(.configure(SettingsChange(leaseLength: length)))
+        }
+        cluster.run(for: .seconds(9))
+        #expect(cluster.state(0)?.settings.longestLease == Self.long)
+        cluster.run(for: .seconds(3))
+        #expect(cluster.state(0)?.settings.longestLease == Self.short)
+        expectFailover(in: cluster, within: .seconds(4))
+    }
+
+    @Test func `a difference is reported until the level rises, with the longest length`() throws {
+        let cluster = try replicated(longAt: [1], isOld: true)
+        lead(0, in: cluster)
+        #expect(cluster.conflict(1) == .otherLease(own: Self.long, ofLeader: Self.short))
+        #expect(cluster.conflict(0) == nil && cluster.conflict(2) == nil)
+        let change = ClusterCommand.configure(SettingsChange(leaseLength: Self.long))
+        #expect("\(String(describing: cluster.answer(0, .propose(change))))".contains("level 7"))
+        guard case .success(.levels(let survey))? = cluster.answer(2, .surveyLevels) else {
+            throw ClusterError.internal("no survey")
+        }
+        cluster.expectChange(survey.command(raisingTo: .seventh))
+        cluster.run(for: .seconds(1))
+        #expect(cluster.state(2)?.settings.leaseLength == Self.long)
+        #expect(cluster.conflict(1) == nil)
+        expectFailover(in: cluster, within: .seconds(13))
+    }
+
+    @Test func `the founder's length is the cluster's, and a slow election is reported`() {
+        let cluster = VirtualCluster(nodes: 2, seed: 2) { node, settings in
+            settings.leaseLength = .seconds(node == 0 ? 2 : 3)
+            if node == 1 { settings.raft.electionTimeout = .seconds(1) }
+        }
+        cluster.run(for: .seconds(1))
+        #expect(cluster.meet(0, 1) != nil)
+        cluster.run(for: .seconds(1))
+        #expect(cluster.nodes[1].engine?.leaseLength == .seconds(2))
+        #expect(cluster.conflict(0) == nil)
+        #expect(cluster.conflict(1) == .shortLease(.seconds(2), electionTimeout: .seconds(1)))
+    }
+
+    @Test func `a stream says the timing of its process to binaries that know it`() throws {
+        let identity = try #require(VirtualCluster(nodes: 1, seed: 3).nodes[0].engine?.peerIdentity)
+        for level in [FeatureLevel.sixth, .seventh] {
+            var reader = BusStreamReader(level: level.number)
+            reader.receive(identity.greeting)
+            while try reader.next(in: identity.cluster) != nil {}
+            #expect(reader.peer?.node == identity.node)
+            #expect(reader.peer?.timing?.leaseLength == (level == .seventh ? Self.short : nil))
+        }
+    }
+}
+
+extension VirtualCluster {
+    fileprivate func conflict(_ node: Int) -> TimingConflict? { view(node)?.condition.timingConflict }
+
+    fileprivate func restart(_ node: Int) {
+        kill(node)
+        start(node)
+    }
+}
