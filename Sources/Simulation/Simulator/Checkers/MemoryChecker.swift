@@ -10,7 +10,7 @@ import Keyspace
 /// leave a tenth of the limit free, unless the node evicts for them. W8: a node evicts only in
 /// slots that it may write, and refuses no write while it could evict.
 final class MemoryChecker: Checker {
-    /// The smallest block of a key. It gives a bound that does not depend on the store's estimate.
+    /// The smallest block of a key.
     private static let keyBytesMin = 32
     /// A write may need more memory than its request has bytes: for tables, and for a value that
     /// grows. Each partition can be beyond its share by so much.
@@ -53,9 +53,26 @@ final class MemoryChecker: Checker {
         let count = policy.isVolatile ? keyspace.expiringKeyCount() : keyspace.totalKeyCount()
         // A volatile policy evicts nothing for a write that would not fit even then.
         let missing = size - max(0, (process.memoryLimit ?? 0) - keyspace.bytesUsed())
-        let evictable = max(count * Self.keyBytesMin, keyspace.volatileByteCount(sampling: .max))
-        guard count > 0, !policy.isVolatile || evictable >= missing else { return }
+        guard count > 0, !policy.isVolatile || expiringByteCount(of: process) >= missing else {
+            return
+        }
         world.fail("W8", "n\(node.index) refuses \(size) bytes, and could evict \(count) keys")
+    }
+
+    /// The least memory of the keys with an expiry time, from what a client can see of them: their
+    /// number, and the names and lengths of the strings.
+    private func expiringByteCount(of process: SimProcess) -> Int {
+        let keyspace = process.keyspace
+        let keys = History.watchedSlots.flatMap {
+            keyspace.keys(in: $0, from: 0, limit: 1 << 20, byteLimit: 1 << 30).keys
+        }
+        return keys.reduce(keyspace.expiringKeyCount() * Self.keyBytesMin) { sum, key in
+            // A key has an expiry time if it is gone at the end of time.
+            guard let value = keyspace.describe(key, now: .min), value.type == .string,
+                keyspace.describe(key, now: .max) == nil
+            else { return sum }
+            return sum + max(0, key.count + value.length - Self.keyBytesMin)
+        }
     }
 
     func evicted(_ key: [UInt8], by node: SimNode, in world: World) {
