@@ -16,6 +16,13 @@ extension ClusterState {
         newcomer.predecessors.compactMap { nodes[$0] }.filter { $0.address == .none }
     }
 
+    /// The shards without slots whose primaries are newcomers. Such a node may still become a
+    /// replica, so it gets slots only if somebody names it.
+    package var provisionalShards: Set<ShardID> {
+        let waiting = shards.filter { formation.newcomers[$0.primary] != nil }
+        return Set(waiting.map(\.id).filter { slots.slots(of: $0).isEmpty })
+    }
+
     /// Whether an operator has removed the node. A join that it has cancelled itself leaves a
     /// tombstone too, but then it is still a newcomer.
     package func hasExpelled(_ id: NodeID) -> Bool {

@@ -81,9 +81,9 @@ extension ClusterView {
             return .handOver(FailoverOrder(shard: shard.id, mode: .graceful))
         }
         // The other shards keep what they have.
-        let moves = state.balancingPlan(
-            excluding: [shard.id], leaving: absentShards.union(state.emptiedShards)
-        ).moves.filter { $0.source == shard.id }
+        let untouched = absentShards.union(state.emptiedShards).union(state.provisionalShards)
+        let moves = state.balancingPlan(excluding: [shard.id], leaving: untouched)
+            .moves.filter { $0.source == shard.id }
         guard !moves.isEmpty else {
             throw .blocked([
                 Blocker(

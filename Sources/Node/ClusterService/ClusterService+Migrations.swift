@@ -72,7 +72,8 @@ extension ClusterService {
         if let shard = leaving.intersection(absent).min() {
             throw .notReady("the primary of shard \(shard) does not answer")
         }
-        let takers = state.shards.filter { !excluded.union(absent).contains($0.id) }
+        let untouched = absent.union(state.provisionalShards.subtracting(weights.keys))
+        let takers = state.shards.filter { !excluded.union(untouched).contains($0.id) }
         guard takers.contains(where: { weights[$0.id] != 0 }) else {
             throw .blocked([
                 Blocker(
@@ -91,13 +92,13 @@ extension ClusterService {
                         + "the strategy slots while it runs an older version")
             }
             return state.balancingPlan(
-                by: load, weights: weights, excluding: excluded, leaving: absent,
+                by: load, weights: weights, excluding: excluded, leaving: untouched,
                 tolerance: tolerance
             ).draining(leaving)
         }
         func balance(_ state: ClusterState) -> MigrationPlan {
             state.balancingPlan(
-                weights: weights, excluding: excluded, leaving: absent, tolerance: tolerance)
+                weights: weights, excluding: excluded, leaving: untouched, tolerance: tolerance)
         }
         let plan = balance(state).draining(leaving)
         if let running = state.migration(to: state.shards.map(\.id)) {

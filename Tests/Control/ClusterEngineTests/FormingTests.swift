@@ -150,6 +150,90 @@ import Testing
         #expect(cluster.state(0)?.shards[shard.id]?.replicas == shard.replicas)
     }
 
+    /// A formed cluster, and a shard without slots whose first node is the primary. No failover
+    /// happens by itself.
+    private func grown(replicas: Int) -> (cluster: VirtualCluster, shard: [Int]) {
+        let cluster = formed(3 * (replicas + 1), replicas: replicas)
+        let shard = (0...replicas).map { _ in
+            let node = cluster.addNode()
+            #expect(cluster.runUntilPlaced([node]))
+            return node
+        }
+        _ = cluster.answer(0, .propose(.configure(SettingsChange(failsOver: false))))
+        return (cluster, shard)
+    }
+
+    @Test(arguments: ["slots", "failover"])
+    func `a shard stays whole whatever comes between the moves of its replicas`(event: String)
+        throws
+    {
+        let (cluster, members) = grown(replicas: 2)
+        let former = try #require(cluster.state(0)?.nodes[cluster.id(members[0])])
+        cluster.wipe(members[0])
+        let id = cluster.id(members[0])
+        let isSplit = cluster.run(for: .seconds(30)) {
+            cluster.state(0)?.shards[former.shard]?.replicas.count == 1
+        }
+        var state = try #require(isSplit ? cluster.state(0) : nil)
+        var index = state.revision + 1_000
+        func apply(_ command: ClusterCommand) {
+            index += 1
+            #expect(state.apply(command, at: index) == .changed, "\(command)")
+        }
+        let old = try #require(state.shards[former.shard])
+        if event == "slots" {
+            let slot = try #require(HashSlot(0))
+            let owner = try #require(state.slots.owner(of: slot))
+            let own = try #require(state.nodes[id]).shard
+            apply(.unassignSlots(SlotSet(slot), from: owner))
+            apply(.releaseSlots(owner, upTo: index))
+            apply(.assignSlots([SlotAssignment(shard: own, slots: SlotSet(slot))]))
+        } else {
+            apply(.failOver(Self.takeover(of: old)))
+        }
+        let alive = Set(state.nodes.map(\.id)).subtracting([former.id])
+        for _ in 0..<4 {
+            if let next = NewcomerPlan(state: state, alive: alive).commands.first { apply(next) }
+        }
+        #expect(Set(members.map { state.nodes[cluster.id($0)]?.shard }).count == 1)
+    }
+
+    private static func takeover(of shard: Shard) -> Failover {
+        let account = FailoverAccount(
+            mode: .unsafe, cause: .requested, fence: .expired, candidates: [], beganAt: 0)
+        return Failover(
+            shard: shard.id, primarySince: shard.primarySince,
+            successor: NodeProcess(id: shard.replicas[0], boot: 1, place: .unknown),
+            inSync: [InSyncMember(node: shard.replicas[0], boot: 1)], account: account)
+    }
+
+    @Test func `a wiped replica names the primary that it waits for, and a way on`() {
+        let (cluster, members) = grown(replicas: 1)
+        let former = cluster.id(members[1])
+        cluster.kill(members[0])
+        cluster.wipe(members[1])
+        cluster.run(for: .seconds(10))
+        let text = "node \(cluster.id(members[0]).short), is down, so start it"
+        #expect(cluster.obstacle(members[1])?.contains(text) == true, "\(cluster.trace)")
+        #expect(cluster.obstacle(members[1])?.hasSuffix("remove member \(former.short)") == true)
+        _ = cluster.answer(0, .propose(.removeNode(former)))
+        #expect(cluster.runUntilPlaced([members[1]]))
+    }
+
+    @Test func `a member with a long lease keeps wiped founders from making a second cluster`() {
+        var settings = Self.settings(1)
+        settings.forming.graceTime = FormingSettings().graceTime
+        let cluster = VirtualCluster(nodes: 2, seed: 8, settings: settings) { node, settings in
+            guard node == 1 else { return }
+            settings.leaseLength = .seconds(30)
+            settings.raft.electionTimeout = .seconds(10)
+        }
+        #expect(cluster.runUntilPlaced(0..<2))
+        cluster.wipe(0)
+        cluster.run(for: .seconds(10))
+        #expect(cluster.state(0)?.isBlank == true, "\(cluster.trace)")
+    }
+
     @Test func `a node without a token file does not join closed ones`() {
         let cluster = formed(1, replicas: 0)
         cluster.nodes[0].engine?.posture = .closedByFile

@@ -38,7 +38,7 @@ import WireCodec
     }
 
     private func lead(_ node: Int, in cluster: VirtualCluster) {
-        if cluster.leaders != [node] { _ = cluster.call(node, .transfer(to: cluster.id(node))) }
+        if cluster.leaders != [node] { _ = cluster.call(node, .transferLeadership(to: cluster.id(node))) }
         #expect(cluster.run(for: .seconds(5)) { cluster.leaders == [node] })
         cluster.run(for: .seconds(1))
     }

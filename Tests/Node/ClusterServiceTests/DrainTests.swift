@@ -39,6 +39,22 @@ import Testing
         #expect(plan.blockers.isEmpty)
     }
 
+    @Test func `a node that waits for its role gets no slots unless it is named`() async throws {
+        var draft = ViewDraft.two
+        draft.apply(.raiseLevel(.highest, seen: draft.applied))
+        draft.apply(
+            .formation(.enroll(Newcomer(id: node(3), address: address(3), replicasPerShard: 1))))
+        draft.apply(
+            .addNode(NodeAdmission(id: node(3), address: address(3), slots: SlotSet(), nonce: 1)))
+        let control = ScriptedControl(draft)
+        let view = control.published.view
+        let waiting = try #require(view.state.nodes[node(3)]).shard
+        #expect(try ClusterService.balance(excluding: [], in: view).moves.isEmpty)
+        let named = try ClusterService.balance(by: [waiting: 1], excluding: [], in: view)
+        #expect(Set(named.moves.map(\.target)) == [waiting])
+        #expect(try moves(await drain(2, control)).map(\.target) == [shard(1)])
+    }
+
     @Test func `a repeated request has its first answer`() async throws {
         let control = ScriptedControl(three)
         let job = try await drain(2, control, key: "k")

@@ -64,7 +64,7 @@ extension ClusterEngine {
         return switch formationStage {
         case .blank, .decided: founders.obstacle
         case .gathering: gatheringObstacle
-        case .formed: state.formation.newcomers[local.id].map { NewcomerPlan.text(of: $0, state) }
+        case .formed: state.formation.newcomers[local.id].map { newcomerPlan.text(of: $0) }
         case .starting, .joining, .hasUsers: formationStage.obstacle.map { "this node \($0)" }
         // A removed node stays out, and waits for nothing.
         case .removed: nil

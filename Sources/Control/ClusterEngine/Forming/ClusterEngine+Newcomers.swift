@@ -6,12 +6,15 @@ import GossipProtocol
 import RaftConsensus
 
 extension ClusterEngine {
+    var newcomerPlan: NewcomerPlan {
+        NewcomerPlan(state: state, alive: Set(state.nodes.map(\.id).filter { isAlive($0) }))
+    }
+
     /// - Returns: Whether a change was proposed.
     mutating func placeNewcomers(at now: Instant) -> Bool {
         guard !state.formation.newcomers.isEmpty || state.awaitsFounders else { return false }
         clock.wake(by: now.advanced(by: EngineClock.idleInterval.lowerBound))
-        let alive = Set(state.nodes.map(\.id).filter { isAlive($0) })
-        var commands = NewcomerPlan(state: state, alive: alive).commands
+        var commands = newcomerPlan.commands
         if let layout { commands.append(.formation(.layOut(layout))) }
         // A removal that waits for the autopilot must not hold up the other controllers.
         for command in commands where !mustYieldVote(command, at: now) {

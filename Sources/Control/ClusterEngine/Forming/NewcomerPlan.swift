@@ -42,12 +42,17 @@ struct NewcomerPlan {
     }
 
     /// Why the newcomer does not have its role yet, as a clause.
-    static func text(of newcomer: Newcomer, _ state: ClusterState) -> String {
+    func text(of newcomer: Newcomer) -> String {
         guard let former = state.predecessors(of: newcomer).first,
             let shard = state.shards[former.shard]
         else { return "this node has joined, and waits for its role" }
         let text = "this node replaces member \(former.id.short), which has lost its disk"
-        guard state.nodes[shard.primary]?.address == NodeAddress.none else { return text }
+        guard isReplaced(shard.primary) else {
+            guard !alive.contains(shard.primary) else { return text }
+            let advice = serving.contains(shard.id) ? "" : ", or remove member \(former.id.short)"
+            return "\(text); the primary of shard \(shard.id), node \(shard.primary.short), is "
+                + "down, so start it, even with an empty disk\(advice)"
+        }
         let hasCopy = shard.inSync.contains { state.nodes[$0.node]?.address != NodeAddress.none }
         return hasCopy
             ? "\(text); a replica must take shard \(shard.id) over first"
@@ -71,14 +76,7 @@ struct NewcomerPlan {
         of node: ClusterNode, replacing predecessors: [ClusterNode]
     ) -> ClusterCommand? {
         guard let former = predecessors.first else { return .formation(.finish(node.id)) }
-        // No failover may be possible there. The replicas keep the keys of unassigned slots, which
-        // their shard can get back; otherwise they have none to serve.
-        if state.slots.isComplete, let old = emptyShard(of: former),
-            let replica = old.replicas.first,
-            let own = emptyShard(of: node), isOpen(own)
-        {
-            return .replicate(replica, own.id, expecting: own.epoch)
-        }
+        if let command = reunion(of: node, replacing: former) { return command }
         if isSpare(node) {
             guard let shard = state.shards[former.shard], isOpen(shard) else { return nil }
             return .replicate(node.id, shard.id, expecting: shard.epoch)
@@ -94,6 +92,23 @@ struct NewcomerPlan {
         guard state.shards[node.shard]?.isInSync(anyOf: [node.id]) == true else { return nil }
         let removable = predecessors.first { state.removalBlockers(of: $0).isEmpty }
         return removable.map { .removeNode($0.id) } ?? .formation(.finish(node.id))
+    }
+
+    /// Moves a replica, so that the members of a shard without slots end in one shard again.
+    private func reunion(of node: ClusterNode, replacing former: ClusterNode) -> ClusterCommand? {
+        // The replicas keep the keys of unassigned slots, which their shard can get back. Otherwise
+        // they have none to serve.
+        guard state.slots.isComplete, let old = state.shards[former.shard], isEmpty(old),
+            let own = state.shards[node.shard], own.id != old.id
+        else { return nil }
+        // No failover may be possible there, so the replicas come to the newcomer.
+        if old.primary == former.id {
+            guard own.primary == node.id || isEmpty(own), isOpen(own) else { return nil }
+            return old.replicas.first.map { .replicate($0, own.id, expecting: own.epoch) }
+        }
+        // One of them has taken over after all, so those that have come go back.
+        guard emptyShard(of: node) != nil, isOpen(old) else { return nil }
+        return own.replicas.first.map { .replicate($0, old.id, expecting: old.epoch) }
     }
 
     // MARK: Growing
@@ -128,10 +143,11 @@ struct NewcomerPlan {
 
     /// The shard of which the node is the primary, if it has no slots and is not getting any.
     private func emptyShard(of node: ClusterNode) -> Shard? {
-        guard let shard = state.shards[node.shard], shard.primary == node.id,
-            !serving.contains(shard.id), state.migration(to: [shard.id]) == nil
-        else { return nil }
-        return shard
+        state.shards[node.shard].flatMap { $0.primary == node.id && isEmpty($0) ? $0 : nil }
+    }
+
+    private func isEmpty(_ shard: Shard) -> Bool {
+        !serving.contains(shard.id) && state.migration(to: [shard.id]) == nil
     }
 
     private func isSpare(_ node: ClusterNode) -> Bool {
