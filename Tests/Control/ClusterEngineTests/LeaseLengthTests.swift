@@ -38,7 +38,9 @@ import WireCodec
     }
 
     private func lead(_ node: Int, in cluster: VirtualCluster) {
-        if cluster.leaders != [node] { _ = cluster.call(node, .transferLeadership(to: cluster.id(node))) }
+        if cluster.leaders != [node] {
+            _ = cluster.call(node, .transferLeadership(to: cluster.id(node)))
+        }
         #expect(cluster.run(for: .seconds(5)) { cluster.leaders == [node] })
         cluster.run(for: .seconds(1))
     }
@@ -134,7 +136,9 @@ import WireCodec
 }
 
 extension VirtualCluster {
-    fileprivate func conflict(_ node: Int) -> TimingConflict? { view(node)?.condition.timingConflict }
+    fileprivate func conflict(_ node: Int) -> TimingConflict? {
+        view(node)?.condition.timingConflict
+    }
 
     fileprivate func restart(_ node: Int) {
         kill(node)

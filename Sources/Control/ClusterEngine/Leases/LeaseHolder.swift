@@ -104,7 +104,8 @@ struct LeaseHolder: Sendable {
         lease = (request.key, max(deadline(for: key), end))
         self.length = length
         longest = max(longest, length)
-        nextRequest = min(nextRequest, lastRequest.advanced(by: interval + .milliseconds(Self.tolerance)))
+        nextRequest = min(
+            nextRequest, lastRequest.advanced(by: interval + .milliseconds(Self.tolerance)))
         return true
     }
 

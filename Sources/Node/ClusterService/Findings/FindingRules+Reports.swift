@@ -76,7 +76,8 @@ extension FindingRules {
         case .inSync, .takesWrites: true
         case .formed: !state.waitingNewcomers.isEmpty || view.condition.notFormed != nil
         case .leaderKnown, .lease: view.raft.leader == nil
-        default: check == Self.credentialsCheck || Self.timingCodes.contains { $0.rawValue == check }
+        default:
+            check == Self.credentialsCheck || Self.timingCodes.contains { $0.rawValue == check }
         }
     }
 

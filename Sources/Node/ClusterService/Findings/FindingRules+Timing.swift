@@ -16,7 +16,8 @@ extension FindingRules {
             guard code == .leaseMismatch else {
                 return Finding(
                     code, of: subject, evidence,
-                    remedy: "raise lease_ms, or restart the node with a lower --election-timeout-ms",
+                    remedy:
+                        "raise lease_ms, or restart the node with a lower --election-timeout-ms",
                     [.shell("emberctl config set lease_ms=MILLISECONDS")])
             }
             return Finding(

@@ -55,7 +55,8 @@ extension World {
     /// their primaries.
     func expectService(within limit: Int64) {
         guard plan.replicaCount > 0, violation == nil else { return }
-        expectPrimaries(within: limit + (plan.longestLease - plan.settings.leaseLength).wholeNanoseconds)
+        expectPrimaries(
+            within: limit + (plan.longestLease - plan.settings.leaseLength).wholeNanoseconds)
         // A copy that has failed several times is begun again after a minute.
         run(for: 100_000_000_000) { [self] in
             unshared.isEmpty && differences(of: isElsewhere).isEmpty

@@ -179,7 +179,8 @@ struct LeaseMachineTests {
         #expect(granter.canWait, "it renews its lease")
         granter.began(ReadToken(1))
         let next = LeaseGranter.Request(
-            id: 3, key: LeaseKey(of: shard, boot: 2), lease: request(3).lease, peer: nil, length: length)
+            id: 3, key: LeaseKey(of: shard, boot: 2), lease: request(3).lease, peer: nil,
+            length: length)
         _ = granter.add(next, at: after(3))
         #expect(!granter.canWait, "the round that is under way must end soon")
     }
