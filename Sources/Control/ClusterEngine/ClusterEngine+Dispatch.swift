@@ -14,7 +14,11 @@ extension ClusterEngine {
         if Mutant.tombstoneIgnored.isPlanted { removal = nil }
         if let removal, state.nodes[peer.node] == nil, !message.isOfMember(laterThan: removal) {
             if Mutant.tombstoneNotSent.isPlanted { return }
-            return outbox.send(.removed(removal), to: peer.address)
+            // A member that has taken the address over may get this. It ignores a revision that is
+            // not after its own admission.
+            let successor = state.holder(of: peer.address, but: peer.node)
+            let revision = min(removal, successor?.raftID ?? removal)
+            return outbox.send(.removed(revision), to: peer.address)
         }
         // A founder polls itself too, to find its place in the list.
         if message.isOfForming { return dispatchForeign(message, from: peer, at: now) }

@@ -17,7 +17,7 @@ package enum BusMessage: Equatable, Sendable {
     /// Are you there? Asked when datagrams went unanswered.
     case streamPing(UInt64)
     case streamPong(UInt64)
-    /// The receiver was removed from the sender's cluster at this revision.
+    /// The receiver was removed from the sender's cluster, if it was admitted before this revision.
     case removed(Revision)
 }
 

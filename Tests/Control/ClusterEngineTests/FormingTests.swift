@@ -1,5 +1,7 @@
 import EmberCluster
+import RaftConsensus
 import Testing
+import WireCodec
 
 @testable import ClusterEngine
 
@@ -232,6 +234,20 @@ import Testing
         cluster.wipe(0)
         cluster.run(for: .seconds(10))
         #expect(cluster.state(0)?.isBlank == true, "\(cluster.trace)")
+    }
+
+    @Test func `a replacement does not take its predecessor's removal for its own`() throws {
+        let cluster = formed(6, replicas: 1)
+        let state = try #require(cluster.state(0))
+        let node = try #require((1..<6).first { state.role(of: cluster.id($0)) == .replica })
+        let former = try #require(cluster.nodes[node].engine?.peerIdentity)
+        cluster.wipe(node)
+        #expect(cluster.run(for: .seconds(20)) { cluster.state(node)?.role(of: cluster.id(node)) == .replica })
+        _ = cluster.answer(0, .propose(.removeNode(former.node)))
+        #expect(cluster.run(for: .seconds(5)) { cluster.state(0)?.nodes[former.node] == nil })
+        cluster.deliver(.streamPing(1), to: 0, from: former)
+        cluster.run(for: .seconds(1))
+        #expect(cluster.nodes[node].disk.identity.cluster == state.id)
     }
 
     @Test func `a node without a token file does not join closed ones`() {

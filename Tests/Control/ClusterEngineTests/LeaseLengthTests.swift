@@ -1,4 +1,5 @@
 import EmberCluster
+import RaftConsensus
 import Testing
 import WireCodec
 

@@ -24,6 +24,7 @@ extension World {
         network.unblockAll()
         stopOneCoordinator()
         for node in nodes { heal(node) }
+        releaseRemovedFounders()
         isWorkloadOver = true
         expectFormedCluster()
         if violation == nil { for checker in checkers { checker.finished(in: self) } }
@@ -132,6 +133,20 @@ extension World {
         for node in nodes where changed >> UInt64(node.index) & 1 == 1 {
             // The runtime closes the streams to a name that has another address.
             node.process?.renewStreams(to: nodes[0].address)
+        }
+    }
+
+    /// When all members have lost their disks, a removed founder blocks a new founding. The
+    /// operator empties its data directory, as the message of the other founders asks.
+    private func releaseRemovedFounders() {
+        // A member that has just started has applied nothing yet.
+        guard !removals.isEmpty, !run(for: 2_000_000_000, until: { [self] in foundedCluster != nil })
+        else { return }
+        for node in nodes.prefix(plan.nodeCount) {
+            guard let id = node.identity?.node, removals.contains(id) else { continue }
+            end(node, .killed)
+            node.replaceDisk()
+            start(node)
         }
     }
 
