@@ -242,7 +242,10 @@ import WireCodec
         let node = try #require((1..<6).first { state.role(of: cluster.id($0)) == .replica })
         let former = try #require(cluster.nodes[node].engine?.peerIdentity)
         cluster.wipe(node)
-        #expect(cluster.run(for: .seconds(20)) { cluster.state(node)?.role(of: cluster.id(node)) == .replica })
+        #expect(
+            cluster.run(for: .seconds(20)) {
+                cluster.state(node)?.role(of: cluster.id(node)) == .replica
+            })
         _ = cluster.answer(0, .propose(.removeNode(former.node)))
         #expect(cluster.run(for: .seconds(5)) { cluster.state(0)?.nodes[former.node] == nil })
         cluster.deliver(.streamPing(1), to: 0, from: former)

@@ -244,7 +244,7 @@ extension EmbeddedKeyspace {
 
     /// The memory of dropped keys and of keys with an expiry time. It is estimated from up to
     /// `sampleLimit` of the latter in each partition, and rounded down.
-    private func volatileByteCount(sampling sampleLimit: Int) -> Int {
+    package func volatileByteCount(sampling sampleLimit: Int) -> Int {
         var total = 0
         forEachPartition { total += $0.volatileByteCount(sampling: sampleLimit) }
         return total

@@ -7,7 +7,7 @@ import GossipProtocol
 import RaftConsensus
 
 extension Plan {
-    /// In milliseconds, ascending. The shortest is less than three of the longest election timeouts.
+    /// In milliseconds, ascending. The shortest is too short for some of the election timeouts.
     private static let leaseLengths = [600, 1_500, 4_000]
     private static let electionTimeouts = [150, 300, 450]
 

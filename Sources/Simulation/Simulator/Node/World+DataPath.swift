@@ -146,7 +146,7 @@ extension World {
     ) {
         process.keyDisk?.commit()
         guard node.process === process else { return answer(written.request, .closed) }
-        if isSynchronous || hasPromises || persistence == .always {
+        if isSynchronous || hasPromises || process.keyDisk?.flushing == .always {
             return hold(written, since: primarySince, at: node, process)
         }
         guard flushRandom.chance(10) else { return flush(written, of: node) }

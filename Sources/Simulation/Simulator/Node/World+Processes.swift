@@ -43,7 +43,10 @@ extension World {
                 stored, engine: engine, store: store, seed: node.random.next(),
                 plan: plan, dataThread: SimDataThread(of: node, in: self)
             ) { keys throws(KeyLogError) in
-                guard let persistence else { return nil }
+                guard var persistence else { return nil }
+                if plan.hasOwnSettings {
+                    persistence = node.settingsRandom.pick(PersistenceStatus.Flushing.allCases)
+                }
                 node.volume.keys.capacity = plan.keyDiskByteCount
                 return try SimKeyLogThread(persistence, for: keys, of: node, in: self)
             }

@@ -140,7 +140,8 @@ extension World {
     /// operator empties its data directory, as the message of the other founders asks.
     private func releaseRemovedFounders() {
         // A member that has just started has applied nothing yet.
-        guard !removals.isEmpty, !run(for: 2_000_000_000, until: { [self] in foundedCluster != nil })
+        guard !removals.isEmpty,
+            !run(for: 2_000_000_000, until: { [self] in foundedCluster != nil })
         else { return }
         for node in nodes.prefix(plan.nodeCount) {
             guard let id = node.identity?.node, removals.contains(id) else { continue }
