@@ -87,11 +87,11 @@ import Testing
     }
 
     private func recover(
-        from disk: FileDisk, acceptsLoss: Bool = false
+        from disk: FileDisk, skip: ((SkippedEffects) -> Void)? = nil
     ) throws(KeyLogError) -> Store {
         let store = Self.store()
         store.keyspace.takeRecovered(in: nil)
-        _ = try store.recover(from: disk, Self.settings, acceptsLoss: acceptsLoss) { false }
+        _ = try store.recover(from: disk, Self.settings, skip: skip, isEnded: { false })
         return store
     }
 
@@ -196,7 +196,11 @@ import Testing
             let error = #expect(throws: KeyLogError.self) { _ = try recover(from: disk) }
             #expect(error?.description.contains("index out of range") == true)
         }
-        #expect(try recover(from: disk, acceptsLoss: isFault).keyspace.storedKeyCount() == 3)
+        var skipped: [String] = []
+        let store = try recover(from: disk) { skipped = $0.descriptions }
+        #expect(store.keyspace.storedKeyCount() == 3)
+        let description = "lset in slot \(keySlot(key)): ERR index out of range"
+        #expect(skipped == (isFault ? [description] : []))
     }
 
     @Test func `a recovery that nobody needs ends`() throws {
@@ -207,10 +211,10 @@ import Testing
         try writer.fill(1_000, using: &generator)
         var count = 0
         #expect(throws: KeyLogError.self) {
-            _ = try Self.store().recover(from: disk, Self.settings) {
+            _ = try Self.store().recover(from: disk, Self.settings, isEnded: {
                 count += 1
                 return count == 50
-            }
+            })
         }
         #expect(count == 50)
     }

@@ -29,6 +29,28 @@ package enum ExpectedFailures: Hashable, Sendable {
     }
 }
 
+/// The effects that have failed and were skipped, because an operator wanted that.
+package struct SkippedEffects: Hashable, Sendable {
+    /// So many are described. A file may have millions.
+    package static let descriptionLimit = 100
+
+    package private(set) var count = 0
+    /// Command, slot and error of the first ones. Keys and values may be secrets.
+    package private(set) var descriptions: [String] = []
+
+    package init() {}
+
+    fileprivate mutating func add(_ description: @autoclosure () -> String) {
+        count += 1
+        if descriptions.count < Self.descriptionLimit { descriptions.append(description()) }
+    }
+
+    package mutating func merge(_ other: SkippedEffects) {
+        count += other.count
+        descriptions += other.descriptions.prefix(Self.descriptionLimit - descriptions.count)
+    }
+}
+
 /// Executes effects of another store: on a replica, from a file, at the target of a migration.
 ///
 /// Owner: who reads the stream.
@@ -47,7 +69,11 @@ package struct EffectReader: ~Copyable {
     /// Of the present call.
     private var expected = ExpectedFailures.never
 
-    package init() {}
+    /// Nil if an effect that fails ends the stream.
+    package private(set) var skipped: SkippedEffects?
+
+    /// - Parameter skipsFailures: Whether to go on behind an effect that fails.
+    package init(skipsFailures: Bool = false) { skipped = skipsFailures ? SkippedEffects() : nil }
 
     /// Executes all units that `stream` holds to their end. Those who read the keyspace see each
     /// unit whole or not at all.
@@ -140,11 +166,16 @@ package struct EffectReader: ~Copyable {
     }
 
     /// The store's error reply to the last command; nil if it was executed, or may fail.
-    private func refusal(of command: CommandID, in slot: HashSlot) -> String? {
+    private mutating func refusal(of command: CommandID, in slot: HashSlot) -> String? {
         guard reply.bytes.first == UInt8(ascii: "-"), !expected.include(command, in: slot) else {
             return nil
         }
-        return String(decoding: reply.bytes.dropFirst().dropLast(2), as: UTF8.self)
+        let error = String(decoding: reply.bytes.dropFirst().dropLast(2), as: UTF8.self)
+        guard skipped != nil else { return error }
+        // Some errors go on to quote a key.
+        let cause = error.prefix { $0 != "'" }
+        skipped?.add("\(CommandTable.standard[command].fullName) in slot \(slot): \(cause)")
+        return nil
     }
 
     /// Whether all commands can be read, and are of this slot.

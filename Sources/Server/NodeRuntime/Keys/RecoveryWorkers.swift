@@ -13,25 +13,26 @@ extension ReplicatedStore where Partitions: Sendable {
     /// - Parameters:
     ///   - writer: Describes this process in the files, for the next recovery.
     ///   - acceptsLoss: Whether the operator wants what is left of damaged files to be served.
-    ///     Effects that fail are skipped then.
+    ///   - skip: Gets the effects that have failed. Nil: such an effect ends the recovery.
     ///   - isEnded: Whether nobody needs the keys any more.
     /// - Throws: ``KeyLogError``. If an effect cannot be executed, it names the file, and an offset
     ///   that may be some records behind the effect.
     func recover<Storage: Disk>(
         from disk: Storage, _ settings: KeyLogSettings, as writer: JournalWriter? = nil,
-        acceptsLoss: Bool = false, isEnded: () -> Bool
+        acceptsLoss: Bool = false, skip: ((SkippedEffects) -> Void)? = nil, isEnded: () -> Bool
     ) throws(KeyLogError) -> RecoveredKeyLog<Storage> {
-        let workers = RecoveryWorkers(keyspace)
+        let workers = RecoveryWorkers(keyspace, skipsFailures: skip != nil)
         defer { workers.end() }
         let recovered = try KeyLog.recover(on: disk, settings: settings, acceptsLoss: acceptsLoss) {
             kind, body throws(LinkEnd) in
             if isEnded() { throw .roleChanged }
             try recover(kind, body) { units, failures throws(LinkEnd) in
-                try workers.execute(units, ignoring: acceptsLoss ? .fromSlot(0) : failures)
+                try workers.execute(units, ignoring: failures)
             }
         } endFile: { () throws(LinkEnd) in
             try workers.finish()
         }
+        skip?(workers.skipped)
         endRecovery(as: writer, lacking: recovered.loss, acceptsLoss: acceptsLoss)
         return recovered
     }
@@ -48,11 +49,17 @@ private final class RecoveryWorkers<Partitions: PartitionAccess & Sendable> {
 
     private let keyspace: EmbeddedKeyspace<Partitions>
     private let workers: [RecoveryWorker]
-    private var reader = EffectReader()
+    private var reader: EffectReader
 
-    init(_ keyspace: EmbeddedKeyspace<Partitions>) {
+    init(_ keyspace: EmbeddedKeyspace<Partitions>, skipsFailures: Bool) {
         self.keyspace = keyspace
-        workers = (0..<Self.count).map { _ in RecoveryWorker(keyspace) }
+        reader = EffectReader(skipsFailures: skipsFailures)
+        workers = (0..<Self.count).map { _ in RecoveryWorker(keyspace, skipsFailures: skipsFailures) }
+    }
+
+    /// Read this after ``finish()``.
+    var skipped: SkippedEffects {
+        workers.compactMap(\.skipped).reduce(into: reader.skipped ?? SkippedEffects()) { $0.merge($1) }
     }
 
     /// Has the whole units executed, now or later. An error may be that of an earlier call.
@@ -131,12 +138,13 @@ private final class RecoveryWorker: @unchecked Sendable {
     /// The units that the thread executes. An empty batch ends the thread.
     private var batch = UnitBatch()
     private var failure: LinkEnd?
+    private(set) var skipped: SkippedEffects?
 
     private var next = UnitBatch()
     private var thread: pthread_t?
 
-    init(_ keyspace: EmbeddedKeyspace<some PartitionAccess & Sendable>) {
-        thread = startThread { self.run(keyspace) }
+    init(_ keyspace: EmbeddedKeyspace<some PartitionAccess & Sendable>, skipsFailures: Bool) {
+        thread = startThread { self.run(keyspace, skipsFailures: skipsFailures) }
     }
 
     func add(_ unit: UnsafeRawBufferPointer, ignoring failures: ExpectedFailures) throws(LinkEnd) {
@@ -166,8 +174,8 @@ private final class RecoveryWorker: @unchecked Sendable {
         if let thread { pthread_join(thread, nil) }
     }
 
-    private func run(_ keyspace: EmbeddedKeyspace<some PartitionAccess>) {
-        var reader = EffectReader()
+    private func run(_ keyspace: EmbeddedKeyspace<some PartitionAccess>, skipsFailures: Bool) {
+        var reader = EffectReader(skipsFailures: skipsFailures)
         var isEnded = false
         while !isEnded {
             isBusy.lock(whenValue: true)
@@ -177,6 +185,7 @@ private final class RecoveryWorker: @unchecked Sendable {
             } catch {
                 failure = error
             }
+            skipped = reader.skipped
             batch.removeAll()
             isBusy.unlock(withValue: false)
         }
