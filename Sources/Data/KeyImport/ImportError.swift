@@ -13,6 +13,8 @@ package enum ImportError: Error, Hashable, Sendable {
     /// The string at this offset is longer than this cluster stores.
     case tooLarge(offset: Int)
     case wrongChecksum
+    /// A value cannot be decoded, although the bytes around it can.
+    case malformedValue
     /// The files of an upload have another number of keys than its client has announced.
     case wrongKeyCount(Int, announced: Int)
     /// The source does not speak the protocol of Redis.
@@ -53,6 +55,7 @@ extension ImportError: CustomStringConvertible {
         case .tooLarge(let offset):
             "the RDB file has a string of more than 512 MiB at byte \(offset)"
         case .wrongChecksum: "the checksum of the RDB file is wrong"
+        case .malformedValue: "the source has a value that is damaged; use another copy of it"
         case .wrongKeyCount(let count, let announced):
             "the upload has \(count) keys, and \(announced) were announced"
         case .protocolBroken: "the source does not answer like a Redis server"
@@ -61,7 +64,10 @@ extension ImportError: CustomStringConvertible {
         case .refused(let reason): "the source refuses: \(reason)"
         case .interrupted(let reason): reason
         case .busy(let reason): "the source is busy: \(reason)"
-        case .emptied: "the source has lost most of its keys, so the cluster keeps its copy"
+        case .emptied: 
+            "the source has lost most of its keys, so the cluster keeps its copy; cancel the "
+                + "import to keep it for good, or send FLUSHALL to each primary of this cluster "
+                + "to follow the source again"
         case .historyLost: "the source has forgotten what it did while the connection was broken"
         case .leavesOut(let thing):
             "the source has \(thing), which this cluster does not store; "

@@ -60,7 +60,7 @@ package struct ImportSurvey: Hashable, Sendable {
             let size = value.type == .string ? value.bytes.count : key.valueByteCount(ifAbove: 0)
             return count(key.name, valueByteCount: size ?? 0)
         }
-        if blockers.isEmpty { blockers.append(.notTaken("the file has a malformed value")) }
+        if blockers.isEmpty { blockers.append(.malformedValue) }
     }
 
     /// Notes a key that is no string, by the replies to `TYPE` and `MEMORY USAGE`.

@@ -241,7 +241,7 @@ extension ImportError {
         case .notTaken where isOfUpload: .unsupported("\(self)")
         case .notReached(let address, _): .unreachable(address: "\(address)")
         case .notTaken, .historyLost, .busy, .emptied, .interrupted: .notReady("\(self)")
-        case .notRDB, .unknownVersion, .damaged, .wrongChecksum, .protocolBroken, .refused,
+        case .notRDB, .unknownVersion, .damaged, .wrongChecksum, .malformedValue, .protocolBroken, .refused,
             .wrongKeyCount, .unknownRecord, .tooLarge, .leavesOut, .noMemory, .notEmpty, .noFile:
             .unsupported("\(self)")
         }

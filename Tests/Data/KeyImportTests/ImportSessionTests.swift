@@ -74,10 +74,10 @@ import Testing
         #expect(writer.reset("closed").count == 1)
     }
 
-    /// The replies are those to DEL, APPEND, PEXPIREAT and twice PERSIST.
+    /// The replies are those to DEL, APPEND and twice EXPIRE.
     @Test(arguments: [
-        ("-TRYAGAIN later\r\n-ERR too long\r\n:0\r\n:0\r\n:0\r\n", "TRYAGAIN later"),
-        (":0\r\n:200000\r\n:1\r\n:0\r\n:0\r\n", "a large value was evicted between its pieces"),
+        ("-TRYAGAIN later\r\n-ERR too long\r\n:0\r\n:0\r\n", "TRYAGAIN later"),
+        (":0\r\n:200000\r\n:1\r\n:0\r\n", "a large value was evicted between its pieces"),
     ])
     func `a large value is sent again if a piece is refused or evicted`(
         replies: String, expected: String
@@ -90,14 +90,25 @@ import Testing
         #expect(try writer.next() == nil)
         _ = try writer.takeRequests()
         writer.receive(Array(replies.utf8))
-        var answer = try writer.next()
-        for _ in 0..<5 { if case .advanced? = answer { answer = try writer.next() } }
-        guard case .returned(_, let reason)? = answer else {
+        for _ in 0..<4 { _ = try writer.next() }
+        let staging = String(decoding: LargeWrites.stagingKey(in: keySlot([1])), as: UTF8.self)
+        #expect(try writer.takeRequests() == request("DEL", staging))
+        writer.receive(Array(":1\r\n".utf8))
+        guard case .returned(_, let reason)? = try writer.next() else {
             Issue.record("the key was not returned")
             return
         }
         #expect(reason == expected)
-        #expect(try writer.takeRequests() == request("DEL", "\u{1}"))
+    }
+
+    @Test func `a value that the primary cannot decode is a fault of the source`() throws {
+        var writer = KeyWriter(to: NodeID(high: 1, middle: 0, low: 0))
+        writer.write(ImportedKey([1], payload: [0]))
+        writer.receive(Array("+OK\r\n:0\r\n".utf8))
+        #expect(try writer.next() == nil)
+        _ = try writer.takeRequests()
+        writer.receive(Array("-ERR Bad data format\r\n".utf8))
+        #expect(throws: ImportError.malformedValue) { _ = try writer.next() }
     }
 
     @Test func `a file that ends too early is damaged`() throws {

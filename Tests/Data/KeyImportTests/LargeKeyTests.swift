@@ -147,6 +147,23 @@ import Testing
         #expect(clients.world.isEqual)
     }
 
+    @Test(arguments: ["XSETID", "RENAME"])
+    func `a large value that is never taken whole leaves the former one`(refused: String) throws {
+        let clients = try Clients(seed: 7, fills: ["XADD {t}k #-1 f @"], count: 140)
+        let world = clients.world
+        world.askTarget("SET {t}k former")
+        world.refusals = (refused, .max)
+        for _ in 0..<300 {
+            world.step()
+            try #require(world.askTarget("GET {t}k") == "$6\r\nformer\r\n")
+        }
+        #expect(world.refusals.count < .max)
+        world.cut(.target(0))
+        world.refusals.count = 0
+        try world.cutOver()
+        #expect(world.isEqual)
+    }
+
     @Test func `a command that is forwarded to an evicted key leaves no part of its value`() throws
     {
         let clients = try Clients(seed: 6, fills: ["HSET {t}hash @ 1"])

@@ -65,6 +65,13 @@ final class LargeKeyWorld {
         if source.changeCount() != before { appendRequest(words, to: &log) }
     }
 
+    /// A client of the target sends a command.
+    @discardableResult
+    func askTarget(_ command: String) -> String {
+        let words = command.split(separator: " ").map { Array($0.utf8) }
+        return String(decoding: execute(words, in: target, now: targetClock), as: UTF8.self)
+    }
+
     func cut(_ purpose: ImportLink.Purpose) {
         guard let index = peers.firstIndex(where: { $0.link.purpose == purpose }) else { return }
         carryOut(session.closed(peers.remove(at: index).link, "cut", at: now))

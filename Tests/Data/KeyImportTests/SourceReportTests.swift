@@ -110,7 +110,9 @@ import Testing
         #expect(found.otherDatabases == [7] && found.keyCount == 3 && found.isPrimary)
         #expect(try report(1, "db0:keys=\(Int.max)").keyCount == RDBStream.keyCountLimit)
         #expect(throws: ImportError.busy("h:1 loads its keys")) { try report(1, "loading:1") }
-        #expect(throws: ImportError.self) { try report(1, "redis_version:6.0.9") }
+        for kind in ["redis_version:6.0.9", "ember_version:0.7.0", "redis_mode:sentinel"] {
+            #expect(throws: ImportError.self) { try report(1, kind) }
+        }
     }
 
     @Test func `a copy is kept when the source is emptied, or restarts with fewer keys`() throws {

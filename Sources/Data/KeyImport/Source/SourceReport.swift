@@ -47,7 +47,8 @@ package struct SourceReport: Sendable {
     static let nodeLimit = 1_000
 
     /// - Throws: ``ImportError/busy(_:)`` while the node loads its keys, and
-    ///   ``ImportError/refused(_:)`` before Redis 6.2, which cannot hold writers back.
+    ///   ``ImportError/refused(_:)`` for a server that cannot be followed, or that cannot hold
+    ///   writers back.
     package init(of address: ImportAddress, info: String) throws(ImportError) {
         let fields = Self.fields(in: info)
         let numbers = fields["redis_version"]?.split(separator: ".").compactMap { Int($0) } ?? []
@@ -56,6 +57,14 @@ package struct SourceReport: Sendable {
         guard version >= (6, 2) else {
             throw .refused(
                 "version \(numbers[0]).\(numbers[1]) is older than 6.2; import an RDB file of it")
+        }
+        guard fields["ember_version"] == nil else {
+            throw .refused(
+                "\(address) is an ember-node, which sends no changes to other clusters; move its "
+                    + "keys with 'emberctl backup' and 'emberctl restore'")
+        }
+        guard (fields["redis_mode"] ?? fields["server_mode"]) != "sentinel" else {
+            throw .refused("\(address) is a sentinel; name the primary that it watches")
         }
         guard fields["loading"] != "1" else { throw .busy("\(address) loads its keys") }
         valkeyVersion = fields["valkey_version"].flatMap { Int($0.prefix { $0 != "." }) } ?? 0

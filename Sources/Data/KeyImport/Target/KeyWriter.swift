@@ -3,7 +3,7 @@ import EmberCluster
 /// Writes keys to one primary of this cluster, many at a time, in the order of the calls.
 ///
 /// A write sets the key to a value or removes it, whatever it was before, so it may be repeated. A
-/// large value is written as `DEL`, commands that each add a piece, and its expiry.
+/// large value is written in pieces, and the key changes only with the last step.
 struct KeyWriter {
     enum Answer {
         case taken
@@ -22,10 +22,10 @@ struct KeyWriter {
 
     private enum Request: Sendable {
         case write(ImportedKey)
-        /// One command of the large value with this number. Its last command counts as `write`.
-        case piece(of: Int, byteCount: Int)
-        /// The command that removes the mark of the large value with this number.
-        case unmark(of: Int)
+        /// One command of a large value.
+        case piece(byteCount: Int)
+        /// The commands that end a large value; see ``LargeWrites/end(_:)``.
+        case end(ImportedKey, replyCount: Int, failure: String?)
         case forward(ForwardedCommand)
         /// Removes a key that may have a part of its value. The key is written again later.
         case discard([UInt8])
@@ -37,6 +37,8 @@ struct KeyWriter {
     private var unsent = FIFOQueue<Request>()
     private var asked = FIFOQueue<Request>()
     private var large = LargeWrites()
+    /// The staging key of a value whose connection has ended. The next one removes it.
+    private var abandoned: [UInt8]?
     private var replies = ReplyReader()
     /// Replies to ``TargetFence`` that are missing.
     private var fenceReplyCount = TargetFence.requests.count
@@ -50,16 +52,8 @@ struct KeyWriter {
     /// An error with the generic prefix means that the request itself is wrong. It is not repeated.
     private static let permanentError = "ERR "
 
-    /// A key of two bytes for each slot.
-    private static let probes: [UInt16] = {
-        var probes = [UInt16](repeating: 0, count: HashSlot.count)
-        for probe in 0...UInt16.max { probes[keySlot(name(of: probe)).index] = probe }
-        return probes
-    }()
-
-    private static func name(of probe: UInt16) -> [UInt8] {
-        [UInt8(probe >> 8), UInt8(probe & 0xFF)]
-    }
+    /// The error of `RESTORE` for a value that cannot be decoded.
+    private static let formatError = "ERR Bad data format"
 
     init(to node: NodeID) { self.node = node }
 
@@ -98,18 +92,23 @@ struct KeyWriter {
 
     /// The first bytes for a new connection.
     mutating func greeting(_ credentials: SourceCredentials?) -> [UInt8] {
-        let requests = TargetFence.requests(after: credentials)
+        var requests = TargetFence.requests(after: credentials)
+        if let name = abandoned.take() {
+            requests.append([])
+            appendRequest([Array("DEL".utf8), name], to: &requests[requests.count - 1])
+        }
         fenceReplyCount = requests.count
         return Array(requests.joined())
     }
 
-    /// - Throws: ``ImportError/notTaken(_:)`` for a large value that is malformed.
+    /// - Throws: ``ImportError/malformedValue``.
     mutating func takeRequests() throws(ImportError) -> [UInt8] {
         var bytes: [UInt8] = []
-        while fenceReplyCount == 0, let next = unsent.first {
+        while fenceReplyCount == 0, var next = unsent.first {
             switch next {
             case .write(let key) where large.takes(key):
-                guard try writePieces(of: key, to: &bytes) else { return bytes }
+                guard let end = try writePieces(of: key, to: &bytes) else { return bytes }
+                next = end
             case .write(let key): Self.writeWhole(key, to: &bytes)
             case .forward(let command): command.write(to: &bytes)
             case .discard(let name): appendRequest([Array("DEL".utf8), name], to: &bytes)
@@ -117,13 +116,13 @@ struct KeyWriter {
                 // A node lists any slot, also one that it has given away. So a read before the
                 // listing and one after it show that the node serves the slot.
                 var probe: [UInt8] = []
-                let name = Self.name(of: Self.probes[slot.index])
+                let name = LargeWrites.stagingKey(in: slot)
                 appendRequest([Array("EXISTS".utf8), name], to: &probe)
                 bytes += probe + listingRequest(for: slot) + probe
             case .confirmation(let replicaCount):
                 // Only a primary with a lease answers both requests without an error.
                 bytes += request("WAIT", "\(replicaCount)", "500") + request("DBSIZE")
-            case .piece, .unmark: preconditionFailure("a piece is made when it is sent")
+            case .piece, .end: preconditionFailure("a piece is made when it is sent")
             }
             asked.append(next)
             _ = unsent.popFirst()
@@ -145,23 +144,19 @@ struct KeyWriter {
         bytes += "$7\r\nREPLACE\r\n$6\r\nABSTTL\r\n".utf8
     }
 
-    /// - Returns: Whether the value is written to its end.
+    /// - Returns: The request that ends the value; nil if more replies must come first.
     private mutating func writePieces(
         of key: ImportedKey, to bytes: inout [UInt8]
-    ) throws(ImportError) -> Bool {
-        while large.hasRoom {
-            guard let commands = try large.nextCommands(of: key) else {
-                if large.unmark(key, in: &bytes) { asked.append(.unmark(of: large.number)) }
-                let last = key.expiry == 0 ? ["PERSIST"] : ["PEXPIREAT", "\(key.expiry)"]
-                var words = last.map { Array($0.utf8) }
-                words.insert(key.name, at: 1)
-                appendRequest(words, to: &bytes)
-                return true
-            }
+    ) throws(ImportError) -> Request? {
+        while large.hasRoom, !large.isSent {
+            let commands = try large.nextCommands(of: key)
             bytes += commands.bytes
-            for size in commands.sizes { asked.append(.piece(of: large.number, byteCount: size)) }
+            for size in commands.sizes { asked.append(.piece(byteCount: size)) }
         }
-        return false
+        guard large.isSent, large.pendingCommandCount == 0 else { return nil }
+        let end = large.end(key)
+        for words in end.commands { appendRequest(words, to: &bytes) }
+        return .end(key, replyCount: end.commands.count, failure: end.failure)
     }
 
     mutating func receive(_ bytes: [UInt8]) { replies.append(bytes) }
@@ -178,15 +173,16 @@ struct KeyWriter {
             case nil: throw .protocolBroken
             case .write(let key)?:
                 _ = asked.popFirst()
-                return try answer(for: key, reply)
-            case .piece(let number, let byteCount)?:
+                return try answer(for: key, refusal: reply.errorText)
+            case .piece(let byteCount)?:
                 _ = asked.popFirst()
-                let isProgress = large.answer(of: number, byteCount: byteCount, reply.errorText)
-                if isProgress { return .advanced }
-            case .unmark(let number)?:
+                if large.answer(reply, byteCount: byteCount) { return .advanced }
+            case .end(let key, let replyCount, let failure)?:
+                parts.append(reply)
+                guard parts.count == replyCount else { continue }
+                defer { parts = [] }
                 _ = asked.popFirst()
-                if reply == .integer(0) { large.noteLostMark(of: number) }
-                _ = large.answer(of: number, byteCount: 0, reply.errorText)
+                return try failure == nil ? answer(forRenaming: key) : answer(for: key, refusal: failure)
             case .discard?: _ = asked.popFirst()
             case .forward(let command)?:
                 parts.append(reply)
@@ -213,14 +209,32 @@ struct KeyWriter {
         return nil
     }
 
-    /// - Parameter reply: To the last command for the key.
-    private mutating func answer(for key: ImportedKey, _ reply: Reply) throws(ImportError) -> Answer
-    {
+    private mutating func answer(
+        for key: ImportedKey, refusal: String?
+    ) throws(ImportError) -> Answer {
         pendingByteCount -= key.byteCount
-        if large.hasFailed { unsent.append(.discard(key.name)) }
-        guard let reason = large.endValue() ?? reply.errorText else { return .taken }
-        try Self.requireTemporary(reason)
-        return .returned(key, reason: reason)
+        guard let refusal else { return .taken }
+        try Self.requireTemporary(refusal)
+        return .returned(key, reason: refusal)
+    }
+
+    /// ``parts`` has the replies to the transaction that names a large value.
+    private mutating func answer(forRenaming key: ImportedKey) throws(ImportError) -> Answer {
+        var results: [Reply] = []
+        if case .list(let replies)? = parts.last { results = replies }
+        let refusal = (parts + results.suffix(1)).lazy.compactMap(\.errorText).first
+        guard refusal == "ERR no such key" else {
+            if refusal != nil {
+                unsent.append(.discard(LargeWrites.stagingKey(in: keySlot(key.name))))
+            }
+            return try answer(for: key, refusal: refusal)
+        }
+        guard results.first == .integer(1) else {
+            return try answer(for: key, refusal: LargeWrites.evicted)
+        }
+        // The value has expired, so it removes the former one, as `RESTORE` does.
+        pendingByteCount -= key.byteCount
+        return .returned(ImportedKey(key.name, payload: nil), reason: "a large value has expired")
     }
 
     /// - Parameter reply: To `EXEC`.
@@ -232,6 +246,7 @@ struct KeyWriter {
     }
 
     private static func requireTemporary(_ error: String) throws(ImportError) {
+        if error == formatError { throw .malformedValue }
         if error.hasPrefix(permanentError) { throw .notTaken(error) }
     }
 
@@ -240,16 +255,21 @@ struct KeyWriter {
     /// - Returns: The answers to the requests that it has left open.
     mutating func reset(_ reason: String) -> [Answer] {
         var answers: [Answer] = []
+        var staging = large.staging ?? abandoned
         while let request = asked.popFirst() ?? unsent.popFirst() {
             switch request {
             case .write(let key): answers.append(.returned(key, reason: reason))
-            case .piece, .unmark, .discard: break
+            case .end(let key, _, _):
+                answers.append(.returned(key, reason: reason))
+                staging = staging ?? LargeWrites.stagingKey(in: keySlot(key.name))
+            case .piece, .discard: break
             case .forward(let command): answers.append(.forwarded(command, isConfirmed: false))
             case .listing(let slot): answers.append(.listed(slot, nil))
             case .confirmation: answers.append(.unconfirmed(reason: reason))
             }
         }
         self = KeyWriter(to: node)
+        abandoned = staging
         return answers
     }
 }

@@ -1,46 +1,48 @@
+import EmberCluster
 import Keyspace
 import RESPCodec
 
-/// The large values of one connection, while their pieces are sent and answered. Values are
-/// numbered in the order in which they begin.
+/// The large value that one connection is writing. Its pieces go into a ``StagingKey``, which gets
+/// the value's name when the primary has taken them all.
 ///
-/// A cache may evict a value between two of its pieces, and the later ones would make a part of it.
-/// So the key gets a mark with its first piece, which must be there at the end.
+/// The staging key gets an expiry time with its first piece. So it goes away after an import that
+/// has failed. The time is also a mark: a cache may evict the key between two pieces, and the later
+/// ones would make a part of the value, without that time.
 struct LargeWrites {
-    private enum Mark {
-        /// A far expiry time.
-        case expiry
-        /// An extra field. A hash would lose an expiry time when its first fields have all expired.
-        case field
-    }
-
     /// `RESTORE` of a larger value would hold its partition for more than a few milliseconds.
     private static let wholeByteLimit = 128 << 10
     /// Bytes of pieces that are not answered. Lower: the primary waits for this node.
     private static let pendingByteLimit = 1 << 20
-    /// The year 9000, in Unix milliseconds.
-    private static let markTime = Array("221845392000000".utf8)
-    private static let markField = Array("ember-import-incomplete-5f0c9e1b7a3d4862".utf8)
+    /// No value takes so many seconds.
+    private static let stagingSeconds = Array("3600".utf8)
+    /// A hash would lose the mark when its first fields have all expired. This field keeps it.
+    private static let anchorField = Array("ember-import-incomplete-5f0c9e1b7a3d4862".utf8)
 
-    /// Of the value that began last; nil before its first piece.
-    private var mark: Mark?
-    /// Of the value that began last.
-    private(set) var number = 0
+    static let evicted = "a large value was evicted between its pieces"
+
+    /// Of the present value; nil between two values.
+    private(set) var staging: [UInt8]?
     private(set) var pendingCommandCount = 0
     private var pendingByteCount = 0
-    /// The rest of that value; nil when it is sent to its end.
+    /// The rest of the value; nil when it is sent to its end.
     private var pieces: ValuePieces?
-    /// The first error for the value that is being answered.
-    private var failure: (number: Int, reason: String)?
-    /// Commands of that value that the primary has taken.
+    private var isMarked = false
+    private var hasAnchor = false
+    /// The first error for the value.
+    private var failure: String?
+    /// Commands of the value that the primary has taken.
     private var takenCount = 0
     /// The most commands that it has taken of values which then failed, since the last success.
-    private var failedCount = 0
+    private var failedCount: Int
 
-    /// Whether a command has failed for the value that is being answered.
-    var hasFailed: Bool { failure != nil }
+    init(failedCount: Int = 0) { self.failedCount = failedCount }
 
     var hasRoom: Bool { pendingByteCount < Self.pendingByteLimit }
+
+    /// Whether all commands of the present value are sent.
+    var isSent: Bool { staging != nil && pieces == nil }
+
+    static func stagingKey(in slot: HashSlot) -> [UInt8] { StagingKey.name(in: slot, of: "import") }
 
     /// Whether the next key to send goes in pieces.
     func takes(_ key: ImportedKey) -> Bool {
@@ -48,26 +50,28 @@ struct LargeWrites {
             || key.valueByteCount(ifAbove: Self.wholeByteLimit) != nil
     }
 
-    /// Returns the next commands for the key, and the size of each; nil after the last.
+    /// Returns the next commands for the key, and the size of each. Once ``isSent`` holds, they are
+    /// the one command that answers 0 if the mark is gone.
     mutating func nextCommands(
         of key: ImportedKey
-    ) throws(ImportError) -> (bytes: [UInt8], sizes: [Int])? {
+    ) throws(ImportError) -> (bytes: [UInt8], sizes: [Int]) {
+        let name = staging ?? Self.stagingKey(in: keySlot(key.name))
         var bytes: [UInt8] = []
         do throws(ValuePayloadError) {
-            if pieces == nil {
-                pieces = try ValuePieces(of: key.name, payload: key.payload ?? [])
-                number += 1
-                mark = nil
-                appendRequest([Array("DEL".utf8), key.name], to: &bytes)
-            } else if failure?.number != number, let commands = try pieces?.next() {
+            if staging == nil {
+                pieces = try ValuePieces(of: name, payload: key.payload ?? [])
+                staging = name
+                appendRequest([Array("DEL".utf8), name], to: &bytes)
+            } else if failure == nil, let commands = try pieces?.next() {
                 bytes = commands
-                if mark == nil { addMark(to: key, in: &bytes) }
+                if !isMarked { mark(name, in: &bytes) }
             } else {
                 pieces = nil
-                return nil
+                let words = [Array("EXPIRE".utf8), name, Self.stagingSeconds, Array("XX".utf8)]
+                appendRequest(words, to: &bytes)
             }
         } catch {
-            throw .notTaken("a large value is malformed")
+            throw .malformedValue
         }
         let sizes = Self.sizes(ofCommands: bytes)
         pendingCommandCount += sizes.count
@@ -75,30 +79,18 @@ struct LargeWrites {
         return (bytes, sizes)
     }
 
-    private mutating func addMark(to key: ImportedKey, in commands: inout [UInt8]) {
-        var request: [UInt8] = []
-        if pieces?.hasExpiringFields == true {
-            appendRequest([Array("HSET".utf8), key.name, Self.markField, []], to: &request)
-            commands.insert(contentsOf: request, at: 0)
-            mark = .field
-        } else {
-            appendRequest([Array("PEXPIREAT".utf8), key.name, Self.markTime], to: &request)
-            commands.insert(contentsOf: request, at: Self.sizes(ofCommands: commands)[0])
-            mark = .expiry
+    /// The mark follows the command that creates the key.
+    private mutating func mark(_ name: [UInt8], in commands: inout [UInt8]) {
+        isMarked = true
+        hasAnchor = pieces?.hasExpiringFields == true
+        if hasAnchor {
+            var anchor: [UInt8] = []
+            appendRequest([Array("HSET".utf8), name, Self.anchorField, []], to: &anchor)
+            commands.insert(contentsOf: anchor, at: 0)
         }
-    }
-
-    /// Appends the command that removes the mark. It answers 0 if the mark is gone.
-    ///
-    /// - Returns: False if the value has no mark.
-    mutating func unmark(_ key: ImportedKey, in commands: inout [UInt8]) -> Bool {
-        switch mark {
-        case nil: return false
-        case .expiry: appendRequest([Array("PERSIST".utf8), key.name], to: &commands)
-        case .field: appendRequest([Array("HDEL".utf8), key.name, Self.markField], to: &commands)
-        }
-        pendingCommandCount += 1
-        return true
+        var mark: [UInt8] = []
+        appendRequest([Array("EXPIRE".utf8), name, Self.stagingSeconds], to: &mark)
+        commands.insert(contentsOf: mark, at: Self.sizes(ofCommands: commands)[0])
     }
 
     private static func sizes(ofCommands bytes: [UInt8]) -> [Int] {
@@ -117,33 +109,34 @@ struct LargeWrites {
     /// Takes the reply to a command.
     ///
     /// - Returns: Whether that is progress. A value that fails at the same place again makes none.
-    mutating func answer(of number: Int, byteCount: Int, _ refusal: String?) -> Bool {
+    mutating func answer(_ reply: Reply, byteCount: Int) -> Bool {
         pendingCommandCount -= 1
         pendingByteCount -= byteCount
-        if let refusal, failure == nil { failure = (number, refusal) }
+        // A lost mark also explains an error of a later piece, such as `XSETID` without a stream.
+        // The first command is `DEL`, and the second one creates the key.
+        if isSent, pendingCommandCount == 0, reply == .integer(0), failure == nil || takenCount >= 2
+        {
+            failure = Self.evicted
+        }
+        failure = failure ?? reply.errorText
         guard failure == nil else { return false }
         takenCount += 1
         return takenCount > failedCount
     }
 
-    /// The value that is being answered has no mark at its end. If its key was there, it is
-    /// evicted. That also explains an error of a later piece, such as `XSETID` without a stream.
-    mutating func noteLostMark(of number: Int) {
-        // The first command is `DEL`, and the second one creates the key.
-        guard failure == nil || takenCount >= 2 else { return }
-        failure = (number, "a large value was evicted between its pieces")
-    }
-
-    /// The last command of a key is answered.
+    /// Ends the value, whose commands are all answered.
     ///
-    /// - Returns: Why a piece of its value was refused, if one was.
-    mutating func endValue() -> String? {
-        if failure != nil {
-            failedCount = max(failedCount, takenCount)
-        } else if takenCount > 0 {
-            failedCount = 0
+    /// - Returns: The commands that give it its name and its expiry time, or that remove it; and
+    ///   why a piece was refused, if one was.
+    mutating func end(_ key: ImportedKey) -> (commands: [[[UInt8]]], failure: String?) {
+        guard let name = staging else { preconditionFailure("no large value has begun") }
+        defer { self = LargeWrites(failedCount: failure == nil ? 0 : max(failedCount, takenCount)) }
+        guard failure == nil else { return ([[Array("DEL".utf8), name]], failure) }
+        var commands = [[Array("MULTI".utf8)], [Array("PERSIST".utf8), name]]
+        if hasAnchor { commands.append([Array("HDEL".utf8), name, Self.anchorField]) }
+        if key.expiry != 0 {
+            commands.append([Array("PEXPIREAT".utf8), name, Array("\(key.expiry)".utf8)])
         }
-        takenCount = 0
-        return failure.take()?.reason
+        return (commands + [[Array("RENAME".utf8), name, key.name], [Array("EXEC".utf8)]], nil)
     }
 }

@@ -149,7 +149,7 @@ extension BlockerDocument {
         case .leavesOut: (code, override) = (.unsupportedData, "partial")
         case .notRDB, .unknownVersion, .damaged, .unknownRecord, .tooLarge, .wrongChecksum,
             .protocolBroken, .noFile, .refused, .interrupted, .busy, .emptied, .historyLost,
-            .notTaken, .wrongKeyCount:
+            .notTaken, .wrongKeyCount, .malformedValue:
             code = .sourceUnreadable
         }
         self.init(

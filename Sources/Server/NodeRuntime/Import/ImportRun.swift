@@ -113,6 +113,7 @@ struct ImportRun: Sendable {
         let client = SourceClient(credentials, security, on: loop)
         var (topology, failures, isFirst) = (seeds, 0, !isResumed)
         var silentSince: Instant?
+        var logged: ImportError?
         var advice = state?.phase == ImportOrder.resumeAfterCutOverPhase ? Self.cutOverAdvice : nil
         if advice != nil { await client.resumeWriters(of: seeds?.addresses ?? []) }
         while isRunning {
@@ -121,6 +122,7 @@ struct ImportRun: Sendable {
             do throws(ImportError) {
                 guard try await begin(&topology, client, isFirst: isFirst, on: loop) else { return }
                 isFirst = false
+                logged = nil
                 var attempt = try await ImportAttempt(of: self, from: topology, client, on: loop)
                 guard let breakage = try await attempt.takeOver(advice) else { return }
                 topology = await attempt.topology
@@ -130,7 +132,9 @@ struct ImportRun: Sendable {
                 guard !isFirst, error.mayPass else { throw error }
                 reason = error
             }
-            log.notice("import begins anew", metadata: ["reason": "\(reason)"])
+            // A source that stays as it is fails again each second.
+            if reason != logged { log.notice("import begins anew", metadata: ["reason": "\(reason)"]) }
+            logged = reason
             if state?.phase == ImportOrder.cutOverPhase { advice = Self.cutOverAdvice }
             await noteObstacle("\(reason)")
             // Keys that the source has removed meanwhile would stay.
