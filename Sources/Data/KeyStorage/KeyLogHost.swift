@@ -140,14 +140,17 @@ extension KeyLogHost {
         KeyLogWriter.hasRoom(for: byteCount, on: disk)
     }
 
-    package func setAside(commands: [UInt8], as number: UInt64) -> Bool {
-        setAside(commands: commands, as: SetAsideID(.diverged, number))
+    package func setAside(writes: [UInt8], commands: [UInt8], as number: UInt64) -> Bool {
+        setAside(writes: writes, commands: commands, as: SetAsideID(.diverged, number))
     }
 
-    private func setAside(commands: [UInt8], as id: SetAsideID) -> Bool {
-        guard hasRoom(for: commands.count) else { return false }
+    private func setAside(writes: [UInt8] = [], commands: [UInt8], as id: SetAsideID) -> Bool {
+        guard hasRoom(for: writes.count + commands.count) else { return false }
         do throws(DiskError) {
-            try SetAsideFiles.write(commands, to: "commands.resp", of: id, on: disk)
+            for (file, bytes) in [("writes.txt", writes), ("commands.resp", commands)]
+            where !bytes.isEmpty {
+                try SetAsideFiles.write(bytes, to: file, of: id, on: disk)
+            }
         } catch {
             return false
         }

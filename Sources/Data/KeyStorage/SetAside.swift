@@ -3,7 +3,8 @@
 //
 //   keys-…               a segment, as it was
 //   keys-….from-OFFSET   the rest of a damaged segment
-//   commands.resp        writes as clients send them, for `redis-cli --pipe`
+//   commands.resp        commands that create keys where there are none, for `redis-cli --pipe`
+//   writes.txt           the writes that a new primary lacks, for people
 
 package import DurableLog
 import EmberCluster

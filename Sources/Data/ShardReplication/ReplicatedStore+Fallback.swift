@@ -100,22 +100,36 @@ extension ReplicatedStore {
         var files = fallback ?? Fallback(self)
         if let own = files.histories, own.current.shard == primary.current.shard {
             files.setAsideNumber = files.keyCount > 0 ? files.number : nil
-            if let common = primary.commonEnd(withAnyOf: own) {
-                let commands = files.offset > common ? commands(after: common) : []
-                if let commands, !commands.isEmpty,
-                    !disk.setAside(commands: commands, as: files.number)
-                {
-                    throw .noRoom(for: byteCount)
-                }
-                if commands != nil { files.setAsideNumber = nil }
+            if let common = primary.commonEnd(withAnyOf: own),
+                let units = files.offset > common ? units(after: common) : []
+            {
+                try setAside(units, as: files.number, on: disk, leaving: byteCount)
+                files.setAsideNumber = nil
             }
         }
         forget()
         fallback = files
     }
 
-    /// The writes behind this offset, as clients send them; nil if the backlog lacks some.
-    private func commands(after start: UInt64) -> [UInt8]? {
+    /// Memory for the values of diverged writes, while their file is written.
+    private static var divergedByteLimit: Int { 256 << 20 }
+
+    /// Keeps the writes of these units, and their keys if the copy still fits beside them.
+    private func setAside(
+        _ units: [UInt8], as number: UInt64, on disk: any StoreDisk, leaving byteCount: UInt64
+    ) throws(LinkEnd) {
+        let writes = units.withUnsafeBytes(DivergedWrites.init)
+        guard !writes.text.isEmpty else { return }
+        var commands = keyspace.commands(creatingKeysOf: writes, byteLimit: Self.divergedByteLimit)
+        let total = min(byteCount, 1 << 62) + UInt64(commands.count + writes.text.count)
+        if !disk.hasRoom(for: Int(clamping: total)) { commands = [] }
+        guard disk.setAside(writes: writes.text, commands: commands, as: number) else {
+            throw .noRoom(for: byteCount)
+        }
+    }
+
+    /// The stream behind this offset; nil if the backlog lacks some of it.
+    private func units(after start: UInt64) -> [UInt8]? {
         if Mutant.divergedWritesDropped.isPlanted { return [] }
         guard histories != nil else { return nil }
         var units: [UInt8] = []
@@ -124,13 +138,7 @@ extension ReplicatedStore {
             guard let slice = log.withBacklog({ $0.read(from: next) }) else { return nil }
             slice.withUnsafeBytes { units += $0 }
         }
-        var commands: [UInt8] = []
-        units.withUnsafeBytes { units in
-            EffectHead.forEachUnit(in: units) { head, body in
-                if head.kind == .commands { commands += body }
-            }
-        }
-        return commands
+        return units
     }
 
     // MARK: After a copy that did not reach its end

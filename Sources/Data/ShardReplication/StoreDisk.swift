@@ -12,10 +12,13 @@ package protocol StoreDisk {
     var admission: DiskAdmission { get }
     /// Whether a copy of so many bytes fits beside all files that are there.
     func hasRoom(for byteCount: Int) -> Bool
-    /// Keeps writes that the shard's primary lacks in a file of their own.
+    /// Keeps writes that the shard's primary lacks in files of their own.
     ///
-    /// - Returns: Whether the file is durable.
-    func setAside(commands: [UInt8], as number: UInt64) -> Bool
+    /// - Parameters:
+    ///   - writes: Text for people.
+    ///   - commands: They create the keys of the writes where these are absent. May be empty.
+    /// - Returns: Whether the files are durable.
+    func setAside(writes: [UInt8], commands: [UInt8], as number: UInt64) -> Bool
     /// Removes an unfinished copy from the files, and reads them into the store again. That begins
     /// with ``ReplicatedStore/beginRecovery()``.
     func reload()

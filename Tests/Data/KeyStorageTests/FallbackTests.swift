@@ -2,6 +2,7 @@ import DurableLog
 import EmberCluster
 import KeyStorage
 import Keyspace
+import RESPCodec
 import Testing
 
 @testable import ShardReplication
@@ -84,14 +85,50 @@ import Testing
         #expect(own.store.keyspace.storedKeyCount() == 1)
     }
 
-    @Test func `writes behind the fork are set aside as commands`() throws {
+    /// The files that are set aside after these writes behind a fork, by the ends of their names.
+    private func diverge(by writes: [String]) throws -> [Substring: [UInt8]] {
         let fork = own.store.offset
-        own.send("SET", "{t0}a", "1")
+        own.run(writes)
         try own.commit()
         try copy(from: successor(at: fork))
-        let name = try #require(own.setAside.first?.names.first)
-        let bytes = try own.disk.read(name, from: 0, count: 1_000)
-        #expect(bytes == Array("*3\r\n$3\r\nSET\r\n$5\r\n{t0}a\r\n$1\r\n1\r\n".utf8))
+        var files: [Substring: [UInt8]] = [:]
+        for name in try #require(own.setAside.first).names {
+            let bytes = try own.disk.read(name, from: 0, count: 1 << 20)
+            files[name.drop { $0 != "." }.dropFirst()] = bytes
+        }
+        return files
+    }
+
+    @Test func `writes behind the fork come back as whole keys, and destroy no newer one`() throws {
+        let common = [
+            "RPUSH {t1}list a b c", "SADD {t1}set a", "ZADD {t1}zset 1 a", "HSET {t1}hash a 1",
+            "XADD {t1}stream 1-1 a 1", "XGROUP CREATE {t1}stream g 0", "SET {t1}string 1",
+            "SET {t2}session old",
+        ]
+        let lost = [
+            "LPOP {t1}list", "SMOVE {t1}set {t1}moved a", "ZINCRBY {t1}zset 1 a", "INCR {t1}string",
+            "HPEXPIRE {t1}hash 9000 FIELDS 1 a", "XREADGROUP GROUP g c STREAMS {t1}stream >",
+            "PEXPIRE {t1}list 9000", "DEL {t2}session",
+        ]
+        let (former, newer, blank) = (
+            try KeptStore(SimVolume()), try KeptStore(SimVolume()), try KeptStore(SimVolume())
+        )
+        own.run(common)
+        former.run(common + lost)
+        newer.run(common + ["RPUSH {t1}list new", "SET {t1}moved new", "SET {t2}session new"])
+        let commands = try #require(try diverge(by: lost)["commands.resp"])
+
+        let digest = newer.digest
+        newer.pipe(commands)
+        #expect(newer.digest == digest)
+        blank.pipe(commands)
+        #expect(blank.digest == former.digest)
+    }
+
+    @Test func `deletions behind the fork are only listed`() throws {
+        let files = try diverge(by: ["SET {t0}a \u{1}", "FLUSHALL"])
+        let lines = #"1 "SET" "{t0}a" "\x01""# + "\n" + #"2 "FLUSHALL""# + "\n"
+        #expect(files == ["writes.txt": Array(lines.utf8)])
     }
 
     @Test func `files of a history that the primary does not know are set aside whole`() throws {
@@ -120,5 +157,25 @@ import Testing
             try own.store.prepareCopy(from: primary, byteCount: 900_000)
         }
         #expect(own.send("GET", "{t0}1").hasPrefix("$50"))
+    }
+}
+
+extension KeptStore {
+    fileprivate func run(_ commands: [String]) {
+        for command in commands {
+            let reply = send(command.split(separator: " ").map(String.init))
+            #expect(!reply.hasPrefix("-"), "\(command): \(reply)")
+        }
+    }
+
+    /// Does what `redis-cli --pipe` does.
+    fileprivate func pipe(_ commands: [UInt8]) {
+        commands.withUnsafeBytes { bytes in
+            var (parser, rest) = (RequestParser(), bytes)
+            while case .request(let frame, let count) = parser.next(rest) {
+                send(bytes: (0..<frame.count).map { Array(frame[$0]) })
+                rest = UnsafeRawBufferPointer(rebasing: rest[count...])
+            }
+        }
     }
 }

@@ -145,9 +145,12 @@ final class KeptStore: KeyLogHost {
     func send(_ words: String...) -> String { send(words) }
 
     @discardableResult
-    func send(_ words: [String]) -> String {
+    func send(_ words: [String]) -> String { send(bytes: words.map { Array($0.utf8) }) }
+
+    @discardableResult
+    func send(bytes words: [[UInt8]]) -> String {
         var reply = ReplyWriter()
-        withCommandFrame(words.map { Array($0.utf8) }) { frame in
+        withCommandFrame(words) { frame in
             let table = CommandTable.standard
             guard let id = table.resolve(frame, into: &reply) else { return }
             var slot = HashSlot(0)!

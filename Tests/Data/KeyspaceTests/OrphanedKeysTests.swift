@@ -223,15 +223,38 @@ import Testing
                 return true
             }
             let restored = StoreHarness()
-            _ = restored.send("RPUSH", "bar", "replaced")
-            var parser = RequestParser()
-            while case .request(_, let size) = file.withUnsafeBytes({ parser.next($0) }) {
-                _ = restored.send(raw: Array(file[..<size]))
-                file.removeFirst(size)
-            }
+            Self.pipe(file, to: restored)
             #expect(restored.keyspace.digest(of: Self.slot).digest == expected)
             return checksum
         }
         #expect(checksums[0] == checksums[1])
+    }
+
+    @Test(arguments: [1, 17 << 20])
+    func `saved keys come back whole, and replace no newer one`(size: Int) {
+        let primary = Primary(isOwner: true)
+        _ = primary.store.send("SETRANGE", "bar", "\(size)", "x")
+        _ = primary.store.send("PEXPIREAT", "bar", "4000000000000")
+        // They are read in several steps.
+        for number in 0..<100 { _ = primary.store.send("SETRANGE", "{bar}\(number)", "2000", "x") }
+        let expected = primary.store.keyspace.digest(of: Self.slot).digest
+        primary.reassign(from: primary.own, to: primary.other)
+        primary.follow()
+        let (file, restored) = (primary.save(), StoreHarness())
+        Self.pipe(file, to: restored)
+        #expect(restored.keyspace.digest(of: Self.slot).digest == expected)
+
+        _ = restored.send("SET", "bar", "newer")
+        let newer = restored.keyspace.digest(of: Self.slot).digest
+        Self.pipe(file, to: restored)
+        #expect(restored.keyspace.digest(of: Self.slot).digest == newer)
+    }
+
+    private static func pipe(_ file: [UInt8], to store: StoreHarness) {
+        var (parser, rest) = (RequestParser(), file[...])
+        while case .request(_, let size) = rest.withUnsafeBytes({ parser.next($0) }) {
+            _ = store.send(raw: Array(rest.prefix(size)))
+            rest.removeFirst(size)
+        }
     }
 }

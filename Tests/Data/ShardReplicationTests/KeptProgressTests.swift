@@ -15,7 +15,7 @@ import WireCodec
         var room = Int.max
 
         func hasRoom(for byteCount: Int) -> Bool { byteCount <= room }
-        func setAside(commands: [UInt8], as number: UInt64) -> Bool { true }
+        func setAside(writes: [UInt8], commands: [UInt8], as number: UInt64) -> Bool { true }
         func reload() { Issue.record("no copy has broken off") }
         func fail(_ message: String) { Issue.record("\(message)") }
     }

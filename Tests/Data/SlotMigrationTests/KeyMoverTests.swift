@@ -10,7 +10,7 @@ private final class SmallDisk: StoreDisk {
     var admission = DiskAdmission.unlimited
 
     func hasRoom(for byteCount: Int) -> Bool { true }
-    func setAside(commands: [UInt8], as number: UInt64) -> Bool { true }
+    func setAside(writes: [UInt8], commands: [UInt8], as number: UInt64) -> Bool { true }
     func reload() { Issue.record("no copy has broken off") }
     func fail(_ message: String) { Issue.record("\(message)") }
 }

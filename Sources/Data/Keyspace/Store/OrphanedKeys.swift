@@ -3,44 +3,6 @@
 // only after they are set aside (DESIGN D15).
 
 import EmberCluster
-import RESPCodec
-
-/// The orphaned keys of a slot that was needed for others at once.
-struct OrphanedKeys {
-    /// A large collection. It shares its chunks, so any thread may turn it into commands.
-    fileprivate struct Collection {
-        let key: [UInt8]
-        let expiry: Int64?
-        let seed: HashSeed
-        let value: ValueObject
-    }
-
-    /// Restore the other keys.
-    fileprivate var commands: [UInt8] = []
-    fileprivate var digest = SlotDigest()
-    fileprivate var collections: [Collection] = []
-
-    fileprivate var byteCount: Int {
-        collections.reduce(commands.count) { $0 + $1.value.byteCount }
-    }
-
-    /// Appends the commands that restore the keys, and returns the sum of their digest.
-    fileprivate func write(to bytes: inout [UInt8]) -> UInt64 {
-        bytes += commands
-        var sum = digest.sum
-        for collection in collections {
-            let output = collection.key.withUnsafeBytes { ValueOutput(.commands, key: $0) }
-            output.command("DEL") { _ in }
-            output.write(collection.value)
-            if let expiry = collection.expiry { output.command("PEXPIREAT") { $0.add(expiry) } }
-            bytes += output.take()
-            let hash = ValueOutput(.digest, seed: collection.seed)
-            hash.write(collection.value)
-            sum &+= hash.digest
-        }
-        return sum
-    }
-}
 
 extension StorePartition {
     /// Whether the keys, which are never served again, still have to be set aside.
@@ -60,24 +22,13 @@ extension StorePartition {
         drop(place)
     }
 
-    private func orphans(at place: Int) -> OrphanedKeys {
-        var keys = OrphanedKeys()
-        var commands = ReplyWriter()
-        contents.tables[place].forEach { entry in
-            let expiry = contents.expiries.when(entry)
-            guard entry.isObject, entry.byteCount > Self.orphanPieceByteCount else {
-                commands.restore(entry, expiry: expiry)
-                return keys.digest += SlotDigest(of: entry, expiry: expiry)
-            }
-            keys.collections.append(
-                OrphanedKeys.Collection(
-                    key: Array(entry.key), expiry: expiry,
-                    seed: SlotDigest.seed(of: entry, expiry: expiry), value: entry.object().copy()))
-        }
-        keys.commands = Array(commands.bytes)
+    private func orphans(at place: Int) -> SetAsideKeys {
+        var keys = SetAsideKeys()
+        contents.tables[place].forEach { keys.add($0, expiry: contents.expiries.when($0)) }
         return keys
     }
 
+    /// Clients of the partition wait while about so many bytes are read.
     private static let orphanPieceByteCount = 64 << 10
 
     /// The keys of one partition that go into the next file.
@@ -108,20 +59,19 @@ extension StorePartition {
         return record.outdatedSince != nil && record.generation == slot.generation
     }
 
-    /// Takes the slots that have changed out of the batch, and begins to read the others.
-    fileprivate mutating func snapshots(
-        of batch: inout OrphanBatch
-    ) -> [(commands: SlotSnapshot, digest: SlotSnapshot)] {
-        batch.slots.removeAll { !isUnchanged($0) }
-        return batch.slots.map {
-            let (slot, limit) = (
-                layout.slot(partition: index, place: $0.place), Self.orphanPieceByteCount
-            )
-            return (
-                snapshot(of: slot, as: .commands, byteLimit: limit),
-                snapshot(of: slot, as: .digest, byteLimit: limit)
-            )
+    /// The next keys of a slot of the batch, and the position behind them, which is 0 at the end.
+    /// Nil if the slot has changed.
+    fileprivate func orphans(
+        of slot: (place: Int, generation: Revision?), from position: UInt32
+    ) -> (keys: SetAsideKeys, next: UInt32)? {
+        guard isUnchanged(slot) else { return nil }
+        var keys = SetAsideKeys()
+        let next = contents.tables[slot.place].list(from: position) {
+            keys.byteCount >= Self.orphanPieceByteCount
+        } _: {
+            keys.add($0, expiry: contents.expiries.when($0))
         }
+        return (keys, next)
     }
 
     fileprivate mutating func release(_ batch: OrphanBatch) {
@@ -143,13 +93,13 @@ extension EmbeddedKeyspace {
     /// - Parameters:
     ///   - byteLimit: No further slot is added beyond it.
     ///   - hasRoom: Whether so many bytes fit on the disk.
-    ///   - write: Gets the commands that restore the keys, under no lock, and a checksum that does
+    ///   - write: Gets the commands that create the keys, under no lock, and a checksum that does
     ///     not depend on their order. Returns whether they are durable.
     package func saveOrphans(
         byteLimit: Int = 16 << 20, hasRoom: (Int) -> Bool, write: ([UInt8], UInt64) -> Bool
     ) {
         var byteCount = 0
-        var batches = (0..<layout.partitionCount).map { index in
+        let batches = (0..<layout.partitionCount).map { index in
             let room = byteLimit - byteCount
             let batch = partitions.withPartition(index) { $0.nextOrphans(byteLimit: room) }
             byteCount += batch.byteCount
@@ -157,19 +107,22 @@ extension EmbeddedKeyspace {
         }
         guard byteCount > 0, hasRoom(byteCount) else { return }
         var (commands, checksum) = ([UInt8](), UInt64(0))
-        for index in batches.indices {
-            let (displaced, slots) = partitions.withPartition(index) { partition in
-                (
-                    Array(partition.keeping.displaced.prefix(batches[index].displacedCount)),
-                    partition.snapshots(of: &batches[index])
-                )
+        for (index, batch) in batches.enumerated() {
+            let displaced = partitions.withPartition(index) {
+                Array($0.keeping.displaced.prefix(batch.displacedCount))
             }
             for keys in displaced { checksum &+= keys.write(to: &commands) }
-            for slot in slots {
-                // A slot that is emptied meanwhile is displaced, and the next call saves it.
-                guard drain(slot.commands, { commands += $0 }), drain(slot.digest, { _ in })
-                else { return }
-                checksum &+= slot.digest.digest.sum
+            for slot in batch.slots {
+                var position: UInt32 = 0
+                repeat {
+                    let piece = partitions.withPartition(index) {
+                        $0.orphans(of: slot, from: position)
+                    }
+                    // A slot that is emptied meanwhile is displaced, and the next call saves it.
+                    guard let piece else { return }
+                    checksum &+= piece.keys.write(to: &commands)
+                    position = piece.next
+                } while position != 0
             }
         }
         guard !commands.isEmpty, write(commands, checksum) else { return }

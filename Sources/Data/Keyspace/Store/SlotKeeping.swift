@@ -37,7 +37,7 @@ struct SlotKeeping {
     /// False for a store without a disk.
     var savesOrphans = false
     /// Orphaned keys whose slots have come back, until a file has them.
-    var displaced: [OrphanedKeys] = []
+    var displaced: [SetAsideKeys] = []
 
     /// Without a topology, a store serves every slot.
     init(slotCount: Int) {

@@ -9,7 +9,6 @@ final class Monitors: Sendable {
     /// A line shows so many bytes of a request. Escapes can make it four times as long, and a
     /// monitor must survive a large value.
     private static let requestByteLimit = 1 << 20
-    private static let hexDigits = Array("0123456789abcdef".utf8)
 
     private let clients = Mutex<[ClientInfo]>([])
     private let count = Atomic<Int>(0)
@@ -68,23 +67,6 @@ final class Monitors: Sendable {
                 }
             }
             room -= argument.count + 3
-        }
-    }
-
-    /// The escapes are those that `redis-cli` reads.
-    private static func appendEscaped(_ byte: UInt8, to line: inout [UInt8]) {
-        switch byte {
-        case UInt8(ascii: "\\"), UInt8(ascii: "\""): line += [UInt8(ascii: "\\"), byte]
-        case 0x20...0x7E: line.append(byte)
-        case 0x07: line += "\\a".utf8
-        case 0x08: line += "\\b".utf8
-        case 0x09: line += "\\t".utf8
-        case 0x0A: line += "\\n".utf8
-        case 0x0D: line += "\\r".utf8
-        default:
-            line += "\\x".utf8
-            line.append(hexDigits[Int(byte >> 4)])
-            line.append(hexDigits[Int(byte & 15)])
         }
     }
 }

@@ -1,0 +1,154 @@
+// Keys on their way into a file that an operator may send to a live primary, days later (DESIGN
+// D15). Clients have written there since. So the file has whole values, and its commands create a
+// key only where there is none. They never change or remove one.
+
+import EmberCluster
+import RESPCodec
+
+/// Keys with their values, apart from their store. Any thread may turn them into commands.
+struct SetAsideKeys {
+    private struct Key {
+        let name: [UInt8]
+        let expiry: Int64?
+        let value: DetachedValue
+        let seed: HashSeed
+    }
+
+    /// A larger payload is written in pieces, because a request has a limit.
+    private static let wholeByteLimit = 16 << 20
+    /// A larger collection shares its chunks, and is dumped when no lock is held.
+    private static let dumpedByteLimit = 64 << 10
+
+    private var keys: [Key] = []
+    /// Of the values that are dumped.
+    private var digest = SlotDigest()
+    /// About the size of the commands.
+    private(set) var byteCount = 0
+
+    mutating func add(_ entry: Entry, expiry: Int64?) {
+        let isShared = entry.isObject && entry.byteCount > Self.dumpedByteLimit
+        if !isShared { digest += SlotDigest(of: entry, expiry: expiry) }
+        byteCount += entry.byteCount + 64
+        keys.append(
+            Key(
+                name: Array(entry.key), expiry: expiry,
+                value: isShared
+                    ? .object(entry.object().copy()) : .dumped(ValuePayload.dump(entry)),
+                seed: SlotDigest.seed(of: entry, expiry: expiry)))
+    }
+
+    /// Appends the commands.
+    ///
+    /// - Returns: A checksum that does not depend on the order of the keys.
+    @discardableResult
+    func write(to bytes: inout [UInt8]) -> UInt64 {
+        var sum = digest.sum
+        for key in keys {
+            if case .object(let object) = key.value {
+                let hash = ValueOutput(.digest, seed: key.seed)
+                hash.write(object)
+                sum &+= hash.digest
+            }
+            let payload = key.value.payload(byteLimit: .max)
+            bytes +=
+                payload.count > Self.wholeByteLimit
+                ? Self.pieces(of: key, payload) : Self.restore(key, payload)
+        }
+        return sum
+    }
+
+    private static func restore(_ key: Key, _ payload: [UInt8]) -> [UInt8] {
+        let output = key.name.withUnsafeBytes { ValueOutput(.commands, key: $0) }
+        output.command("RESTORE") { arguments in
+            arguments.add(key.expiry ?? 0)
+            payload.withUnsafeBytes { arguments.add($0) }
+            arguments.add("ABSTTL")
+        }
+        return output.take()
+    }
+
+    private static func pieces(of key: Key, _ payload: [UInt8]) -> [UInt8] {
+        let staging = StagingKey.name(in: keySlot(key.name), of: "set-aside")
+        let output = staging.withUnsafeBytes { ValueOutput(.commands, key: $0) }
+        output.command("DEL") { _ in }
+        var bytes = output.take()
+        do {
+            var pieces = try ValuePieces(of: staging, payload: payload)
+            while let commands = try pieces.next() { bytes += commands }
+        } catch {
+            preconditionFailure("the store cannot read its own payload: \(error)")
+        }
+        if let expiry = key.expiry { output.command("PEXPIREAT") { $0.add(expiry) } }
+        output.command("RENAMENX") { arguments in key.name.withUnsafeBytes { arguments.add($0) } }
+        output.command("DEL") { _ in }
+        bytes += output.take()
+        return bytes
+    }
+}
+
+/// The writes of a former primary that its successor lacks.
+///
+/// Their effects are relative, like `LPOP`, or they remove keys. On other data they would destroy
+/// newer writes, so they are kept as text for people.
+package struct DivergedWrites {
+    /// One line for each effect: the number of its unit, and its words as `MONITOR` shows them.
+    package private(set) var text: [UInt8] = []
+    /// The keys that the effects name, each once.
+    fileprivate var keys: [[UInt8]] = []
+
+    /// - Parameter units: Of the store's stream.
+    package init(_ units: UnsafeRawBufferPointer) {
+        var parser = RequestParser(limits: EffectReader.limits)
+        var seen: Set<[UInt8]> = []
+        var number = 0
+        EffectHead.forEachUnit(in: units) { head, body in
+            guard head.kind == .commands else { return }
+            number += 1
+            var rest = body
+            while case .request(let frame, let count) = parser.next(rest) {
+                addLine(for: frame, inUnit: number)
+                keys += Self.keys(of: frame).filter { seen.insert($0).inserted }
+                rest = UnsafeRawBufferPointer(rebasing: rest[count...])
+            }
+        }
+    }
+
+    private mutating func addLine(for frame: CommandFrame, inUnit number: Int) {
+        text += String(number).utf8
+        for position in 0..<frame.count {
+            text += " \"".utf8
+            for byte in frame[position] { appendEscaped(byte, to: &text) }
+            text += "\"".utf8
+        }
+        text += "\n".utf8
+    }
+
+    private static func keys(of frame: CommandFrame) -> [[UInt8]] {
+        var refusal = ReplyWriter(capacity: 16)
+        guard let id = CommandTable.standard.resolve(frame, into: &refusal) else { return [] }
+        return (CommandTable.standard[id].keyPositions(in: frame) ?? []).map { Array(frame[$0]) }
+    }
+}
+
+extension EmbeddedKeyspace {
+    /// Returns the commands that create the keys of these writes, as this store has them now.
+    ///
+    /// - Parameter byteLimit: A key is left out if it would take the sum beyond this. One short
+    ///   write may touch a value of gigabytes.
+    package func commands(creatingKeysOf writes: DivergedWrites, byteLimit: Int) -> [UInt8] {
+        var keys = SetAsideKeys()
+        for name in writes.keys {
+            let slot = keySlot(name)
+            withPartition(of: slot) { partition in
+                let table = partition.contents.tables[layout.place(of: slot)]
+                let found = name.withUnsafeBytes { table.find($0, hash: partition.hash(of: $0)) }
+                guard let entry = found?.entry, entry.byteCount <= byteLimit - keys.byteCount
+                else { return }
+                keys.add(entry, expiry: partition.contents.expiries.when(entry))
+            }
+        }
+        var commands: [UInt8] = []
+        keys.write(to: &commands)
+        return commands
+    }
+}
