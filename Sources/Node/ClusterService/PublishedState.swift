@@ -50,6 +50,7 @@ package final class PublishedState: Sendable {
     private let loopbackOnly = Atomic<Bool>(false)
     private let parameterParser = Mutex<Parser?>(nil)
     private let host = Mutex<[HostCondition.Name: HostCondition]>([:])
+    private let lastLookupFailure = Mutex<String?>(nil)
     private let views = Atomic<UInt64>(1)
     private let coverageRule = Atomic<Bool>(false)
     private let forwardHandler = Mutex<Handler?>(nil)
@@ -229,6 +230,13 @@ package final class PublishedState: Sendable {
     /// - Parameter end: Until when commands wait if there is no lease.
     package func publishLease(until deadline: Instant, orWaitUntil end: Instant = .zero) {
         serving.publishLease(until: deadline, orWaitUntil: end)
+    }
+
+    /// Why the host name of another node has no address, as a clause; nil if none is known to lack
+    /// one.
+    package var lookupFailure: String? {
+        get { lastLookupFailure.withLock { $0 } }
+        set { lastLookupFailure.withLock { $0 = newValue } }
     }
 
     /// Reports a changed condition. Any thread may call this.

@@ -52,7 +52,7 @@ package struct ReadinessCheck: Sendable {
     fileprivate static func all(_ service: ClusterService) -> [ReadinessCheck] {
         let view = service.view
         return [
-            joined(view), leaderKnown(view), caughtUp(view),
+            joined(view), leaderKnown(view, service.published.lookupFailure), caughtUp(view),
             keysLoaded(
                 isLoading: service.published.isLoading,
                 isDamaged: service.persistence?.isDamaged == true),
@@ -84,13 +84,13 @@ package struct ReadinessCheck: Sendable {
         return ReadinessCheck(.joined, true, "the node is a member")
     }
 
-    private static func leaderKnown(_ view: ClusterView) -> ReadinessCheck {
+    private static func leaderKnown(_ view: ClusterView, _ lookupFailure: String?) -> ReadinessCheck {
         guard view.raft.leader == nil else {
             return ReadinessCheck(.leaderKnown, true, "a leader is known")
         }
         let asked = view.condition.askedForLeader.map(\.resp).joined(separator: ", ")
-        return ReadinessCheck(
-            .leaderKnown, false, asked.isEmpty ? "no leader is known" : "no leader; asked \(asked)")
+        let message = asked.isEmpty ? "no leader is known" : "no leader; asked \(asked)"
+        return ReadinessCheck(.leaderKnown, false, message + (lookupFailure.map { "; \($0)" } ?? ""))
     }
 
     private static func caughtUp(_ view: ClusterView) -> ReadinessCheck {

@@ -1,4 +1,5 @@
 import Glibc
+import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
 import Synchronization
@@ -103,6 +104,22 @@ import Testing
             #expect(try await names.known("a.test") == [])
             server.set("a.test", ["10.0.0.1"])
             try await names.eventually("a.test", ["10.0.0.1"])
+        }
+    }
+
+    @Test func `a name without an address is reported, and so is its return`() async throws {
+        try await withNames(least: .milliseconds(1)) { names in
+            let failures = NIOLockedValueBox<[String?]>([])
+            try await names.onLoop {
+                $0.resolved = { _, failure in
+                    failures.withLockedValue { $0.append(failure?.description) }
+                }
+            }
+            _ = try? await names.addresses("a.test")
+            server.set("a.test", ["10.0.0.1"])
+            try await names.eventually("a.test", ["10.0.0.1"])
+            let reported = failures.withLockedValue { $0 }
+            #expect(reported.first == "no such name" && reported.last == .some(nil))
         }
     }
 

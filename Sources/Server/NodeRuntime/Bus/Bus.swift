@@ -63,6 +63,7 @@ final class Bus {
         self.counters = counters
         self.names = names ?? HostNames(loop: loop)
         troubles = BusTroubles(published: published, log: log)
+        self.names.resolved = troubles.resolved
         // Another node may have the old address, and would keep the stream open for ever.
         self.names.moved = { [weak self] host, addresses in
             self?.closeStreams { $0.host == host && !$1.isOpen(toOneOf: addresses) }

@@ -16,6 +16,9 @@ final class BusTroubles {
     private let published: PublishedState
     private let log: Logger
     private var loss = Recurrence()
+    private var lookupFailure = Recurrence()
+    /// The last host name that had no address; nil once it has one.
+    private var unknownHost: String?
     private var isGossipSocketLost = false
     /// The error of the last lost datagram, by bus address.
     private var losses: [String: Int32] = [:]
@@ -86,6 +89,19 @@ final class BusTroubles {
         // Each retry may fail for another reason. One log line is enough until a retry succeeds.
         guard !isGossipSocketLost else { return }
         log.error("gossip socket lost, trying to open it again: \(place): \(reason)")
+    }
+
+    // MARK: Host names
+
+    /// - Parameter failure: Nil if the name has an address.
+    func resolved(_ host: String, failure: HostNames.Unknown?) {
+        guard failure != nil || host == unknownHost else { return }
+        unknownHost = failure == nil ? nil : host
+        published.lookupFailure = failure.map { "DNS has no address for \(host): \($0)" }
+        guard let failure, let count = lookupFailure.happened(at: NodeClock.now()) else { return }
+        log.warning(
+            "DNS has no address for the host name of a node",
+            metadata: ["host": "\(host)", "error": "\(failure)", "times": "\(count)"])
     }
 
     // MARK: Strangers

@@ -56,6 +56,8 @@ final class HostNames {
     private var isClosed = false
     /// Called with the new addresses when a name has lost one.
     var moved: (_ host: String, [SocketAddress]) -> Void = { _, _ in }
+    /// Called after each look-up, with its error if the name has no address.
+    var resolved: (_ host: String, Unknown?) -> Void = { _, _ in }
 
     init(
         loop: any EventLoop, intervals: Intervals = Intervals(),
@@ -181,6 +183,7 @@ final class HostNames {
             entry.failure = error as? Unknown ?? Unknown("\(error)")
         }
         entries[host] = entry
+        resolved(host, entry.addresses.isEmpty ? entry.failure : nil)
         if !former.isSubset(of: entry.addresses) { moved(host, entry.addresses) }
     }
 

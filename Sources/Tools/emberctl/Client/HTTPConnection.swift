@@ -17,6 +17,8 @@ struct TransportError: Error {
     var wasSent: Bool
     /// TLS has failed. Another attempt would fail in the same way.
     var isAboutTLS: Bool
+    /// The time was over before the host name had an address.
+    var isAboutLookup = false
 }
 
 /// Receives the body of a successful reply piece by piece.
@@ -31,11 +33,17 @@ struct Download {
 /// One thread uses it at a time: `APIClient` takes it out of its pool for a request.
 final class HTTPConnection: @unchecked Sendable {
     /// A node that is up accepts a connection well within this time, also across the world.
-    private static let connectTimeoutMilliseconds = 3_000
+    private static let connectTimeout = Duration.seconds(3)
+    /// A resolver whose first name server is down takes 5 or 10 s.
+    private static let slowLookupTime = Duration.seconds(15)
+    /// The message of libcurl when its time ends within the look-up. It has no code for that.
+    private static let lookupTimeoutPrefix = "Resolving timed out"
     /// Large pieces save system calls in a backup.
     private static let streamBufferSize = 512 << 10
 
     private let curl: UnsafeMutableRawPointer
+    /// The limits of libcurl include the look-up of the name. They grow by this once one was slow.
+    private var lookupTime = Duration.zero
 
     init() {
         guard let handle = curl_easy_init() else { preconditionFailure("libcurl does not start") }
@@ -51,6 +59,20 @@ final class HTTPConnection: @unchecked Sendable {
         _ request: APIRequest, at endpoint: Endpoint, as credentials: Credentials,
         download: Download?
     ) throws -> APIResponse {
+        do {
+            return try transfer(request, at: endpoint, as: credentials, download: download)
+        } catch let error as TransportError where error.isAboutLookup && lookupTime == .zero {
+            lookupTime = Self.slowLookupTime
+            return try transfer(request, at: endpoint, as: credentials, download: download)
+        }
+    }
+
+    private func transfer(
+        _ request: APIRequest, at endpoint: Endpoint, as credentials: Credentials,
+        download: Download?
+    ) throws -> APIResponse {
+        var request = request
+        request.timeout += lookupTime
         let transfer = Transfer(curl, request, to: endpoint, download: download)
         let message = UnsafeMutablePointer<CChar>.allocate(capacity: Int(CURL_ERROR_SIZE))
         message.initialize(repeating: 0, count: Int(CURL_ERROR_SIZE))
@@ -120,7 +142,7 @@ final class HTTPConnection: @unchecked Sendable {
         let milliseconds = max(timeout.milliseconds, 1)
         ember_curl_set_long(curl, CURLOPT_NOSIGNAL, 1)
         ember_curl_set_long(curl, CURLOPT_TCP_KEEPALIVE, 1)
-        ember_curl_set_long(curl, CURLOPT_CONNECTTIMEOUT_MS, Self.connectTimeoutMilliseconds)
+        ember_curl_set_long(curl, CURLOPT_CONNECTTIMEOUT_MS, (Self.connectTimeout + lookupTime).milliseconds)
         guard isStream else { return ember_curl_set_long(curl, CURLOPT_TIMEOUT_MS, milliseconds) }
         ember_curl_set_long(curl, CURLOPT_BUFFERSIZE, Self.streamBufferSize)
         ember_curl_set_long(curl, CURLOPT_UPLOAD_BUFFERSIZE, Self.streamBufferSize)
@@ -154,14 +176,17 @@ final class HTTPConnection: @unchecked Sendable {
         ]
         var reason = message.isEmpty ? String(cString: curl_easy_strerror(code)) : message
         let systemError = Int32(ember_curl_get_long(curl, CURLINFO_OS_ERRNO))
-        if code == CURLE_COULDNT_CONNECT, systemError != 0 {
+        let isAboutLookup = message.hasPrefix(Self.lookupTimeoutPrefix)
+        if isAboutLookup {
+            reason = "DNS has not answered in time"
+        } else if code == CURLE_COULDNT_CONNECT, systemError != 0 {
             reason = String(cString: strerror(systemError))
         } else if code == CURLE_OPERATION_TIMEDOUT || code == CURLE_ABORTED_BY_CALLBACK {
             reason = "No answer in time"
         }
         return TransportError(
             reason: reason, wasSent: ember_curl_get_long(curl, CURLINFO_REQUEST_SIZE) > 0,
-            isAboutTLS: aboutTLS.contains(code))
+            isAboutTLS: aboutTLS.contains(code), isAboutLookup: isAboutLookup)
     }
 }
 
