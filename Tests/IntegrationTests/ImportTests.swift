@@ -61,9 +61,11 @@ extension RealProcesses {
         }
 
         @Test func `a file that was replaced is read anew`() async throws {
-            try await withNodes(1) { nodes in
+            // The node does not reach itself at the address that it announces.
+            try await withNodes(1, options: ["--announce-port", "1"]) { nodes in
                 let (client, data) = (nodes[0].client, nodes[0].data)
-                try await Cluster.bootstrap([client])
+                #expect(try await client.redis("cluster", "addslotsrange", "0", "16383") == "OK")
+                try await Cluster.waitUntilHealthy([client])
                 for (value, name) in [("new", "newer.rdb"), ("old", nil)] {
                     #expect(try await client.redis("set", "k", value) == "OK")
                     #expect(try await client.redis("save") == "OK")

@@ -38,8 +38,8 @@ package enum ImportError: Error, Hashable, Sendable {
     case notEmpty(Int)
     /// The cluster refuses a key, with this error.
     case notTaken(String)
-    /// A primary of this cluster has too little memory for its part of the keys. In bytes.
-    case noMemory(ImportAddress, needed: Int, free: Int)
+    /// A primary of this cluster has too little memory for its part of the keys.
+    case noMemory(MemoryShortage)
 }
 
 extension ImportError: CustomStringConvertible {
@@ -64,7 +64,7 @@ extension ImportError: CustomStringConvertible {
         case .refused(let reason): "the source refuses: \(reason)"
         case .interrupted(let reason): reason
         case .busy(let reason): "the source is busy: \(reason)"
-        case .emptied: 
+        case .emptied:
             "the source has lost most of its keys, so the cluster keeps its copy; cancel the "
                 + "import to keep it for good, or send FLUSHALL to each primary of this cluster "
                 + "to follow the source again"
@@ -76,9 +76,7 @@ extension ImportError: CustomStringConvertible {
             "the cluster has \(count) keys already; remove them, or add others to them with "
                 + "\"merge\": true"
         case .notTaken(let reason): "the cluster does not take the keys: \(reason)"
-        case .noMemory(let address, let needed, let free):
-            "\(address) would get about \(needed) bytes of keys, and has room for \(free); raise "
-                + "its --max-memory, or add shards"
+        case .noMemory(let shortage): shortage.description
         }
     }
 }

@@ -3,27 +3,12 @@ import Keyspace
 
 /// The result of a dry run: the sources, and what would stop an import of them.
 package struct ImportSurvey: Hashable, Sendable {
-    /// A primary of this cluster.
-    package struct Target: Sendable {
-        let address: ImportAddress
-        let keyCount: Int
-        /// In bytes; nil without `--max-memory`, and for a cache, which evicts to make room.
-        let freeMemory: Int?
-
-        /// - Parameter info: The primary's reply to `INFO`.
-        package init(_ address: ImportAddress, keyCount: Int, info: String) {
-            let fields = SourceReport.fields(in: info)
-            let limit = fields["maxmemory"].flatMap { Int($0) } ?? 0
-            let used = fields["used_memory"].flatMap { Int($0) } ?? 0
-            self.address = address
-            self.keyCount = keyCount
-            let evicts = (fields["maxmemory_policy"] ?? "noeviction") != "noeviction"
-            freeMemory = limit > 0 && !evicts ? max(0, limit - used) : nil
-        }
-    }
-
     /// The primaries of the source, or the file.
     package var sources: [String]
+    /// The primaries of this cluster that have answered.
+    package var targets: [ImportTarget] = []
+    /// Those that do not stop the import.
+    package private(set) var shortages: [MemoryShortage] = []
     package var leftOut: [LeftOut] = []
     /// The code of the function libraries of one source.
     package var libraries: [[UInt8]] = []
@@ -34,7 +19,7 @@ package struct ImportSurvey: Hashable, Sendable {
     /// Modules may have data that belongs to no key. Only the snapshot shows that.
     package private(set) var hasModules = false
     /// Estimated memory of the keys of each slot, in bytes.
-    package private(set) var byteCounts = [Double](repeating: 0, count: HashSlot.count)
+    package var byteCounts = [Double](repeating: 0, count: HashSlot.count)
     /// The slot of the last key, and whether no key had a lower slot than the one before it.
     private var lastSlot = 0
     private var isInSlotOrder = true
@@ -55,11 +40,8 @@ package struct ImportSurvey: Hashable, Sendable {
     /// Counts a key of a file, and checks its value as the store would.
     package mutating func count(_ key: ImportedKey, at unixMilliseconds: Int64) {
         guard key.expiry == 0 || key.expiry >= unixMilliseconds else { return }
-        let value = key.payload?.withUnsafeBytes { try? ValuePayload.value(in: $0) }
-        if let value {
-            let size = value.type == .string ? value.bytes.count : key.valueByteCount(ifAbove: 0)
-            return count(key.name, valueByteCount: size ?? 0)
-        }
+        let size = key.payload?.withUnsafeBytes { try? ValuePayload.storedByteCount(of: $0) }
+        if let size { return count(key.name, valueByteCount: size) }
         if blockers.isEmpty { blockers.append(.malformedValue) }
     }
 
@@ -146,18 +128,24 @@ package struct ImportSurvey: Hashable, Sendable {
     }
 
     /// Adds the blockers that follow from the order and from this cluster.
-    package mutating func check(_ order: ImportOrder, _ routes: ImportRoutes, _ targets: [Target]) {
+    package mutating func check(_ order: ImportOrder, _ routes: ImportRoutes, _ terms: ImportTerms)
+    {
         if !order.isPartial { blockers += leftOut.map(ImportError.leavesOut) }
         let keyCount = targets.reduce(0) { $0 + $1.keyCount }
-        if !order.merges, keyCount > 0 { blockers.append(.notEmpty(keyCount)) }
-        var needs: [ImportAddress: Double] = [:]
-        for (owner, byteCount) in zip(routes.owners, byteCounts) {
-            if let owner { needs[routes.nodes[owner].address, default: 0] += byteCount }
+        // An upload has a rule of its own, which knows its slots and its earlier runs.
+        if !order.merges, order.upload == nil, keyCount > 0 { blockers.append(.notEmpty(keyCount)) }
+        var slots: [ImportAddress: [HashSlot]] = [:]
+        for (owner, slot) in zip(routes.owners, SlotSet.all.slots) {
+            if let owner { slots[routes.nodes[owner].address, default: []].append(slot) }
         }
         for target in targets {
-            let need = Int(min(needs[target.address] ?? 0, 1e18))
-            guard let free = target.freeMemory, need > free else { continue }
-            blockers.append(.noMemory(target.address, needed: need, free: free))
+            let shortage = target.shortage(in: slots[target.address] ?? [], of: byteCounts, terms)
+            guard let shortage else { continue }
+            switch shortage.outcome {
+            case .mayRefuse: shortages.append(shortage)
+            case .evictsImported where terms.allowsEviction: shortages.append(shortage)
+            case .refuses, .evictsImported, .evictsOthers: blockers.append(.noMemory(shortage))
+            }
         }
     }
 }

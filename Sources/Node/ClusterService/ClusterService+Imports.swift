@@ -13,6 +13,10 @@ package struct ImportRequest: Sendable {
     let usesTLS: Bool
     /// For an upload: the memory that the keys of each slot need, in bytes; nil if it is not known.
     package var slotByteCounts: SlotWeights?
+    /// A cache that has no other keys may evict some of those that come.
+    package var allowsEviction = false
+    /// For a dry run: the change that the client will make before it starts the import.
+    package var settings: SettingsChange?
 
     package init(
         from source: ImportOrder.Source, _ credentials: SourceCredentials?, merges: Bool,
@@ -24,6 +28,12 @@ package struct ImportRequest: Sendable {
         self.isPartial = isPartial
         self.usesTLS = usesTLS
     }
+
+    func terms(from present: ClusterSettings, to planned: ClusterSettings) -> ImportTerms {
+        ImportTerms(
+            parameters: present.parameters, planned: planned.parameters,
+            allowsEviction: allowsEviction)
+    }
 }
 
 extension ClusterService {
@@ -34,6 +44,9 @@ extension ClusterService {
         _ request: ImportRequest, createdBy: String, idempotencyKey: String?
     ) async throws(ClusterError) -> Job {
         try authorize(.admin)
+        guard request.settings == nil else {
+            throw .invalidArgument(pointer: "/settings", message: "is only for a dry run")
+        }
         let order = order(for: request)
         let view = try await planningView()
         let state = view.state
@@ -46,8 +59,10 @@ extension ClusterService {
         if let slot = state.slots.unassigned.ranges.first?.start { throw .slotUnassigned(slot) }
         if let upload = order.upload {
             var plan = try Self.plan(.keyImport(order), idempotencyKey, in: view)
-            try await check(upload, of: request, in: view, into: &plan)
-            if let blocker = plan.blockers.first { throw blocker }
+            try await check(upload, of: request, order, in: view, into: &plan)
+            if let blocker = plan.blockers.first ?? plan.importBlockers.first?.refusal {
+                throw blocker
+            }
         }
         let job = try await start(
             .keyImport(order), createdBy: createdBy, idempotencyKey: idempotencyKey)
@@ -78,20 +93,45 @@ extension ClusterService {
             plan.blockers.append(.slotUnassigned(slot))
         }
         if let upload = order.upload {
-            try await check(upload, of: request, in: view, into: &plan)
+            try await check(upload, of: request, order, in: view, into: &plan)
             return plan
         }
-        var survey = await imports.survey(order, request.credentials, importRoutes(view.state))
+        let settings = try settings(for: request, in: view.state)
+        let terms = request.terms(from: view.state.settings, to: settings)
+        var survey = await survey(order, request, terms, in: view.state)
         if let refused = await refusal(ofLibraries: survey.libraries) {
             survey.leftOut.note(refused)
             if !order.isPartial { survey.blockers.append(.leavesOut(refused)) }
         }
         plan.steps = survey.sources.map { .importKeys(from: $0) }
-        plan.importBlockers = survey.blockers.map { .init(source: order.source, reason: $0) }
         plan.warnings = survey.leftOut.map { .leavesOut($0, isPartial: order.isPartial) }
+        plan.add(survey, of: order)
+        plan.warnings += view.state.functions.warnings(replacingBy: survey.libraries)
         if survey.isIncomplete { plan.warnings.append(.keysAreSampled) }
         if survey.hasModules, !order.isPartial { plan.warnings.append(.sourceHasModules) }
         return plan
+    }
+
+    /// The settings that hold when the import begins, after the client's earlier steps.
+    func settings(
+        for request: ImportRequest, in state: ClusterState
+    ) throws(ClusterError) -> ClusterSettings {
+        guard let change = request.settings else { return state.settings }
+        return try published.normalized(change).changed(state.settings)
+    }
+
+    /// Tries the source and each primary, and compares the keys with their memory.
+    func survey(
+        _ order: ImportOrder, _ request: ImportRequest, _ terms: ImportTerms, in state: ClusterState
+    ) async -> ImportSurvey {
+        let routes = importRoutes(state)
+        var survey = await imports.survey(order, request.credentials, routes)
+        if let upload = order.upload {
+            let needs = request.slotByteCounts ?? upload.spread
+            for slot in upload.slots.slots { survey.byteCounts[slot.index] = Double(needs[slot]) }
+        }
+        survey.check(order, routes, terms)
+        return survey
     }
 
     private func order(for request: ImportRequest) -> ImportOrder {
@@ -231,6 +271,23 @@ extension ClusterState {
     }
 }
 
+extension ChangePlan {
+    mutating func add(_ survey: ImportSurvey, of order: ImportOrder) {
+        importBlockers = survey.blockers.map { ImportBlocker(source: order.source, reason: $0) }
+        warnings += survey.shortages.map(Warning.lacksMemory)
+    }
+}
+
+extension ChangePlan.ImportBlocker {
+    /// The answer to a request that starts an upload. A primary that does not answer may be failing
+    /// over.
+    fileprivate var refusal: ClusterError {
+        guard case .noMemory(let shortage) = reason else { return .notReady("\(reason)") }
+        let subject = "address:\(shortage.address)"
+        return .blocked([Blocker(code: .noMemory, subject: subject, message: "\(reason)")])
+    }
+}
+
 extension ImportError {
     /// The error as the record of the job keeps it.
     ///
@@ -241,7 +298,8 @@ extension ImportError {
         case .notTaken where isOfUpload: .unsupported("\(self)")
         case .notReached(let address, _): .unreachable(address: "\(address)")
         case .notTaken, .historyLost, .busy, .emptied, .interrupted: .notReady("\(self)")
-        case .notRDB, .unknownVersion, .damaged, .wrongChecksum, .malformedValue, .protocolBroken, .refused,
+        case .notRDB, .unknownVersion, .damaged, .wrongChecksum, .malformedValue, .protocolBroken,
+            .refused,
             .wrongKeyCount, .unknownRecord, .tooLarge, .leavesOut, .noMemory, .notEmpty, .noFile:
             .unsupported("\(self)")
         }

@@ -77,10 +77,12 @@ extension ChangePlan {
         _ shard: ShardID, lacking byteCount: Int, in state: ClusterState
     ) {
         let address = state.shards[shard].flatMap { state.address(of: $0.primary) }
+        let setting =
+            state.settings.parameters["maxmemory"] == nil
+            ? "--max-memory of \(address ?? "its primary")" : "the cluster's maxmemory"
         let message =
             "shard \(shard.short) lacks \(byteCount) bytes for the keys that it would get; raise "
-            + "--max-memory of \(address ?? "its primary"), of which a tenth stays free for its "
-            + "own clients, or move fewer slots"
+            + "\(setting), of which a tenth stays free for its own clients, or move fewer slots"
         add(Harm(code: .noMemory, subject: "shard:\(shard)", message: message))
         warnings.append(.movesInPart(shard))
     }

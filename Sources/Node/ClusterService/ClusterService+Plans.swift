@@ -86,6 +86,9 @@ package struct ChangePlan: Hashable, Sendable {
         case repeatsUpload(JobID, keyCount: UInt64)
         /// The slots of an upload have so many keys.
         case overwritesKeys(count: UInt64)
+        case lacksMemory(MemoryShortage)
+        /// The cluster has other users, tokens or function libraries of these names.
+        case replaces(String, names: [String])
         /// The user `default` of a backup would open a closed cluster.
         case keepsDefaultUser
         /// The client uses the token of this name, and a backup has another one.

@@ -2,6 +2,7 @@
 
 import ClusterEngine
 package import EmberCluster
+import KeyImport
 
 extension ClusterService {
     /// Gives a running upload its next piece. The job's progress says which byte it wants next.
@@ -37,10 +38,12 @@ extension ClusterService {
     ///
     /// - Throws: ``ClusterError/notReady(_:)`` if one of them does not answer.
     func check(
-        _ upload: ImportUpload, of request: ImportRequest, in view: ClusterView,
+        _ upload: ImportUpload, of request: ImportRequest, _ order: ImportOrder,
+        in view: ClusterView,
         into plan: inout ChangePlan
     ) async throws(ClusterError) {
         let state = view.state
+        let settings = try settings(for: request, in: state)
         let keys = try await weighSlots(.keys)
         var shards: Set<ShardID> = []
         // In the order of their slots.
@@ -52,19 +55,19 @@ extension ClusterService {
             }
             shards.insert(shard.id)
             plan.steps.append(.receiveKeys(slots.ranges, at: shard.id))
-            if state.settings.requiresReplicas, !shard.hasOtherInSync {
+            if settings.requiresReplicas, !shard.hasOtherInSync {
                 plan.blockers.append(.lacksReplica(shard.id))
             }
         }
         plan.checkKeys(keys.sum(of: upload.slots), beside: upload, merges: request.merges, state)
-        guard
-            case .primaries(.rooms(let rooms)) = try await control.call(.query(.room, of: shards)),
-            rooms.contains(where: { $0.byteCount != nil })
-        else { return }
-        let (used, needs) = (try await weighSlots(.memory), request.slotByteCounts ?? upload.spread)
-        for room in rooms.sorted(by: { $0.shard < $1.shard }) {
-            plan.checkMemory(room, used: used, needs: needs, in: upload.slots, state)
+        var terms = request.terms(from: state.settings, to: settings)
+        terms.memory = try await weighSlots(.memory)
+        terms.isRepeat = state.unfinishedUpload?.importOrder?.upload == upload
+        let own = terms.isRepeat && !request.merges ? upload.slots : SlotSet()
+        terms.otherSlots = SlotSet.all.subtracting(own).slots.reduce(into: SlotSet()) {
+            if keys[$1] > 0 { $0.insert($1) }
         }
+        plan.add(await survey(order, request, terms, in: state), of: order)
     }
 }
 
@@ -115,41 +118,20 @@ extension ChangePlan {
         let blocker = Blocker(code: .holdsKeys, subject: "cluster:\(state.id)", message: message)
         blockers.append(.blocked([blocker]))
     }
-
-    /// The keys may take all of `--max-memory`, as they may have done in the cluster of the backup.
-    /// Those that are in the slots now count as overwritten.
-    fileprivate mutating func checkMemory(
-        _ room: MemoryRoom, used: SlotWeights, needs: SlotWeights, in slots: SlotSet,
-        _ state: ClusterState
-    ) {
-        guard let free = room.byteCount else { return }
-        let owned = state.slots.slots(of: room.shard)
-        // A room is what is left of nine tenths of the limit.
-        let limit = (min(free, SlotWeights.limit) + used.sum(of: owned)) / 9 * 10
-        let available = limit - min(limit, used.sum(of: owned.subtracting(slots)))
-        let needed = needs.sum(of: owned.intersection(slots))
-        guard needed > available else { return }
-        let address = state.shards[room.shard].flatMap { state.nodes[$0.primary] }?.address.resp
-        let message =
-            "shard \(room.shard.short) would get about \(needed) bytes of keys and has memory for "
-            + "\(available); raise --max-memory of \(address ?? "its primary"), or add shards"
-        blockers.append(
-            .blocked([Blocker(code: .noMemory, subject: "shard:\(room.shard)", message: message)]))
-    }
 }
 
 extension ClusterError {
     fileprivate static func lacksReplica(_ shard: ShardID) -> ClusterError {
         let message =
-            "shard \(shard.short) refuses writes: durability is sync, and no replica is in sync; "
-            + "add one, or set sync_without_replicas to degrade"
+            "shard \(shard.short) would refuse the keys: durability is sync, and no replica is in "
+            + "sync; add one, or set sync_without_replicas to degrade"
         return .blocked([Blocker(code: .noCandidate, subject: "shard:\(shard)", message: message)])
     }
 }
 
 extension ImportUpload {
     /// The same share of the bytes for each slot.
-    fileprivate var spread: SlotWeights {
+    var spread: SlotWeights {
         var weights = SlotWeights()
         for slot in slots.slots { weights[slot] = UInt64(byteCount / slots.count) }
         return weights

@@ -1,3 +1,4 @@
+import ClusterEngine
 package import EmberCluster
 package import KeyImport
 
@@ -23,6 +24,7 @@ package protocol KeyImports: Sendable {
     func fence(_ routes: ImportRoutes) async
 
     /// Tries the source and the primaries of this cluster, for some seconds, and changes nothing.
+    /// The caller compares the two.
     func survey(
         _ order: ImportOrder, _ credentials: SourceCredentials?, _ routes: ImportRoutes
     ) async -> ImportSurvey
@@ -34,7 +36,7 @@ package protocol KeyImports: Sendable {
 extension ClusterService {
     /// Where an import writes, and how it logs in there.
     package func importRoutes(_ state: ClusterState) -> ImportRoutes {
-        var routes = ImportRoutes(state)
+        var routes = ImportRoutes(state, own: published.listener.map { (view.selfID, $0) })
         routes.credentials = published.access.importPassword.map {
             SourceCredentials(username: User.importName, password: $0)
         }

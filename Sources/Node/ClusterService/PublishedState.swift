@@ -1,6 +1,7 @@
 package import ClusterEngine
 package import DataPath
 package import EmberCluster
+package import KeyImport
 import Synchronization
 
 /// The one place where the control plane publishes what it knows.
@@ -51,6 +52,7 @@ package final class PublishedState: Sendable {
     private let parameterParser = Mutex<Parser?>(nil)
     private let host = Mutex<[HostCondition.Name: HostCondition]>([:])
     private let lastLookupFailure = Mutex<String?>(nil)
+    private let localListener = Mutex<LocalListener?>(nil)
     private let views = Atomic<UInt64>(1)
     private let coverageRule = Atomic<Bool>(false)
     private let forwardHandler = Mutex<Handler?>(nil)
@@ -230,6 +232,12 @@ package final class PublishedState: Sendable {
     /// - Parameter end: Until when commands wait if there is no lease.
     package func publishLease(until deadline: Instant, orWaitUntil end: Instant = .zero) {
         serving.publishLease(until: deadline, orWaitUntil: end)
+    }
+
+    /// Nil until the RESP ports are open.
+    package var listener: LocalListener? {
+        get { localListener.withLock { $0 } }
+        set { localListener.withLock { $0 = newValue } }
     }
 
     /// Why the host name of another node has no address, as a clause; nil if none is known to lack

@@ -84,13 +84,15 @@ package struct ReadinessCheck: Sendable {
         return ReadinessCheck(.joined, true, "the node is a member")
     }
 
-    private static func leaderKnown(_ view: ClusterView, _ lookupFailure: String?) -> ReadinessCheck {
+    private static func leaderKnown(_ view: ClusterView, _ lookupFailure: String?) -> ReadinessCheck
+    {
         guard view.raft.leader == nil else {
             return ReadinessCheck(.leaderKnown, true, "a leader is known")
         }
         let asked = view.condition.askedForLeader.map(\.resp).joined(separator: ", ")
         let message = asked.isEmpty ? "no leader is known" : "no leader; asked \(asked)"
-        return ReadinessCheck(.leaderKnown, false, message + (lookupFailure.map { "; \($0)" } ?? ""))
+        return ReadinessCheck(
+            .leaderKnown, false, message + (lookupFailure.map { "; \($0)" } ?? ""))
     }
 
     private static func caughtUp(_ view: ClusterView) -> ReadinessCheck {

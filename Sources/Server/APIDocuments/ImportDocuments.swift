@@ -16,6 +16,10 @@ public struct ImportRequestDocument: Codable, Hashable, Sendable {
     public var partial: Bool?
     /// The source speaks TLS. Its certificate must be for the host in `source`.
     public var tls: Bool?
+    /// A cache that has no other keys may evict some of those that come.
+    public var allow_eviction: Bool?
+    /// For a dry run: it is planned as if this change had been made.
+    public var settings: ClusterConfigChangeDocument?
 
     /// The body of `POST /v1/imports`.
     public init(

@@ -33,7 +33,7 @@ extension BlockerDocument {
         case .hasReplicas?: "'emberctl node list' shows the replicas of shard \(id.prefix(8))"
         case .conflictingOperation?: "wait for it with 'emberctl operation wait \(id)'"
         case .primaryUnreachable?: "'emberctl failover --mode forced' does not ask the primary"
-        case .nodeUnreachable?: "check that the node runs, and that its bus port is open"
+        case .nodeUnreachable?: "check that it runs, and that the node you ask can reach that port"
         case .sourceUnreadable? where message.contains("AUTH") || message.contains("WRONGPASS"):
             "give its credentials with --password-file and --username"
         case .slotUnassigned?: "'emberctl cluster create' gives the slots their first owners"

@@ -73,10 +73,10 @@ import Testing
         let order = ImportOrder(from: .file("f"), by: second, boot: 1)
         func fits(_ room: Int) -> Int {
             var survey = survey
-            let targets = [1, 4].map {
-                ImportSurvey.Target(address($0), keyCount: 0, info: "maxmemory:\(room)")
+            survey.targets = [1, 4].map {
+                ImportTarget(address($0), keyCount: 0, info: "maxmemory:\(room)")
             }
-            survey.check(order, ImportRoutes(state), targets)
+            survey.check(order, ImportRoutes(state), ImportTerms())
             return 2 - survey.blockers.count
         }
         #expect(fits(1_200_000) == 2 && fits(800_000) == 0)
@@ -134,7 +134,8 @@ import Testing
                 from: .file("f"), by: routes.nodes[0].id, boot: 1, merges: lenient,
                 isPartial: lenient)
             let info = "maxmemory:5000\r\nused_memory:1000\r\n"
-            survey.check(order, routes, [.init(address(1), keyCount: 7, info: info)])
+            survey.targets = [ImportTarget(address(1), keyCount: 7, info: info)]
+            survey.check(order, routes, ImportTerms())
             return survey.blockers
         }
         var survey = ImportSurvey(sources: [])
@@ -145,8 +146,18 @@ import Testing
         #expect(blockers(survey, lenient: true).isEmpty)
         survey.extrapolate(from: 2, to: 10)
         survey.checkVersion(of: [99, 0, 0, 0, 0, 0, 0, 0, 0, 0])
-        #expect(
-            blockers(survey, lenient: true)
-                == [.unknownVersion(99), .noMemory(address(1), needed: 5_000, free: 4_000)])
+        let found = blockers(survey, lenient: true)
+        #expect(found.count == 2 && found.first == .unknownVersion(99))
+        #expect("\(found)".contains("uses 1000 bytes and would get about 5000 more"))
+    }
+
+    @Test func `a node writes to itself at its own listener, and names what it announces`() throws {
+        let state = try oneNode()
+        let listener = LocalListener(boundTo: "0.0.0.0", port: 9, tlsPort: nil)
+        let id = try #require(state.nodes.first?.id)
+        let own = ImportRoutes(state, own: (id, listener)).addresses[0]
+        #expect(own.socket == ("127.0.0.1", 9) && own.description == "h:1")
+        let other = NodeID(high: 99, middle: 0, low: 0)
+        #expect(ImportRoutes(state, own: (other, listener)).addresses[0].socket == ("h", 1))
     }
 }

@@ -16,8 +16,10 @@ import Testing
         /// Unix milliseconds.
         static let now: Int64 = 1_000_000
 
-        init(_ upload: ImportUpload, merges: Bool = false, replicas: Int = 0) throws {
-            session = ImportSession(of: upload, merges: merges)
+        init(
+            _ upload: ImportUpload, merges: Bool = false, mayEvict: Bool = false, replicas: Int = 0
+        ) throws {
+            session = ImportSession(of: upload, merges: merges, mayEvict: mayEvict)
             session.follow(ImportRoutes(try Self.cluster(replicas: replicas)))
             tick()
             take(session.opened(try #require(target), at: clock))
@@ -173,6 +175,16 @@ import Testing
         upload.tick(after: .seconds(61))
         #expect(upload.end != nil)
         #expect((upload.end == .finished) == merges)
+    }
+
+    @Test func `a cache need not keep all keys`() throws {
+        let upload = try Conversation(Self.upload(), mayEvict: true)
+        try upload.upload(Self.files)
+        try upload.answer("+OK", "+OK")
+        upload.tick()
+        try upload.answer(":0", ":0")
+        upload.tick()
+        #expect(upload.end == .finished)
     }
 
     @Test func `a silent client fails the import`() throws {

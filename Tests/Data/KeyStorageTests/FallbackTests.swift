@@ -171,7 +171,8 @@ extension KeptStore {
     /// Does what `redis-cli --pipe` does.
     fileprivate func pipe(_ commands: [UInt8]) {
         commands.withUnsafeBytes { bytes in
-            var (parser, rest) = (RequestParser(), bytes)
+            var parser = RequestParser()
+            var rest = bytes
             while case .request(let frame, let count) = parser.next(rest) {
                 send(bytes: (0..<frame.count).map { Array(frame[$0]) })
                 rest = UnsafeRawBufferPointer(rebasing: rest[count...])

@@ -240,7 +240,8 @@ import Testing
         let expected = primary.store.keyspace.digest(of: Self.slot).digest
         primary.reassign(from: primary.own, to: primary.other)
         primary.follow()
-        let (file, restored) = (primary.save(), StoreHarness())
+        let file = primary.save()
+        let restored = StoreHarness()
         Self.pipe(file, to: restored)
         #expect(restored.keyspace.digest(of: Self.slot).digest == expected)
 
@@ -250,8 +251,9 @@ import Testing
         #expect(restored.keyspace.digest(of: Self.slot).digest == newer)
     }
 
-    private static func pipe(_ file: [UInt8], to store: StoreHarness) {
-        var (parser, rest) = (RequestParser(), file[...])
+    private static func pipe(_ file: [UInt8], to store: borrowing StoreHarness) {
+        var parser = RequestParser()
+        var rest = file[...]
         while case .request(_, let size) = rest.withUnsafeBytes({ parser.next($0) }) {
             _ = store.send(raw: Array(rest.prefix(size)))
             rest.removeFirst(size)

@@ -2,6 +2,7 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 import SecretHashing
+import Synchronization
 import Testing
 
 /// The rules of uploads and of restored users. The stub has three keys, in slot 5061.
@@ -87,10 +88,39 @@ import Testing
         async throws
     {
         try await withFormedCluster { api in
-            api.cluster.follow { $0.room = 900 }
+            api.uploads.info.withLock { $0 = "maxmemory:1000" }
             let sizes = (0..<HashSlot.count).map { $0 == 9_000 ? "\(size)" : "0" }
             let fields = #","slots":[9000],"slot_byte_counts":[\#(sizes.joined(separator: ","))]"#
             try await expect(Self.upload("a", fields), blockedBy: code, at: api)
+        }
+    }
+
+    @Test func `a cache evicts for an upload only if that is allowed, and no other keys`()
+        async throws
+    {
+        try await withFormedCluster { api in
+            api.uploads.info.withLock { $0 = "maxmemory:1\nmaxmemory_policy:allkeys-lru" }
+            func upload(_ fields: String) -> Request {
+                .post(
+                    "/v1/imports",
+                    #"{"upload":{"name":"a","byte_count":10,"key_count":1,"#
+                        + #""slots":[9000]}\#(fields)}"#
+                )
+            }
+            // The primary has keys in another slot.
+            try await expect(upload(""), blockedBy: "no_memory", at: api)
+            try await expect(upload(#","allow_eviction":true"#), blockedBy: "no_memory", at: api)
+        }
+    }
+
+    @Test func `a dry run plans under the settings that it is given`() async throws {
+        try await withFormedCluster { api in
+            let body =
+                #"{"upload":{"name":"a","byte_count":10,"key_count":1,"slots":[9000]},"#
+                + #""settings":{"durability":"sync"}}"#
+            let plan = try await api.send(.post("/v1/imports?dry_run", body)).json()
+            #expect(plan["blockers"]?.array?.first?["code"]?.string == "no_candidate")
+            #expect(try await api.send(.post("/v1/imports", body)).status == 400)
         }
     }
 
@@ -100,6 +130,8 @@ import Testing
             api.cluster.follow { $0.reportedSlots = SlotSet() }
             #expect(try await api.send(request).status == 503)
             api.cluster.follow { $0.reportedSlots = .all }
+            api.uploads.info.withLock { $0 = nil }
+            try await expect(request, blockedBy: "node_unreachable", at: api)
             api.cluster.apply(.configure(SettingsChange(durability: .sync)))
             try await expect(request, blockedBy: "no_candidate", at: api)
         }
@@ -185,6 +217,15 @@ import Testing
             try await expect(request, blockedBy: nil, warning: "would open", at: api)
             #expect(try await status(of: nil, at: api) == 401)
             #expect(try await status(of: "kept", at: api) == 200)
+        }
+    }
+
+    @Test func `the plan names the users that are replaced`() async throws {
+        try await RunningAPI.run { api in
+            api.cluster.close()
+            var request = Exchanges.restoreUsers([Self.user("viewer", .operator)])
+            request.fields["Authorization"] = "Bearer admin"
+            try await expect(request, blockedBy: nil, warning: "replaced: viewer", at: api)
         }
     }
 

@@ -1,5 +1,4 @@
 import Glibc
-import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
 import Synchronization
@@ -16,6 +15,8 @@ import Testing
             var questions = 0
             /// Answers wait for it.
             var isSlow = false
+            /// What the names have reported after each look-up.
+            var failures: [String?] = []
         }
 
         let state = Mutex(State())
@@ -109,16 +110,15 @@ import Testing
 
     @Test func `a name without an address is reported, and so is its return`() async throws {
         try await withNames(least: .milliseconds(1)) { names in
-            let failures = NIOLockedValueBox<[String?]>([])
-            try await names.onLoop {
-                $0.resolved = { _, failure in
-                    failures.withLockedValue { $0.append(failure?.description) }
+            try await names.onLoop { [server] names in
+                names.resolved = { _, failure in
+                    server.state.withLock { $0.failures.append(failure?.description) }
                 }
             }
             _ = try? await names.addresses("a.test")
             server.set("a.test", ["10.0.0.1"])
             try await names.eventually("a.test", ["10.0.0.1"])
-            let reported = failures.withLockedValue { $0 }
+            let reported = server.state.withLock { $0.failures }
             #expect(reported.first == "no such name" && reported.last == .some(nil))
         }
     }

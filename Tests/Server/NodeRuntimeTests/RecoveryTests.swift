@@ -211,10 +211,12 @@ import Testing
         try writer.fill(1_000, using: &generator)
         var count = 0
         #expect(throws: KeyLogError.self) {
-            _ = try Self.store().recover(from: disk, Self.settings, isEnded: {
-                count += 1
-                return count == 50
-            })
+            _ = try Self.store().recover(
+                from: disk, Self.settings,
+                isEnded: {
+                    count += 1
+                    return count == 50
+                })
         }
         #expect(count == 50)
     }

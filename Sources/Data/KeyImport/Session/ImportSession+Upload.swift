@@ -15,6 +15,7 @@ struct UploadState {
     }
 
     let order: ImportUpload
+    let mayEvict: Bool
     /// New routes replace these, so every primary must confirm again.
     var targets: [Target] = []
     /// Keys that were written, and that have no expiry time, also in no field.
@@ -76,10 +77,10 @@ extension ImportSession {
             targets[target.position].writer.confirm(replicaCount: target.replicaCount)
         }
         guard open.isEmpty else { return }
-        // Beside other keys the sum proves nothing.
+        // Beside other keys the sum proves nothing, and a cache need not keep what it has taken.
         let isAlone = !merges && upload.order.slots.count == HashSlot.count
         let count = upload.targets.reduce(0) { $0 + ($1.keyCount ?? 0) }
-        guard isAlone, count < upload.persistentKeyCount else {
+        guard isAlone, !upload.mayEvict, count < upload.persistentKeyCount else {
             self.upload?.isConfirmed = true
             self.upload?.obstacle = nil
             return
@@ -87,7 +88,7 @@ extension ImportSession {
         // Slots may have moved between the answers, so all primaries are asked again.
         self.upload?.obstacle =
             "it has \(count) keys, and was sent \(upload.persistentKeyCount) that never expire; "
-            + "a client may have removed some"
+            + "a client has removed some, or maxmemory was lowered and has evicted them"
         for index in upload.targets.indices { self.upload?.targets[index].keyCount = nil }
     }
 }

@@ -133,11 +133,13 @@ package final class ImportSession {
 
     /// An import of the files that a client sends. It ends by itself when all keys are written,
     /// and the replicas have them.
-    package init(of upload: ImportUpload, merges: Bool) {
+    ///
+    /// - Parameter mayEvict: Whether a primary is a cache.
+    package init(of upload: ImportUpload, merges: Bool, mayEvict: Bool = false) {
         credentials = nil
         isPartial = false
         self.merges = merges
-        self.upload = UploadState(order: upload)
+        self.upload = UploadState(order: upload, mayEvict: mayEvict)
         (progress.phase, progress.totalKeyCount) = (.copying, upload.keyCount)
         sources = [Source(0, nil, SourceStream(files: upload.byteCount), at: .zero)]
     }

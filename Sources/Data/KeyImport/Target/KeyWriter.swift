@@ -182,7 +182,8 @@ struct KeyWriter {
                 guard parts.count == replyCount else { continue }
                 defer { parts = [] }
                 _ = asked.popFirst()
-                return try failure == nil ? answer(forRenaming: key) : answer(for: key, refusal: failure)
+                return try failure == nil
+                    ? answer(forRenaming: key) : answer(for: key, refusal: failure)
             case .discard?: _ = asked.popFirst()
             case .forward(let command)?:
                 parts.append(reply)

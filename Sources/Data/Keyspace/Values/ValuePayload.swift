@@ -81,6 +81,13 @@ package enum ValuePayload {
         return (.string, bytes)
     }
 
+    /// Validates a payload, and returns the memory that its value takes in a store, in bytes.
+    package static func storedByteCount(
+        of payload: UnsafeRawBufferPointer
+    ) throws(ValuePayloadError) -> Int {
+        try decode(payload, ValueContext(seed: HashSeed(low: 0, high: 0))).byteCount
+    }
+
     /// The value in a payload, in the form in which the store keeps it.
     static func decode(
         _ payload: UnsafeRawBufferPointer, _ context: ValueContext

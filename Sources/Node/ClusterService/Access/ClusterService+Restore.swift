@@ -80,7 +80,7 @@ extension ClusterService {
         if let view = dryRunView {
             let step = ChangePlan.Step.change(ChangeSummary(command, in: view.state.id))
             var plan = try Self.plan(command, as: step, in: view)
-            plan.warnings = warnings
+            plan.warnings = warnings + view.state.warnings(replacingBy: users, tokens)
             throw endDryRun(with: plan)
         }
         try await commit(command)
@@ -127,6 +127,23 @@ extension ClusterService {
             "the backup's user '\(user.name)' would lock you out; send the token of "
             + "--bootstrap-token-file, or one of an admin with another name"
         throw .blocked([Blocker(code: .locksOut, subject: "user:\(user.name)", message: message)])
+    }
+}
+
+extension ClusterState {
+    /// Names the users and tokens that a restore changes.
+    fileprivate func warnings(replacingBy saved: [User], _ savedTokens: [Token]) -> [ChangePlan
+        .Warning]
+    {
+        let userNames = saved.filter { user in
+            guard var known = users[user.name] else { return false }
+            known.revision = user.revision
+            return known != user
+        }.map(\.name)
+        let tokenNames = savedTokens.filter { (tokens[$0.name] ?? $0).hash != $0.hash }.map(\.name)
+        return [("users", userNames), ("tokens", tokenNames)].compactMap { kind, names in
+            names.isEmpty ? nil : .replaces(kind, names: names)
+        }
     }
 }
 

@@ -39,6 +39,15 @@ extension ClusterService {
         try authorize(.admin)
         // A repeated request changes nothing, whatever has become of the libraries.
         let sources = receipt == nil ? backup.functions.libraries.map(\.code) : []
+        if let view = dryRunView, !sources.isEmpty {
+            let table = try await currentFunctions()
+            let libraries = try await compile(sources, .replace, for: table)
+            let command = ClusterCommand.changeFunctions(.load(libraries, .replace))
+            let step = ChangePlan.Step.change(ChangeSummary(command, in: view.state.id))
+            var plan = try Self.plan(command, as: step, in: view)
+            plan.warnings += table.warnings(replacingBy: sources)
+            throw endDryRun(with: plan)
+        }
         return AccessOutcome(count: sources.count, pending: try await replaceLibraries(sources))
     }
 

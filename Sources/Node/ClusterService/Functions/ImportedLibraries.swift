@@ -90,6 +90,18 @@ extension ClusterService {
     }
 }
 
+extension FunctionTable {
+    /// Names the libraries whose code these sources change.
+    func warnings(replacingBy sources: [[UInt8]]) -> [ChangePlan.Warning] {
+        let names = sources.compactMap { source -> String? in
+            guard let name = try? LibraryCompiler.name(of: source), let known = libraries[name]
+            else { return nil }
+            return known.code == source ? nil : name
+        }
+        return names.isEmpty ? [] : [.replaces("function libraries", names: names)]
+    }
+}
+
 extension ClusterError {
     /// An error of Lua may be long, and the log keeps this text if the import fails.
     fileprivate var leftOut: LeftOut {

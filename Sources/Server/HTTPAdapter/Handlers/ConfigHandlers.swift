@@ -41,7 +41,7 @@ extension ClusterConfigDocument {
 }
 
 extension ClusterConfigChangeDocument {
-    fileprivate var change: SettingsChange {
+    var change: SettingsChange {
         get throws(Problem) {
             let lagRange = ClusterSettings.lagMaxRange
             let leaseRange = ClusterSettings.leaseLengthRange

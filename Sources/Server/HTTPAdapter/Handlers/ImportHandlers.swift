@@ -55,6 +55,8 @@ extension ImportRequestDocument {
                 from: try origin(), try credentials, merges: merge ?? false,
                 isPartial: partial ?? false, usesTLS: tls ?? false)
             request.slotByteCounts = try upload?.slotByteCounts
+            request.allowsEviction = allow_eviction ?? false
+            request.settings = try settings?.change
             return request
         }
     }
@@ -144,7 +146,9 @@ extension BlockerDocument {
         let code: BlockerCode
         switch blocker.reason {
         case .notReached(let address, _): (code, subject) = (.nodeUnreachable, "address:\(address)")
-        case .noMemory(let address, _, _): (code, subject) = (.noMemory, "address:\(address)")
+        case .noMemory(let shortage):
+            (code, subject) = (.noMemory, "address:\(shortage.address)")
+            if shortage.outcome == .evictsImported { override = "allow_eviction" }
         case .notEmpty: (code, subject, override) = (.holdsKeys, "cluster:-", "merge")
         case .leavesOut: (code, override) = (.unsupportedData, "partial")
         case .notRDB, .unknownVersion, .damaged, .unknownRecord, .tooLarge, .wrongChecksum,

@@ -93,6 +93,10 @@ extension ChangePlan.Warning {
                 + "written again"
         case .overwritesKeys(let count):
             "\(count) keys are there already; those of the same name are overwritten"
+        case .lacksMemory(let shortage): "\(shortage)"
+        case .replaces(let kind, let names):
+            "these \(kind) of the cluster are replaced: \(names.prefix(10).joined(separator: ", "))"
+                + (names.count > 10 ? " and \(names.count - 10) more" : "")
         case .keepsDefaultUser:
             "the user 'default' of the backup needs no password, and would open this cluster; it "
                 + "is left out"

@@ -35,7 +35,7 @@ struct Conversation: Sendable {
                     try tls?.secure(channel)
                     try channel.pipeline.syncOperations.addHandler(Handler(failure))
                 }
-            }.connect(host: address.host, port: Int(address.port)).get()
+            }.connect(host: address.socket.host, port: Int(address.socket.port)).get()
             conversation = Conversation(
                 address: address, channel: channel, timeout: timeout, failure: failure)
         } catch {

@@ -58,6 +58,7 @@ struct ImportAttempt {
         let routes = run.service.importRoutes(run.service.view.state)
         var file: SourceFile?
         if case .file(let name) = order.source { file = try SourceFile(name, on: disk) }
+        let mayEvict = order.upload == nil ? false : await run.targets(on: loop).hasCache()
         let copy = try? await loop.submit {
             [file, buffer = run.upload, security = run.security] in
             let copy: ImportLoop
@@ -66,7 +67,7 @@ struct ImportAttempt {
                     from: topology, credentials, isPartial: order.isPartial, merges: order.merges)
                 copy = ImportLoop(session, security, on: loop, showing: window)
             } else if let upload = order.upload, let buffer {
-                let session = ImportSession(of: upload, merges: order.merges)
+                let session = ImportSession(of: upload, merges: order.merges, mayEvict: mayEvict)
                 copy = ImportLoop(session, security, on: loop, showing: window) {
                     ImportFile(buffer, on: loop, report: $0)
                 }

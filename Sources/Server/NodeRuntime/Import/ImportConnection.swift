@@ -40,7 +40,7 @@ final class ImportConnection: ChannelInboundHandler {
             )
             .connectTimeout(.seconds(5))
             .resolver(resolver)
-            .connect(host: address.host, port: Int(address.port))
+            .connect(host: address.socket.host, port: Int(address.socket.port))
             .flatMapThrowing { try bound.value.adopt($0, tls) }
             .whenFailure { bound.value.end(importReason(of: $0)) }
         return connection

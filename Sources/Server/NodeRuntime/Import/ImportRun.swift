@@ -133,7 +133,9 @@ struct ImportRun: Sendable {
                 reason = error
             }
             // A source that stays as it is fails again each second.
-            if reason != logged { log.notice("import begins anew", metadata: ["reason": "\(reason)"]) }
+            if reason != logged {
+                log.notice("import begins anew", metadata: ["reason": "\(reason)"])
+            }
             logged = reason
             if state?.phase == ImportOrder.cutOverPhase { advice = Self.cutOverAdvice }
             await noteObstacle("\(reason)")

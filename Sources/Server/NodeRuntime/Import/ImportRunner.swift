@@ -94,7 +94,6 @@ final class ImportRunner: KeyImports {
         let security = ImportSecurity(context: tls, order: order)
         return await withImportThread { loop in
             var survey = ImportSurvey(sources: ["\(order.source)"])
-            var targets: [ImportSurvey.Target] = []
             do throws(ImportError) {
                 switch order.source {
                 case .server(let host, let port):
@@ -107,13 +106,13 @@ final class ImportRunner: KeyImports {
             } catch {
                 survey.blockers.append(error)
             }
-            do throws(ImportError) {
-                targets = try await ImportTargets(loop: loop, security: security) { routes }
-                    .survey()
-            } catch {
-                survey.blockers.append(error)
+            let targets = ImportTargets(loop: loop, security: security) { routes }
+            for result in await targets.survey() {
+                switch result {
+                case .success(let target): survey.targets.append(target)
+                case .failure(let error): survey.blockers.append(error)
+                }
             }
-            survey.check(order, routes, targets)
             return survey
         }
     }

@@ -16,13 +16,27 @@ struct ImportTargets: Sendable {
         return count
     }
 
-    func survey() async throws(ImportError) -> [ImportSurvey.Target] {
-        var targets: [ImportSurvey.Target] = []
-        for address in routes().addresses {
-            let info = try await ask("INFO", address).text ?? ""
-            targets.append(.init(address, keyCount: try await keyCount(of: address), info: info))
+    /// Logs in at all targets at once, as the import will.
+    func survey() async -> [Result<ImportTarget, ImportError>] {
+        let tasks = routes().addresses.map { address in
+            Task { () -> Result<ImportTarget, ImportError> in
+                do throws(ImportError) {
+                    let info = try await ask("INFO", address).text ?? ""
+                    let keyCount = try await keyCount(of: address)
+                    return .success(ImportTarget(address, keyCount: keyCount, info: info))
+                } catch {
+                    return .failure(error)
+                }
+            }
         }
-        return targets
+        var results: [Result<ImportTarget, ImportError>] = []
+        for task in tasks { results.append(await task.value) }
+        return results
+    }
+
+    /// Whether a target evicts keys when it is full.
+    func hasCache() async -> Bool {
+        await survey().contains { (try? $0.get())?.isCache == true }
     }
 
     /// The log is asked before each target: if the import has ended, clients may write by now.

@@ -54,12 +54,15 @@ private final class RecoveryWorkers<Partitions: PartitionAccess & Sendable> {
     init(_ keyspace: EmbeddedKeyspace<Partitions>, skipsFailures: Bool) {
         self.keyspace = keyspace
         reader = EffectReader(skipsFailures: skipsFailures)
-        workers = (0..<Self.count).map { _ in RecoveryWorker(keyspace, skipsFailures: skipsFailures) }
+        workers = (0..<Self.count).map { _ in RecoveryWorker(keyspace, skipsFailures: skipsFailures)
+        }
     }
 
     /// Read this after ``finish()``.
     var skipped: SkippedEffects {
-        workers.compactMap(\.skipped).reduce(into: reader.skipped ?? SkippedEffects()) { $0.merge($1) }
+        workers.compactMap(\.skipped).reduce(into: reader.skipped ?? SkippedEffects()) {
+            $0.merge($1)
+        }
     }
 
     /// Has the whole units executed, now or later. An error may be that of an earlier call.

@@ -66,7 +66,8 @@ extension ReplicationService {
         let recovering = ReplicatedStore(keyspace: keyspace, log: backlog)
         let recovered = try recovering.recover(
             from: disk, settings, as: writer, acceptsLoss: acceptsLoss,
-            skip: acceptsLoss ? report(skipped:) : nil, isEnded: { isLoadingEnded.load(ordering: .relaxed) })
+            skip: skipLogger(if: acceptsLoss),
+            isEnded: { isLoadingEnded.load(ordering: .relaxed) })
         store.value = recovering
         let time = start.duration(to: NodeClock.now())
         report(recovered, in: time)
@@ -97,26 +98,32 @@ extension ReplicationService {
     /// - Parameter skipsFailures: The files keep the effects that the start has skipped, until they
     ///   are rewritten. Damage that is new since the start is not accepted.
     private func reload<Storage: Disk>(
-        from disk: Storage, as writer: JournalWriter, _ settings: KeyLogSettings, skipsFailures: Bool
+        from disk: Storage, as writer: JournalWriter, _ settings: KeyLogSettings,
+        skipsFailures: Bool
     ) throws(KeyLogError) -> KeyLog<Storage> {
         guard let store = store.value else { preconditionFailure("no keys were loaded") }
         let start = NodeClock.now()
         effects.load(true)
         defer { effects.load(false) }
         store.beginRecovery()
-        let recovered = try store.recover(from: disk, settings, as: writer, skip: skipsFailures ? report(skipped:) : nil, isEnded: { false })
+        let recovered = try store.recover(
+            from: disk, settings, as: writer, skip: skipLogger(if: skipsFailures),
+            isEnded: { false })
         report(recovered, in: start.duration(to: NodeClock.now()))
         return recovered.log
     }
 
-    private func report(skipped: SkippedEffects) {
-        for effect in skipped.descriptions {
-            log.warning("write skipped for --repair-keys", metadata: ["write": "\(effect)"])
+    private func skipLogger(if skipsFailures: Bool) -> ((SkippedEffects) -> Void)? {
+        guard skipsFailures else { return nil }
+        return { [log] skipped in
+            for effect in skipped.descriptions {
+                log.warning("write skipped for --repair-keys", metadata: ["write": "\(effect)"])
+            }
+            guard skipped.count > 0 else { return }
+            log.error(
+                "writes in the key files have failed and were skipped; their keys may be wrong",
+                metadata: ["writes": "\(skipped.count)"])
         }
-        guard skipped.count > 0 else { return }
-        log.error(
-            "writes in the key files have failed and were skipped; their keys may be wrong",
-            metadata: ["writes": "\(skipped.count)"])
     }
 
     private func report(_ recovered: RecoveredKeyLog<some Disk>, in time: Duration) {

@@ -3,6 +3,7 @@ import DataPath
 import EmberCluster
 import Glibc
 import HostSystem
+import KeyImport
 import Keyspace
 package import Logging
 import NIOCore
@@ -41,6 +42,8 @@ package final class RESPServer: Sendable {
         port = ports[0]
         tlsPort = context.settings.tls == nil ? nil : ports.last
         context.tlsPort.store(tlsPort ?? 0, ordering: .relaxed)
+        context.published.listener = LocalListener(
+            boundTo: context.settings.host, port: port, tlsPort: tlsPort)
         context.port.store(port, ordering: .relaxed)
     }
 

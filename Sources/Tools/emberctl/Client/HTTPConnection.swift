@@ -142,7 +142,8 @@ final class HTTPConnection: @unchecked Sendable {
         let milliseconds = max(timeout.milliseconds, 1)
         ember_curl_set_long(curl, CURLOPT_NOSIGNAL, 1)
         ember_curl_set_long(curl, CURLOPT_TCP_KEEPALIVE, 1)
-        ember_curl_set_long(curl, CURLOPT_CONNECTTIMEOUT_MS, (Self.connectTimeout + lookupTime).milliseconds)
+        ember_curl_set_long(
+            curl, CURLOPT_CONNECTTIMEOUT_MS, (Self.connectTimeout + lookupTime).milliseconds)
         guard isStream else { return ember_curl_set_long(curl, CURLOPT_TIMEOUT_MS, milliseconds) }
         ember_curl_set_long(curl, CURLOPT_BUFFERSIZE, Self.streamBufferSize)
         ember_curl_set_long(curl, CURLOPT_UPLOAD_BUFFERSIZE, Self.streamBufferSize)

@@ -26,6 +26,7 @@ struct ImportCommand: ParsableCommand {
 
     @Flag(help: "The source speaks TLS.") var tls = false
     @Flag(help: "This cluster may have keys already.") var merge = false
+    @Flag(help: "An empty cache may evict some of the keys.") var allowEviction = false
     @Flag(help: "Leaves out what this cluster does not store.") var partial = false
     @Flag(help: "Cuts over as soon as the keys are copied.") var cutover = false
 
@@ -63,10 +64,11 @@ struct ImportCommand: ParsableCommand {
     }
 
     private func plannedChange() throws -> Change {
-        let body = ImportRequestDocument(
+        var body = ImportRequestDocument(
             source: source, file: file, username: username,
             password: try passwordFile.map(TextFile.secret), merge: merge, partial: partial,
             tls: tls ? true : nil)
+        body.allow_eviction = allowEviction ? true : nil
         var keyImport = Change(try APIRequest("POST", "/v1/imports", json: body))
         // The dry run scans each source for some seconds.
         keyImport.request.timeout = .seconds(60)

@@ -31,8 +31,9 @@ struct BackupUpload {
             if !key.hasExpiringFields {
                 tally.count(in: keySlot(key.name), expiry: key.expiry == 0 ? nil : key.expiry)
             }
-            survey.count(key.name, valueByteCount: key.payload?.count ?? 0)
+            survey.count(key, at: now)
         }
+        if let fault = survey.blockers.first { throw CommandError("\(fault)") }
         self.tally = tally
         files = chosen.map { (backup.path(of: $0), $0.byte_count) }
         summary =

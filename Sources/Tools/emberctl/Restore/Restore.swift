@@ -4,12 +4,17 @@ import EmberCluster
 import HostSystem
 
 struct Restore: ParsableCommand {
+    /// What a backup has beside its keys.
+    enum Part: String, CaseIterable, ExpressibleByArgument {
+        case users, settings, functions
+    }
+
     static let configuration = CommandConfiguration(
         abstract: "Loads a backup into an empty cluster of any shape.",
         discussion: """
             It verifies the files, takes over the users, tokens, settings and functions of the \
             backup, and then sends the keys. If it is interrupted, run the same command again. \
-            It never removes a key.
+            It never removes or evicts a key of the cluster.
             """)
 
     @Argument(help: "What 'emberctl backup' has written.", completion: .directory)
@@ -21,8 +26,22 @@ struct Restore: ParsableCommand {
             valueName: "ranges"), transform: SlotSet.parse)
     var slots: SlotSet?
 
-    @Flag(help: "Lets the cluster have keys already. Those of the same name are overwritten.")
+    @Flag(
+        help: """
+            Lets the cluster have keys already. Those of the same name are overwritten. \
+            Its users, settings and functions stay as they are.
+            """)
     var merge = false
+
+    @Option(
+        name: .customLong("with"),
+        help: ArgumentHelp(
+            "With --merge, also takes this over from the backup. May be repeated.",
+            valueName: "part"))
+    var additions: [Part] = []
+
+    @Flag(help: "Lets an empty cache evict the keys of the backup that do not fit.")
+    var allowEviction = false
 
     @Flag(help: "Leaves the users and tokens of the backup out.")
     var skipUsers = false
@@ -36,17 +55,33 @@ struct Restore: ParsableCommand {
     @OptionGroup var change: ChangeOptions
     @OptionGroup var options: GlobalOptions
 
+    func validate() throws {
+        guard additions.isEmpty || merge && slots == nil else {
+            throw ValidationError("--with goes only with --merge, and not with --slots.")
+        }
+    }
+
+    /// A cluster that takes a merge is in use, so it keeps what it has unless the operator asks.
+    private func takes(_ part: Part) -> Bool {
+        let isSkipped = [Part.users: skipUsers, .settings: skipSettings, .functions: skipFunctions]
+        return slots == nil && isSkipped[part] == false && (!merge || additions.contains(part))
+    }
+
     func run() throws {
         let backup = try BackupDirectory(opening: directory)
         let client = try options.client()
         // A wrong address or token shows before the files are read.
         try client.topology()
         let upload = try BackupUpload(verifying: backup, slots: slots ?? .all)
-        var plan = try RestorePlan(upload, merges: merge, client: client)
-        if slots == nil {
-            if !skipFunctions { try plan.addFunctions(of: backup.manifest) }
-            if !skipSettings { try plan.addSettings(of: backup.manifest) }
-            try plan.addUsers(of: backup.manifest, areSkipped: skipUsers)
+        var order = ImportRequestDocument(upload: upload.document, merge: merge)
+        order.allow_eviction = allowEviction ? true : nil
+        var plan = try RestorePlan(order, client: client)
+        if slots == nil { try plan.addUsers(of: backup.manifest, areSkipped: !takes(.users)) }
+        if takes(.settings) { try plan.addSettings(of: backup.manifest) }
+        if takes(.functions) { try plan.addFunctions(of: backup.manifest) }
+        try plan.addKeys(upload)
+        if merge, slots == nil {
+            plan.noteKept(Part.allCases.filter { !takes($0) }.map(\.rawValue))
         }
         guard try plan.review(change, options.output) else { return }
         let sender = UploadSender(
@@ -79,10 +114,14 @@ struct Restore: ParsableCommand {
         let settings: ClusterConfigDocument? = try? client.get("/v1/cluster/config")
         let evicts = (settings?.parameters?["maxmemory-policy"] ?? "noeviction") != "noeviction"
         // A cluster that takes a merge has clients, which may delete keys. A cache evicts some.
-        guard !merge, !evicts else { return Terminal.note("\("warning:", .yellow) \(message)") }
+        guard !merge, !evicts, !allowEviction else {
+            let cause = merge ? "" : "; they did not fit below maxmemory, and were evicted"
+            return Terminal.note("\("warning:", .yellow) \(message)\(cause)")
+        }
         throw CommandError(
-            message, hint: "if they were not deleted or evicted, run the command again with --merge"
-        )
+            message,
+            hint: "a client has deleted them, or a node has evicted them at its --max-memory; "
+                + "remove the cause, and run the command again with --merge")
     }
 
     private func report(_ operation: OperationDocument) throws {
@@ -100,6 +139,6 @@ struct Restore: ParsableCommand {
         throw CommandError(
             operation.error.map { "the restore has failed: \($0.detail)" }
                 ?? "the restore was cancelled",
-            hint: "the cluster may lack keys; run the same command again to finish")
+            hint: "the cluster may lack keys; remove the cause, and run the same command again")
     }
 }

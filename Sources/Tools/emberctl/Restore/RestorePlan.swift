@@ -1,39 +1,48 @@
 import APIDocuments
+import JSONCoding
 
 /// The requests of a restore, with the result of their dry runs.
 ///
 /// Users and settings come before the keys. So the keys are never open to strangers, they are
 /// written as durably as the settings say, and nothing is left to do when the import succeeds.
+/// The caller adds the steps in that order, and the keys are planned under the new settings.
 struct RestorePlan {
     private let client: APIClient
     private let topology: TopologyDocument
+    private let order: ImportRequestDocument
     private let start: APIRequest
     /// In the order in which they are sent, before ``start``.
     private var changes: [APIRequest] = []
-    private var plan: PlanDocument
-    private var lines: [StyledText]
+    /// Nil if the settings stay as they are.
+    private var settings: ClusterConfigChangeDocument?
+    /// Nil before the first step.
+    private var plan: PlanDocument?
+    private var warnings: [String] = []
+    private var lines: [StyledText] = []
 
-    init(_ upload: BackupUpload, merges: Bool, client: APIClient) throws {
-        let order = ImportRequestDocument(upload: upload.document, merge: merges)
-        let topology = try client.topology()
-        (self.client, self.topology) = (client, topology)
+    init(_ order: ImportRequestDocument, client: APIClient) throws {
+        self.client = client
+        self.order = order
+        topology = try client.topology()
         start = try APIRequest("POST", "/v1/imports", json: order)
-        plan = try Change(start).dryRun(with: client)
-        for index in plan.blockers.indices
-        where plan.blockers[index].code == BlockerCode.holdsKeys.rawValue {
-            plan.blockers[index].override = "merge"
+    }
+
+    mutating func addUsers(of manifest: BackupManifest, areSkipped: Bool) throws {
+        guard !areSkipped else {
+            let user: UserDocument = try client.get("/v1/users/default")
+            if manifest.was_closed, user.is_enabled, !user.needs_password {
+                warnings.append(
+                    "the backup is of a closed cluster, and this one stays open to anybody")
+            }
+            return
         }
-        lines = ["load \(upload.summary)"]
-        for step in plan.plan {
-            let shard = topology.name(ofSubject: step.subject)
-            lines.append("  slots \(Format.slots(step.slots)) into \(shard)")
-        }
-        // The import runs already, and waits for the rest.
-        if plan.plan.isEmpty {
-            let action = PlanStepDocument.Action.importKeys.rawValue
-            let subject = "upload:\(upload.document.name)"
-            plan.plan = [PlanStepDocument(action: action, subject: subject, slots: [])]
-        }
+        let users = UserRestoreRequestDocument(
+            snapshot: manifest.snapshot, was_closed: manifest.was_closed)
+        try add(
+            APIRequest("POST", "/v1/cluster/restore_users", json: users),
+            "take over \(Format.count(manifest.users.count, "user")) with their tokens"
+                + (manifest.was_closed ? "; clients will need credentials" : ""),
+            override: "skip_users")
     }
 
     mutating func addSettings(of manifest: BackupManifest) throws {
@@ -53,59 +62,86 @@ struct RestorePlan {
         }
         changed += parameters.map { "\($0.key)=\($0.value)" }.sorted()
         saved.lease_ms = nil
+        guard !changed.isEmpty else { return }
         saved.parameters = parameters.isEmpty ? nil : parameters
-        try add(
-            APIRequest("PATCH", path, json: saved), "set \(changed.joined(separator: ", "))",
-            override: "skip_settings")
+        let request = try APIRequest("PATCH", path, json: saved)
+        settings = try JSONReader.read(ClusterConfigChangeDocument.self, from: request.body ?? [])
+        try add(request, "set \(changed.joined(separator: ", "))", override: "skip_settings")
     }
 
     mutating func addFunctions(of manifest: BackupManifest) throws {
         let body = FunctionRestoreRequestDocument(snapshot: manifest.snapshot)
-        do {
-            try add(
-                APIRequest("POST", "/v1/cluster/restore_functions", json: body),
-                "load the function libraries", override: "skip_functions")
-        } catch let error as CommandError where error.problem?.status == 404 {
-            plan.warnings.append("the node is older than 0.6.0, and takes no functions")
-        }
+        try add(
+            APIRequest("POST", "/v1/cluster/restore_functions", json: body),
+            "load the function libraries", override: "skip_functions")
     }
 
-    mutating func addUsers(of manifest: BackupManifest, areSkipped: Bool) throws {
-        guard !areSkipped else {
-            let user: UserDocument = try client.get("/v1/users/default")
-            if manifest.was_closed, user.is_enabled, !user.needs_password {
-                plan.warnings.append(
-                    "the backup is of a closed cluster, and this one stays open to anybody")
+    mutating func addKeys(_ upload: BackupUpload) throws {
+        var own = try planKeys(under: settings)
+        // What only the new settings bring about is avoided by leaving them out.
+        let others =
+            settings == nil || own.blockers.isEmpty
+            ? own.blockers : try planKeys(under: nil).blockers
+        for (index, blocker) in own.blockers.enumerated() {
+            if blocker.code == BlockerCode.holdsKeys.rawValue {
+                own.blockers[index].override = "merge"
+            } else if !others.contains(where: { $0.code == blocker.code }) {
+                own.blockers[index].override = "skip_settings"
             }
+        }
+        lines.append("load \(upload.summary)")
+        for step in own.plan {
+            let shard = topology.name(ofSubject: step.subject)
+            lines.append("  slots \(Format.slots(step.slots)) into \(shard)")
+        }
+        // The import runs already, and waits for the rest.
+        if own.plan.isEmpty {
+            let action = PlanStepDocument.Action.importKeys.rawValue
+            let subject = "upload:\(upload.document.name)"
+            own.plan = [PlanStepDocument(action: action, subject: subject, slots: [])]
+        }
+        append(own)
+    }
+
+    /// Says which parts of the backup a merge leaves out.
+    mutating func noteKept(_ parts: [String]) {
+        guard !parts.isEmpty else { return }
+        lines.append("keep the cluster's own \(parts.joined(separator: ", ")); see --with")
+    }
+
+    private func planKeys(under settings: ClusterConfigChangeDocument?) throws -> PlanDocument {
+        var order = order
+        order.settings = settings
+        var request = try APIRequest("POST", "/v1/imports", json: order)
+        // The node waits for a primary that does not answer.
+        request.timeout = .seconds(60)
+        return try Change(request).dryRun(with: client)
+    }
+
+    /// - Parameter override: The option that leaves the change out.
+    private mutating func add(_ request: APIRequest, _ line: String, override: String) throws {
+        var own = try Change(request).dryRun(with: client)
+        for index in own.blockers.indices { own.blockers[index].override = override }
+        append(own)
+        guard !own.plan.isEmpty else { return }
+        changes.append(request)
+        lines.append(StyledText(line))
+    }
+
+    private mutating func append(_ next: PlanDocument) {
+        guard plan != nil else {
+            plan = next
             return
         }
-        let users = UserRestoreRequestDocument(
-            snapshot: manifest.snapshot, was_closed: manifest.was_closed)
-        try add(
-            APIRequest("POST", "/v1/cluster/restore_users", json: users),
-            "take over \(Format.count(manifest.users.count, "user")) with their tokens"
-                + (manifest.was_closed ? "; clients will need credentials" : ""),
-            override: "skip_users")
-    }
-
-    /// Puts the change before the others.
-    ///
-    /// - Parameter override: The option that leaves it out.
-    private mutating func add(_ request: APIRequest, _ line: String, override: String) throws {
-        let own = try Change(request).dryRun(with: client)
-        plan.warnings += own.warnings
-        for var blocker in own.blockers {
-            blocker.override = override
-            plan.blockers.append(blocker)
-        }
-        guard !own.plan.isEmpty else { return }
-        plan.plan = own.plan + plan.plan
-        changes.insert(request, at: 0)
-        lines.insert(StyledText(line), at: 0)
+        plan?.plan += next.plan
+        plan?.blockers += next.blockers
+        plan?.warnings += next.warnings
     }
 
     /// Shows the plan and asks. Returns whether it is to be applied.
     func review(_ options: ChangeOptions, _ output: OutputFormat) throws -> Bool {
+        guard var plan else { preconditionFailure("a restore without its keys") }
+        plan.warnings += warnings
         var change = Change(start)
         change.describe = { [lines] _, _ in lines }
         return try change.review(plan, as: change.lines(of: plan, in: topology), options, output)

@@ -7,6 +7,9 @@ import Synchronization
 final class StubUploads: KeyImports {
     private let received = Mutex<[UInt8]>([])
 
+    /// What each primary answers to `INFO`; nil if none answers.
+    let info = Mutex<String?>("")
+
     var bytes: [UInt8] { received.withLock { $0 } }
 
     func upload(_ bytes: [UInt8], at offset: Int, to job: JobID) async {
@@ -29,7 +32,15 @@ final class StubUploads: KeyImports {
     func survey(
         _ order: ImportOrder, _ credentials: SourceCredentials?, _ routes: ImportRoutes
     ) async -> ImportSurvey {
-        await NoImports().survey(order, credentials, routes)
+        var survey = await NoImports().survey(order, credentials, routes)
+        for address in routes.addresses {
+            if let info = info.withLock({ $0 }) {
+                survey.targets.append(ImportTarget(address, keyCount: 0, info: info))
+            } else {
+                survey.blockers.append(.notReached(address, "no answer"))
+            }
+        }
+        return survey
     }
     func connect(by delivery: KeyDelivery) async throws(ImportError) -> any KeyTarget {
         try await NoImports().connect(by: delivery)
