@@ -119,6 +119,7 @@ public enum Mutant: String, CaseIterable, Sendable {
     case evictionIgnoresRouting = "D12-eviction-ignores-routing"
     case persistentKeyEvicted = "D12-persistent-key-evicted"
     case replicaEvicts = "D12-replica-evicts"
+    case volatileKeysUnderrated = "W8-volatile-keys-underrated"
 
     // Open slots.
     case replyBeforeSecured = "D7-reply-before-secured"

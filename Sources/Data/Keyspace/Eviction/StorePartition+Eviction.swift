@@ -29,6 +29,7 @@ extension StorePartition {
     /// of the latter, because writes to a full store ask for it.
     func volatileByteCount(sampling sampleLimit: Int) -> Int {
         let count = contents.expiries.count
+        if Mutant.volatileKeysUnderrated.isPlanted { return count * 32 }
         let sampleCount = min(count, sampleLimit)
         var sampled = 0
         for sample in 0..<sampleCount {

@@ -88,7 +88,8 @@ enum MutantPlan {
         case .scanKeepsPosition, .scanSkipsTarget: ["scans"]
         case .unsafeDeletionsReported, .movedSlotsSkipped: ["key-jobs"]
         case .arrivalsIgnoreMemory, .memoryLimitIgnored: ["full-memory"]
-        case .evictionNotPropagated, .evictionIgnoresRouting, .persistentKeyEvicted, .replicaEvicts:
+        case .evictionNotPropagated, .evictionIgnoresRouting, .persistentKeyEvicted, .replicaEvicts,
+            .volatileKeysUnderrated:
             ["full-caches"]
         case .replyBeforeSecured, .duplicatesForgotten, .pinnedKeyWritten,
             .slotClosedWithKeys, .returnServesAbsentKeys, .returnNotFrozen, .openedWithoutBarrier:
