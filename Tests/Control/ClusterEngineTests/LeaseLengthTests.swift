@@ -124,6 +124,21 @@ import WireCodec
         #expect(cluster.conflict(1) == .shortLease(.seconds(2), electionTimeout: .seconds(1)))
     }
 
+    @Test func `a leader waits for a stopped primary as long as its replica asks`() throws {
+        let cluster = try replicated(longAt: [])
+        lead(0, in: cluster)
+        let boot = try #require(cluster.nodes[2].engine?.boot)
+        let position = cluster.report(2).position
+        cluster.report = { _ in
+            StreamReport(position: position, isComplete: true, isRecovered: true, keptBoot: boot)
+        }
+        cluster.ownSettings = { _, settings in settings.restartWait = .seconds(20) }
+        cluster.kill(1)
+        cluster.restart(2)
+        #expect(!cluster.run(for: .seconds(19)) { cluster.holdsLease(2) })
+        #expect(cluster.run(for: .seconds(10)) { cluster.holdsLease(2) }, "\(cluster.trace)")
+    }
+
     @Test func `a stream says the timing of its process to binaries that know it`() throws {
         let identity = try #require(VirtualCluster(nodes: 1, seed: 3).nodes[0].engine?.peerIdentity)
         for level in [FeatureLevel.sixth, .seventh] {
