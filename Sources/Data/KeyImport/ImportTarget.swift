@@ -1,5 +1,5 @@
-// Whether the keys of an import fit into a primary of this cluster. An import never evicts a key
-// that was there before it, and it evicts its own keys only if the operator has allowed that.
+// Whether the keys of an import fit into a primary of this cluster. A plan is blocked if a cache
+// would evict. The operator may allow that only for a primary that has no other keys.
 
 package import EmberCluster
 

@@ -5,6 +5,7 @@ import KeyStorage
 import RESPAdapter
 import RESPCodec
 import ShardReplication
+import Synchronization
 import Testing
 
 @testable import Keyspace
@@ -201,6 +202,28 @@ import Testing
         #expect(store.keyspace.storedKeyCount() == 3)
         let description = "lset in slot \(keySlot(key)): ERR index out of range"
         #expect(skipped == (isFault ? [description] : []))
+    }
+
+    @Test func `a repair also skips a failing effect when the files are read again`() async throws {
+        let folder = try TemporaryDirectory()
+        let disk = try FileDisk("keys", in: folder)
+        var writer = try Writer(to: disk)
+        writer.send(in: keySlot("a"), ["SET", "a", "1"])
+        writer.forge("*2\r\n$4\r\nLPOP\r\n$1\r\na\r\n", in: keySlot("a"))
+        try writer.commit()
+
+        let keyspace = NodeKeyspace(LockedPartitions(seed: HashSeed(low: 1, high: 2)))
+        let replication = ReplicationService(
+            keyspace, backlogByteLimit: 1 << 20, effects: EffectProgress(), log: quietLog)
+        _ = replication.keep(on: disk, at: .unknown, .everysec, Self.settings, acceptsLoss: true)
+        await withCheckedContinuation { continuation in
+            replication.whenLoaded {
+                replication.keyDisk.withLock { $0 }?.reload()
+                continuation.resume()
+            }
+        }
+        #expect(keyspace.storedKeyCount() == 1)
+        _ = await replication.stop()
     }
 
     @Test func `a recovery that nobody needs ends`() throws {
