@@ -112,7 +112,12 @@ import Testing
 
     private static let server: [Proof] = [
         fixed("daemonize", "no", "INFO server", shows: "process_id:\(getpid())\r\n"),
-        Proof(name: "cluster-node-timeout", reported: "700") { _, _ in },
+        Proof(name: "cluster-node-timeout", reported: "700") { node, client in
+            var fixture = ClusterFixture.alone()
+            fixture.leaseLength = .seconds(4)
+            node.publish(fixture)
+            try await client.expectInline("CONFIG GET cluster-node-timeout", shows: "\n4000\r\n")
+        },
         fixed("cluster-enabled", "yes", "CLUSTER KEYSLOT k", shows: ":7629"),
         Proof(name: "cluster-allow-pubsubshard-when-down", reported: "yes") { node, client in
             node.control.published.publishLease(until: .zero)

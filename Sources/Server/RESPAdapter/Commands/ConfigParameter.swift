@@ -62,7 +62,11 @@ struct ConfigParameter: Sendable {
         Self(names: ["cluster-migration-barrier"], kind: .shared) {
             "\($0.published.view.state.settings.replicaMigrationBarrier)"
         },
-        .fixed("cluster-node-timeout") { "\($0.settings.leaseLength.wholeMilliseconds)" },
+        // A primary that is cut off is replaced when its lease has ended.
+        Self(names: ["cluster-node-timeout"], kind: .shared) {
+            let length = $0.published.view.state.settings.leaseLength ?? $0.settings.leaseLength
+            return "\(length.wholeMilliseconds)"
+        },
         .flag("cluster-require-full-coverage") {
             $0.published.requiresFullCoverage
         } set: {

@@ -61,8 +61,7 @@ package struct RESPServerSettings: Sendable {
     package var memoryLimit: Int?
     /// The keys that are evicted at ``memoryLimit``, so that such commands are not refused.
     package var evictionPolicy = EvictionPolicy.noEviction
-    /// The node's own length of a lease. A primary that is cut off is replaced after that time, so
-    /// `CONFIG GET cluster-node-timeout` reports it.
+    /// The node's own length of a lease. `CONFIG GET` reports it while the log has none.
     package var leaseLength = Duration.milliseconds(1_500)
     /// How long keys are kept after their slot went to another shard. They are never served again,
     /// but tools can still count and list them. Lower: less time to notice a mistake. Higher: more
