@@ -10,12 +10,12 @@ import Testing
         var refusals = 0
     }
 
-    /// The last seeds have the second feature level, where shards have replicas.
+    /// The first seeds begin with a state that is built by hand, the others as a node does.
     @Test(arguments: 1...8 as ClosedRange<UInt64>)
     func `whatever the log holds, the state keeps its promises`(seed: UInt64) {
         var draw = Draw(seed: seed)
-        let isFirst = seed <= 4
-        var journal = isFirst ? Journal(nodes: 1) : Journal(membersAtSecondLevel: 4)
+        let isByHand = seed <= 4
+        var journal = isByHand ? Journal(nodes: 1) : Journal(members: 4)
         var former = FormerOwners()
         var tally = Tally()
         for step in 0..<100 {
@@ -28,7 +28,7 @@ import Testing
             if before.seal != nil { expectSameTopology(before, journal.state, comment) }
             let stolen = former.observe(command, from: before, to: journal.state)
             // A node that returns gets another shard, and may bring what was taken from it.
-            if isFirst { #expect(stolen == [], comment) }
+            if isByHand { #expect(stolen == [], comment) }
             note(command, outcome, in: &tally)
 
             let applied = journal.state

@@ -10,7 +10,7 @@ import Testing
     // MARK: Nodes
 
     @Test func `a description changes what it names`() {
-        var journal = Journal(membersAtSecondLevel: 2)
+        var journal = Journal(members: 2)
         journal.expectChange(
             .describeNode(node(2), NodeDescription(promotion: .mustNot, zone: "rack 7")))
         journal.expectChange(.describeNode(node(2), NodeDescription(promotion: .prefer)))
@@ -35,7 +35,7 @@ import Testing
     }
 
     @Test func `a pause holds until it expires or is ended`() {
-        var journal = Journal(membersAtSecondLevel: 1)
+        var journal = Journal(members: 1)
         let id = shard(journal).id
         #expect(journal.state.restraint(on: id, at: 0) == nil)
         journal.expectChange(pause())
@@ -50,7 +50,7 @@ import Testing
     }
 
     @Test func `settings have limits`() {
-        var journal = Journal(membersAtSecondLevel: 1)
+        var journal = Journal(members: 1)
         journal.expectChange(
             .configure(SettingsChange(replicaMigrationBarrier: 2, lagMax: .seconds(60))))
         for change in [
@@ -63,12 +63,9 @@ import Testing
         #expect(journal.state.settings.replicaMigrationBarrier == 2)
     }
 
-    @Test func `parameters need level 6, and change one by one`() {
-        var journal = Journal(membersAtSecondLevel: 1)
+    @Test func `parameters change one by one`() {
+        var journal = Journal(members: 1)
         let both = ClusterCommand.configure(SettingsChange(parameters: ["a": "1", "b": ""]))
-        #expect(both.level == .sixth)
-        journal.expect(.refused(.needs(.sixth)), of: both)
-        journal.expectChange(.raiseLevel(.sixth, seen: journal.index))
         journal.expectChange(both)
         journal.expect(.unchanged, of: both)
         journal.expectChange(.configure(SettingsChange(parameters: ["a": nil, "c": "3"])))
@@ -78,7 +75,7 @@ import Testing
     }
 
     @Test func `a pause has a reason and an end`() {
-        var journal = Journal(membersAtSecondLevel: 1)
+        var journal = Journal(members: 1)
         let long = String(repeating: "r", count: AutomationPause.reasonByteLimit + 1)
         for command in [
             pause(""), pause(long), pause(until: 0), pause(until: AutomationPause.lengthLimit + 1),
@@ -94,7 +91,7 @@ import Testing
     // MARK: Failovers
 
     @Test func `a skipped failover is recorded once in a while`() {
-        var journal = Journal(membersAtSecondLevel: 1)
+        var journal = Journal(members: 1)
         let record = shard(journal)
         func skip(_ reason: SkippedFailover.Reason, at now: Int64) -> ClusterCommand {
             .automate(
@@ -137,7 +134,7 @@ import Testing
 
     @Test func `too many failovers block further ones for a minute, until somebody has seen them`()
     {
-        var journal = Journal(membersAtSecondLevel: 1)
+        var journal = Journal(members: 1)
         let id = shard(journal).id
         failOver(4, in: &journal)
         #expect(journal.state.restraint(on: id, at: 3_000) == nil)
@@ -156,7 +153,7 @@ import Testing
     }
 
     @Test func `who acknowledges a skipped failover lifts the block that it is about`() {
-        var journal = Journal(membersAtSecondLevel: 1)
+        var journal = Journal(members: 1)
         failOver(5, in: &journal)
         let record = shard(journal)
         let skipped = SkippedFailover(
@@ -169,7 +166,7 @@ import Testing
     }
 
     @Test func `proven deaths block nothing`() {
-        var journal = Journal(membersAtSecondLevel: 1)
+        var journal = Journal(members: 1)
         failOver(9, in: &journal, isProven: true)
         #expect(journal.state.failoverBlock(of: shard(journal).id, at: 9_000) == nil)
     }

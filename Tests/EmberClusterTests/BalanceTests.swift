@@ -48,7 +48,6 @@ import Testing
 
     @Test func `migrations that go on count as done`() throws {
         var journal = Journal(nodes: 2)
-        journal.expectChange(.raiseLevel(.second, seen: journal.index))
         _ = journal.assign(slots(0, 8_191), to: 1)
         _ = journal.assign(slots(8_192, 16_383), to: 2)
         let moving = SlotMove(slots(0, 999), from: shard(1), to: shard(2))

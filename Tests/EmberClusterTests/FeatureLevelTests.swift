@@ -4,17 +4,14 @@ import Testing
 @Suite struct FeatureLevelTests {
     private func founded() -> Journal {
         var journal = Journal()
-        journal.expectChange(.found(founder: node(1), address: address(1), at: .second))
+        journal.expectChange(.found(founder: node(1), address: address(1), at: .oldest))
         return journal
     }
 
     private func admission(_ number: Int, nonce: UInt64, slots: SlotSet = SlotSet())
         -> NodeAdmission
     {
-        var admission = NodeAdmission(
-            id: node(number), address: address(number), slots: slots, nonce: nonce)
-        admission.level = 2
-        return admission
+        NodeAdmission(id: node(number), address: address(number), slots: slots, nonce: nonce)
     }
 
     /// A was the primary of S and is its replica now. Its removal and return are not the business
@@ -28,7 +25,7 @@ import Testing
         }
         var journal = Journal(
             state: ClusterState(
-                id: ClusterID(high: 1, middle: 0, low: 0), revision: 9, featureLevel: .second,
+                id: ClusterID(high: 1, middle: 0, low: 0), revision: 9, 
                 nodes: members,
                 shards: [
                     Shard(
@@ -91,19 +88,18 @@ import Testing
                     id: node(3), address: address(3), slots: SlotSet(), nonce: 1)))
         journal.expectRefusal(
             .notReady("a node was admitted while the others were asked"),
-            of: .raiseLevel(.second, seen: seen))
-        let shards = journal.state.shards.map(\.id)
-        journal.expectChange(.raiseLevel(.second, seen: journal.index))
-        #expect(journal.state.featureLevel == .second)
-        #expect(journal.state.shards.map(\.id) == shards)
-        #expect(journal.state.shards.allSatisfy { $0.inSync.map(\.node) == [$0.primary] })
-        journal.expect(.unchanged, of: .raiseLevel(.second, seen: journal.index))
-        journal.expect(.unchanged, of: .raiseLevel(.first, seen: journal.index))
+            of: .raiseLevel(.seventh, seen: seen))
+        journal.expectChange(.raiseLevel(.seventh, seen: journal.index))
+        #expect(journal.state.featureLevel == .seventh)
+        journal.expect(.unchanged, of: .raiseLevel(.seventh, seen: journal.index))
+        journal.expect(.unchanged, of: .raiseLevel(.sixth, seen: journal.index))
     }
 
     @Test func `an admission from before the level rose is asked for again`() {
         var journal = founded()
-        let early = NodeAdmission(id: node(2), address: address(2), slots: SlotSet(), nonce: 1)
+        var early = admission(2, nonce: 1)
+        early.level = FeatureLevel.oldest.number
+        journal.expectChange(.raiseLevel(.seventh, seen: journal.index))
         journal.expectRefusal(
             .notReady("the feature level of the cluster has just risen"), of: .admitNode(early))
     }

@@ -3,7 +3,7 @@ import Testing
 
 /// One shard with all slots, a replica in sync (node 2), and one that is not (node 3).
 private struct Cluster {
-    var journal = Journal(membersAtSecondLevel: 3)
+    var journal = Journal(members: 3)
     let job = JobID(high: 1, low: 1)
 
     var shard: Shard { journal.state.shards[journal.state.nodes[node(1)]!.shard]! }
@@ -16,8 +16,6 @@ private struct Cluster {
         }
         journal.expectChange(
             .setInSync(shard.id, primarySince: shard.primarySince, shard.inSync + [member(2)]))
-        #expect(create(job, action) == .refused(.needs(.sixth)))
-        journal.expectChange(.raiseLevel(.sixth, seen: journal.index))
         #expect(create(job, action) == .job(job))
     }
 

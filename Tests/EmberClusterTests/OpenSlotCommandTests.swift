@@ -11,10 +11,9 @@ import Testing
 
     init() throws {
         var journal = Journal()
-        journal.apply(.found(founder: node(1), address: address(1), at: .third))
+        journal.apply(.found(founder: node(1), address: address(1), at: .highest))
         for number in 2...3 {
-            var admission = admission(number)
-            admission.level = 3
+            let admission = admission(number)
             journal.apply(.admitNode(admission))
             journal.apply(.arriveNode(node(number), nonce: 1))
         }
@@ -102,10 +101,5 @@ import Testing
         journal.expectChange(.releaseSlots(shards[0], upTo: journal.index))
         journal.expectChange(assignment)
         #expect(journal.state.generations[slot(7)] == open.opening)
-    }
-
-    @Test func `no slot opens below the third feature level`() {
-        var journal = Journal(membersAtSecondLevel: 2)
-        journal.expectRefusal(.needs(.third), of: .openSlot(job(1, to: 1)))
     }
 }

@@ -5,7 +5,7 @@ import Testing
 @Suite struct RoleCommandTests {
     /// Nodes 1 and 2 are primaries, and the first one serves slots. Node 3 is a replica of it.
     private func replicated() -> Journal {
-        var journal = Journal(membersAtSecondLevel: 3)
+        var journal = Journal(members: 3)
         journal.expectChange(.assignSlots([SlotAssignment(shard: shard(1, journal), slots: .all)]))
         journal.expectChange(.replicate(node(3), shard(1, journal), expecting: nil))
         return journal
@@ -40,7 +40,7 @@ import Testing
     // MARK: Replicas
 
     @Test func `an empty primary becomes a replica, and its shard is gone`() {
-        var journal = Journal(membersAtSecondLevel: 2)
+        var journal = Journal(members: 2)
         let (own, target) = (shard(2, journal), record(1, journal))
         journal.expectChange(.replicate(node(2), target.id, expecting: target.epoch))
         #expect(journal.state.shards[own] == nil)
@@ -88,8 +88,8 @@ import Testing
     }
 
     @Test func `a node that has not arrived has no replicas and is none`() {
-        var journal = Journal(membersAtSecondLevel: 2)
-        journal.expectChange(.admitNode(secondLevelAdmission(3)))
+        var journal = Journal(members: 2)
+        journal.expectChange(.admitNode(admission(3, nonce: 3)))
         let reason = ClusterError.notReady("one of the nodes has not arrived in the cluster yet")
         journal.expectRefusal(
             reason, of: .replicate(node(3), shard(1, journal), expecting: nil))
@@ -202,31 +202,15 @@ import Testing
         #expect(journal.state.failovers.count == ClusterState.failoverLimit)
         #expect(journal.state.failovers.last?.id == journal.index)
     }
-
-    @Test func `replicas need the second feature level`() {
-        var journal = Journal(nodes: 2)
-        let refused = journal.apply(
-            .replicate(node(2), journal.state.nodes[node(1)]!.shard, expecting: nil))
-        guard case .refused(.unsupported(let reason)) = refused else {
-            return #expect(Bool(false), "\(refused)")
-        }
-        #expect(reason.contains("PUT /v1/cluster/feature_level"))
-    }
-}
-
-private func secondLevelAdmission(_ number: Int) -> NodeAdmission {
-    var admission = admission(number, nonce: UInt64(number))
-    admission.level = 2
-    return admission
 }
 
 extension Journal {
-    /// Members of a cluster of the second feature level, each a primary without slots.
-    init(membersAtSecondLevel count: Int) {
+    /// Nodes that have joined, each a primary without slots.
+    init(members count: Int) {
         self.init()
-        apply(.found(founder: node(1), address: address(1), at: .second))
+        apply(.found(founder: node(1), address: address(1), at: .highest))
         for number in stride(from: 2, through: count, by: 1) {
-            apply(.admitNode(secondLevelAdmission(number)))
+            apply(.admitNode(admission(number, nonce: UInt64(number))))
             apply(.arriveNode(node(number), nonce: UInt64(number)))
         }
     }

@@ -48,40 +48,4 @@ import Testing
         _ = journal.assign(slots(5, 9), to: 2)
         #expect(journal.state.generations[slot(5)] == journal.index)
     }
-
-    /// Their snapshots have no generations, and nodes take them at different times.
-    @Test func `old entries give one state, wherever the old snapshot was taken`() {
-        let admission = NodeAdmission(
-            id: node(2), address: address(2), slots: slots(50, 59), nonce: 7)
-        let entries: [ClusterCommand] = [
-            .form(founder: node(1), address: address(1)), .addNode(admission),
-            .assignSlots([SlotAssignment(shard: shard(1), slots: slots(0, 9))]),
-            .unassignSlots(slots(5, 5), from: nil), .releaseSlots(shard(1), upTo: 4),
-            .assignSlots([SlotAssignment(shard: shard(2), slots: slots(5, 5))]),
-            .unassignSlots(SlotSet(slots(5, 5).ranges + slots(50, 59).ranges), from: shard(2)),
-            .releaseSlots(shard(2), upTo: 7), .removeNode(node(2)),
-            .admitProcess(NodeProcess(id: node(1), boot: 1, place: .unknown), after: .none),
-            .assignSlots([SlotAssignment(shard: shard(1), slots: slots(5, 5))]),
-        ]
-        func state(withSnapshotAfter count: Int) -> ClusterState {
-            var state = ClusterState(id: ClusterID(high: 0xC, middle: 0, low: 0))
-            for (position, entry) in entries.enumerated() {
-                if position == count { state = oldSnapshot(of: state) }
-                #expect(state.apply(entry, at: Revision(position + 1)) == .changed, "\(entry)")
-            }
-            return state
-        }
-        let expected = state(withSnapshotAfter: 0)
-        #expect(expected.generations[slot(5)] == 11)
-        #expect(expected.generations[slot(0)] == 0)
-        for count in 1..<9 { #expect(state(withSnapshotAfter: count) == expected, "\(count)") }
-    }
-
-    private func oldSnapshot(of state: ClusterState) -> ClusterState {
-        ClusterState(
-            id: state.id, revision: state.revision, nodes: Array(state.nodes),
-            shards: Array(state.shards), slots: state.slots, quarantine: state.quarantine,
-            tombstones: Array(state.tombstones), jobs: Array(state.jobs), seal: state.seal,
-            proposals: state.proposals)
-    }
 }

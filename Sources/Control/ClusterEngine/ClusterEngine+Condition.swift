@@ -87,7 +87,6 @@ extension ClusterEngine {
         condition.knowsPast = recovery.isComplete
         condition.secondLeader = splitBrain.secondLeader
         condition.timingConflict = timingConflict
-        condition.sealAwaitingKeyCheck = sealAwaitingKeyCheck
         return condition
     }
 }

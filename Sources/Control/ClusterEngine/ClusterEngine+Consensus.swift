@@ -86,6 +86,7 @@ extension ClusterEngine {
     private mutating func apply(
         _ command: ClusterCommand, of entry: RaftEntry<ClusterCommand>, at now: Instant
     ) {
+        if case .form = command.action, state.nodes.isEmpty { return leave(over: .unnamed) }
         // A node that was removed and is back replays its former membership, which is not its own.
         let wasMember = state.nodes[local.id]?.raftID == local.raftID.rawValue
         let (paused, open) = (state.pausedSlots, state.openSlots)
@@ -179,9 +180,7 @@ extension ClusterEngine {
         let level = settings.highestLevel
         let lease = level >= .seventh ? settings.leaseLength : nil
         proposeInternally(
-            level > .first
-                ? .found(founder: local.id, address: local.address, at: level, lease: lease)
-                : .form(founder: local.id, address: local.address), at: now)
+            .found(founder: local.id, address: local.address, at: level, lease: lease), at: now)
     }
 
     // MARK: Snapshots

@@ -51,7 +51,6 @@ extension ClusterEngine {
             standingHeard(standing, from: peer, at: now)
         case .reply(let id, .standing(let standing)):
             surveyAnswered(id, by: peer, at: now)
-            forwardProbed(id, by: peer)
             standingHeard(standing, from: peer, at: now)
         case .reply(let id, .topology(let reply)):
             topologyCame(reply, to: id, from: peer, at: now)

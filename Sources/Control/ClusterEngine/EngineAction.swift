@@ -73,7 +73,7 @@ package enum EngineEvent: Equatable, Sendable {
     case secondLeaderFound(NodeID)
     /// This node was forced to lead, and the other one leads already. So this process must end.
     case otherLeaderWasFirst(NodeID)
-    /// The cluster has risen above the levels that this binary knows, so this process must end.
+    /// This binary does not know the cluster's level, so this process must end.
     case levelUnknown(FeatureLevel)
     /// The autopilot hands leadership on, because the leader is not to vote any more.
     case handingOver(to: NodeID)

@@ -109,7 +109,7 @@ package struct EngineSettings: Sendable {
     package init() {}
 
     /// The level that this binary announces, and at which it founds a cluster.
-    package var highestLevel: FeatureLevel { featureLevels.last ?? .first }
+    package var highestLevel: FeatureLevel { featureLevels.last ?? .oldest }
 
     /// The shortest lease that outlasts an election, which takes up to three timeouts.
     package var leaseLengthMin: Duration { raft.electionTimeout * 3 }

@@ -41,7 +41,7 @@ struct LocalNode: Sendable {
     }
 
     /// The content of the identity file, with this process recorded in it.
-    func stored(at level: FeatureLevel) -> StoredIdentity {
+    func stored(at level: FeatureLevel?) -> StoredIdentity {
         StoredIdentity(identity: identity, boot: boot, place: place, level: level)
     }
 

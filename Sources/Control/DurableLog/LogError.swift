@@ -79,9 +79,7 @@ extension LogError: CustomStringConvertible {
         case .unknownRecord(let file, let why):
             "\(file) has a record that this version does not know (\(why)); "
                 + "start the version that wrote it"
-        case .unknownLevel(let level):
-            "the cluster of this node has feature level \(level.number), which this version does "
-                + "not know; start ember-node \(level.release) or later"
+        case .unknownLevel(let level): level.refusal
         }
     }
 

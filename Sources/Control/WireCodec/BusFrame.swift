@@ -38,7 +38,7 @@ package enum FrameKind: UInt8, CaseIterable, Sendable {
     case keys = 0x91
 
     // 0xA0...0xAF
-    /// Topics and messages of Pub/Sub, from `FeatureLevel.sixth` on.
+    /// Topics and messages of Pub/Sub.
     case pubSub = 0xA0
 
     /// Whether the stream belongs to the data side behind such a frame.
@@ -118,8 +118,7 @@ package struct BusFrame: Hashable, Sendable {
         try WireReader.read(payload) { (reader) throws(WireError) in
             reader.level = level
             let value: Value = try reader.value()
-            // The first versions refuse such fields.
-            if level >= FeatureLevel.second.number { reader.skipRest() }
+            reader.skipRest()
             return value
         }
     }

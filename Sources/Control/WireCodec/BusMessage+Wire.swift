@@ -4,7 +4,7 @@ import RaftConsensus
 
 // BusMessage := kind u8, body. Kinds are the case order below; a new kind takes the next number. A
 // node that does not know a kind skips the message. A new field of a message stands at its very
-// end, which older nodes do not read; a message to a node of the first feature level has none.
+// end, which older nodes do not read.
 //   0 hello        PeerIdentity
 //   1 raft         from varint, to varint, RaftMessage
 //   2 gossip sync  GossipSync
@@ -248,7 +248,6 @@ extension Introduction: WireCodable {
         writer.list(others)
         if credentials != 0 || isClosedByFile || hasAllTypes { writer.uint64(credentials) }
         if isClosedByFile || hasAllTypes { writer.uint64(isClosedByFile ? 1 : 0) }
-        // Version 0.4 refuses an unknown bit in the flags above.
         if hasAllTypes { writer.uint64(1) }
         if hasAllTypes, functions != 0 { writer.uint64(functions) }
     }

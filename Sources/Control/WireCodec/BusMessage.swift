@@ -36,7 +36,7 @@ package struct PeerIdentity: Hashable, Sendable {
 
     package init(
         node: NodeID, cluster: ClusterID, boot: Boot, address: NodeAddress,
-        level: Int = FeatureLevel.first.number
+        level: Int = FeatureLevel.unnamed.number
     ) {
         self.node = node
         self.cluster = cluster
@@ -152,13 +152,13 @@ package struct Introduction: Hashable, Sendable {
     package let isInviting: Bool
     /// Some other members, in case the sender stops.
     package let others: [NodeAddress]
-    /// ``ClusterState/credentialDigest``; 0 without users, and from older versions.
+    /// ``ClusterState/credentialDigest``; 0 without users.
     package var credentials: UInt64 = 0
     /// Whether the sender has a bootstrap token file, and lets no anonymous client begin a meeting.
     package var isClosedByFile = false
-    /// Whether the cluster has feature level 5 or a later one, so that its keys have all types.
+    /// Only a cluster far below ``FeatureLevel/oldest`` lacks this. No node joins it.
     package var hasAllTypes = false
-    /// ``FunctionTable/digest``; 0 without libraries, and from older versions.
+    /// ``FunctionTable/digest``; 0 without libraries.
     package var functions: UInt64 = 0
 
     /// The number of members that may fail at the same time, plus one.

@@ -4,22 +4,19 @@ package import EmberCluster
 //
 //   hello   who speaks: BusMessage.hello. Binaries that know level 7 add their timing to it: lease
 //           length, varint restart wait in milliseconds
-//   level   the highest feature level that the speaker's binary knows, unless it is the first one
+//   level   the highest feature level that the speaker's binary knows
 //
-// The first versions do not know the second message. So it has the form of an answer to a question
-// that nobody asked, which they ignore: BusMessage.reply(id: 2^64 - 1, .readIndex(level)).
+// The second message has the form of an answer to a question that nobody asked:
+// BusMessage.reply(id: 2^64 - 1, .readIndex(level)).
 
 private let levelNote = UInt64.max
 
 extension PeerIdentity {
     /// The frames that a new stream of this node begins with.
     package var greeting: [UInt8] {
-        var bytes = BusFrame.bytes(kind: .join, cluster: cluster, Hello(of: self)) ?? []
-        if level > FeatureLevel.first.number {
-            let note = BusMessage.reply(id: levelNote, .readIndex(Revision(level)))
-            bytes += BusFrame.bytes(kind: .join, cluster: cluster, note) ?? []
-        }
-        return bytes
+        let note = BusMessage.reply(id: levelNote, .readIndex(Revision(level)))
+        return (BusFrame.bytes(kind: .join, cluster: cluster, Hello(of: self)) ?? [])
+            + (BusFrame.bytes(kind: .join, cluster: cluster, note) ?? [])
     }
 }
 
@@ -90,9 +87,7 @@ package struct BusStreamReader: Sendable {
             do throws(WireError) {
                 message = try decode(frame)
             } catch {
-                guard case .unknownKind = error.reason, level >= FeatureLevel.second.number else {
-                    throw error
-                }
+                guard case .unknownKind = error.reason else { throw error }
                 return .skipped(error)
             }
             if case .hello(var identity) = message {
@@ -105,9 +100,7 @@ package struct BusStreamReader: Sendable {
                     field: "stream", offset: 0,
                     reason: .malformed("the first message is not a hello"))
             }
-            if case .reply(levelNote, .readIndex(let number)) = message,
-                level >= FeatureLevel.second.number
-            {
+            if case .reply(levelNote, .readIndex(let number)) = message {
                 self.peer?.level = Int(clamping: number)
                 continue
             }

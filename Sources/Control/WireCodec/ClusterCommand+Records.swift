@@ -1,7 +1,7 @@
 import EmberCluster
 
 // Kinds of commands from 32 on are followed by a record, so that a later version can add fields to
-// them. Lower kinds are those of the first feature level:
+// them. The kinds are:
 //   32 found         founder, address, feature level, and from level 7 on a lease length
 //   33 raise level   feature level, varint seen, and from level 7 on a lease length
 //   34 admit node    admission, varint level
@@ -180,7 +180,7 @@ extension ClusterCommand {
         case 34:
             var admission: NodeAdmission = try reader.value()
             admission.level = try reader.levelNumber()
-            guard admission.level > FeatureLevel.first.number else {
+            guard admission.level > FeatureLevel.unnamed.number else {
                 throw reader.error("level", .malformed("the first level has another kind"))
             }
             self = .admitNode(admission)
@@ -210,24 +210,24 @@ extension ClusterCommand {
             self = .steerImport(
                 try reader.value(), runner: try reader.value(),
                 Boot(rawValue: try reader.counter("boot")), try reader.value())
-        case 51...55 where reader.level >= FeatureLevel.fourth.number:
+        case 51...55:
             self = .changeAccess(try AccessChange(kind: kind, from: &reader))
-        case 80...81 where reader.level >= FeatureLevel.sixth.number:
+        case 80...81:
             self = .changeFunctions(try FunctionChange(kind: kind, from: &reader))
-        case 56 where reader.level >= FeatureLevel.fourth.number:
+        case 56:
             self = .requested(
                 try reader.value(), try reader.change(except: [13, 56], "not bare"))
-        case 59 where reader.level >= FeatureLevel.fourth.number:
+        case 59:
             let job = try reader.value(as: JobRecord.self).job
             guard job.purpose != nil else {
                 throw reader.error("purpose", .malformed("a job without one has another kind"))
             }
             self = .createJob(job)
-        case 68 where reader.level >= FeatureLevel.fourth.number:
+        case 68:
             self = .formation(try reader.value())
-        case 70 where reader.level >= FeatureLevel.sixth.number:
+        case 70:
             self = .steerKeyJob(try reader.value(), try reader.value())
-        case 57 where reader.level >= FeatureLevel.fourth.number:
+        case 57:
             self = .audit(try reader.records("audit", limit: AuditRecord.batchLimit))
         default: throw reader.error("command kind", .unknownKind(UInt64(kind)))
         }

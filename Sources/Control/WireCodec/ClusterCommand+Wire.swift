@@ -55,7 +55,7 @@ extension ClusterCommand: WireCodable {
             writer.value(change)
         case .labelNode, .preferVoting, .readmitNode, .admitProcess:
             encodeOfMember(into: &writer)
-        case .admitNode(let admission) where admission.level > FeatureLevel.first.number:
+        case .admitNode(let admission) where admission.level > FeatureLevel.unnamed.number:
             encodeRecord(into: &writer)
         case .admitNode, .withdrawNode, .arriveNode, .obstructJob: encodeJoin(into: &writer)
         case .announceTLS: encodeOfMember(into: &writer)
@@ -152,7 +152,11 @@ extension ClusterCommand: WireCodable {
         case 31:
             let condition: Precondition = try reader.value()
             self = .guarded(condition, try reader.change(except: [13, 31, 56], "not bare"))
-        case 21: self = .admitNode(try reader.value())
+        case 21:
+            // A log can still hold such an entry before its snapshot.
+            var admission: NodeAdmission = try reader.value()
+            admission.level = FeatureLevel.unnamed.number
+            self = .admitNode(admission)
         case 22: self = .withdrawNode(try reader.value(), nonce: try reader.uint64("nonce"))
         case 23: self = .arriveNode(try reader.value(), nonce: try reader.uint64("nonce"))
         case 24:
@@ -160,7 +164,7 @@ extension ClusterCommand: WireCodable {
                 try reader.value(),
                 try reader.list("obstacles", limit: JobObstacle.countLimit))
         case let kind:
-            guard kind >= 32, reader.level >= FeatureLevel.second.number else {
+            guard kind >= 32 else {
                 throw reader.error("command kind", .unknownKind(UInt64(kind)))
             }
             self = try reader.record("command") { (reader) throws(WireError) in
@@ -412,7 +416,7 @@ extension Job.Kind: WireCodable {
             var order: FailoverOrder = try reader.value()
             order.expectedPrimary = try reader.value(as: NodeID.self)
             self = .failover(order)
-        case 11 where reader.level >= FeatureLevel.sixth.number:
+        case 11:
             self = .keyJob(
                 try reader.record("key job") { (reader) throws(WireError) in try reader.value() })
         case 63:

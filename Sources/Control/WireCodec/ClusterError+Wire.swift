@@ -176,14 +176,10 @@ extension JoinRefusal: WireCodable {
         case 7:
             self = .addressTaken(
                 by: try reader.value(), address: try reader.text("address", limit: textByteLimit))
-        case 8:
-            // The first versions gave the number of nodes.
-            try reader.skipNumber("node count", limit: Int(UInt32.max))
-            self = .bothHaveSeveralNodes
         case 9: self = .removed
         case 10: self = .withdrawn
         case 11: self = .leaderless
-        case 12 where reader.level >= FeatureLevel.second.number:
+        case 12:
             self = .apart(here: try reader.value(), there: try reader.value())
         case 13: self = .discardsUsers
         case 14: self = .discardsFunctions

@@ -1,13 +1,14 @@
 @_spi(Mutants) import EmberCluster
 
-// The form of a state above the first feature level.
+// The form of a state.
 //
 // Format 5 := format u8, feature level, sections. A section is a tag u8 and a record. Sections 1 to
 // 9 are always there, in this order; lists in them are lists of records, so each record can get
 // more fields at its end:
-//   1 topology    id, varint revision, nodes, shards, slots as in format 4, tombstones
+//   1 topology    id, varint revision, nodes, shards, slot runs (range, shard id), runs of former
+//                 owners (the same) and of generations (range, varint), tombstones
 //   2 quarantine  list
-//   3 jobs        list of job records; then the obstacles, as in format 4
+//   3 jobs        list of job records; then the obstacles (job id, list)
 //   4 seal        optional seal
 //   5 joining     arrivals; list of u64 spent joins
 //   6 processes   list
@@ -127,8 +128,7 @@ extension ClusterState {
 
     /// The part that has a hash.
     func encodeDecisions(into writer: inout WireWriter) {
-        writer.stateFormat = 5
-        writer.uint8(5)
+        writer.uint8(Self.format)
         writer.value(featureLevel)
         encodeTopologySection(into: &writer)
         writer.section(Section.quarantine) { $0.records(quarantine) }
@@ -144,7 +144,6 @@ extension ClusterState {
     }
 
     func encodeTopologySection(into writer: inout WireWriter) {
-        writer.stateFormat = 5
         writer.section(Section.topology) { writer in
             writer.value(id)
             writer.varint(revision)
@@ -158,9 +157,6 @@ extension ClusterState {
     /// Reads what follows the format.
     static func sections(from reader: inout WireReader) throws(WireError) -> ClusterState {
         let level: FeatureLevel = try reader.value()
-        guard level > .first else {
-            throw reader.error("feature level", .malformed("the first level has another format"))
-        }
         var topology = try reader.section(Section.topology, TopologySection.init)
         let quarantine: [SlotQuarantine] = try reader.section(Section.quarantine) {
             (reader) throws(WireError) in

@@ -1,114 +1,29 @@
 package import EmberCluster
 
-// The body of a Raft snapshot. A state above the first feature level has format 5, which
-// `ClusterState+Sections.swift` describes. At the first level it has format 4, because older
-// members read it and compare its hash.
+// The body of a Raft snapshot. `ClusterState+Sections.swift` has its layout.
 //
-// Format 4 := format u8, id, revision varint, nodes, shards, slot runs (range, shard id), runs of
-// former owners (the same) and of generations (range, varint), quarantine, tombstones, jobs,
-// optional seal, whether generations are kept, arrivals, spent joins, obstacles of jobs (job id,
-// list), processes, sessions of the proposal table. The state hash is taken of everything before
-// the processes: equal states have equal bytes. The topology, of which gossip carries the hash, is
-// the part that moves with the revision alone: id, revision, nodes, shards, slot runs, generations,
-// tombstones.
-//
-// Format 3, of the first releases, lacks former owners, generations, and what follows the seal
-// except the sessions. Decoders of values inside a state check `WireReader.stateFormat`. A field
-// that an older format lacks gets its default.
-
-/// The formats that can be read.
-package let stateFormats: ClosedRange<UInt8> = 3...5
+// The state hash is taken of everything before the processes: equal states have equal bytes. The
+// topology, of which gossip carries the hash, is the part that moves with the revision alone.
 
 extension ClusterState: WireCodable {
-    package func encode(into writer: inout WireWriter) {
-        if featureLevel > .first { return encodeSections(into: &writer) }
-        encodeContent(into: &writer)
-        writer.list(processes)
-        writer.list(proposals.sessions)
-    }
+    /// The first byte of a snapshot. Those of a lower format are of ``FeatureLevel/unnamed``.
+    package static let format: UInt8 = 5
 
-    /// Writes the content that the hash is taken of, in format 4.
-    private func encodeContent(into writer: inout WireWriter) {
-        writer.stateFormat = 4
-        writer.uint8(4)
-        encodeTopology(into: &writer)
-        writer.list(quarantine)
-        writer.list(tombstones)
-        writer.list(jobs)
-        writer.optional(seal)
-        encodeArrivals(into: &writer)
-    }
-
-    /// The fields that format 4 has and format 3 lacks.
-    private func encodeArrivals(into writer: inout WireWriter) {
-        writer.bool(keepsGenerations)
-        writer.list(arrivals)
-        writer.nonces(spentJoins)
-        writer.obstacles(of: jobs)
-    }
-
-    private func encodeTopology(into writer: inout WireWriter) {
-        writer.value(id)
-        writer.varint(revision)
-        writer.list(nodes)
-        writer.list(shards)
-        writer.slots(slots, generations)
-    }
+    package func encode(into writer: inout WireWriter) { encodeSections(into: &writer) }
 
     package init(from reader: inout WireReader) throws(WireError) {
         let format = try reader.uint8("state format")
-        guard stateFormats.contains(format) else {
+        guard format == Self.format else {
             throw reader.error("state format", .unknownVersion(UInt64(format)))
         }
-        reader.stateFormat = format
-        if format < 4 { reader.noteOlderForm() }
-        if format == 5 {
-            self = try Self.sections(from: &reader)
-            return
-        }
-        let id: ClusterID = try reader.value()
-        let revision = try reader.counter("revision")
-        let nodes: [ClusterNode] = try reader.table("nodes", limit: Self.nodeLimit)
-        let shards: [Shard] = try reader.table("shards", limit: Self.nodeLimit)
-        let slots = SlotMap(runs: try reader.slotRuns())
-        var generations = format < 4 ? nil : try reader.generations(of: slots)
-        // Each quarantine has at least one slot, and no slot is in two of them.
-        let quarantine: [SlotQuarantine] = try reader.list("quarantine", limit: HashSlot.count)
-        let tombstones: [Tombstone] = try reader.table("tombstones", limit: Self.tombstoneLimit)
-        let jobLimit = Self.endedJobLimit + Self.runningJobLimit
-        var jobs: [Job] = try reader.table("jobs", limit: jobLimit)
-        let seal: ClusterSeal? = try reader.optional("seal")
-        var arrivals: [Arrival] = []
-        var spentJoins: [UInt64] = []
-        if format >= 4 {
-            if try !reader.bool("keeps generations") {
-                guard generations == SlotGenerations(of: slots) else {
-                    throw reader.error("generations", .malformed("they are not kept"))
-                }
-                generations = nil
-            }
-            arrivals = try reader.table("arrivals", limit: Self.nodeLimit)
-            spentJoins = try reader.nonces()
-            try reader.obstacles(of: &jobs)
-        }
-        self.init(
-            id: id, revision: revision, nodes: nodes, shards: shards, slots: slots,
-            quarantine: quarantine, tombstones: tombstones, jobs: jobs, seal: seal,
-            arrivals: arrivals, spentJoins: spentJoins,
-            processes: format < 4 ? [] : try reader.table("processes", limit: Self.nodeLimit),
-            proposals: ProposalTable(sessions: OrderedTable(try reader.sessions())),
-            generations: generations)
+        self = try Self.sections(from: &reader)
     }
 
     /// 64 bits of FNV-1a over the encoded state without processes and sessions: equal revisions
     /// must have equal hashes everywhere.
     package var hash64: UInt64 {
         var writer = WireWriter()
-        if featureLevel > .first {
-            encodeDecisions(into: &writer)
-        } else {
-            encodeContent(into: &writer)
-        }
+        encodeDecisions(into: &writer)
         return Self.hash(writer.bytes)
     }
 
@@ -116,13 +31,7 @@ extension ClusterState: WireCodable {
     /// that two nodes at one revision may differ in them.
     package var topologyHash64: UInt64 {
         var writer = WireWriter()
-        if featureLevel > .first {
-            encodeTopologySection(into: &writer)
-        } else {
-            writer.stateFormat = 4
-            encodeTopology(into: &writer)
-            writer.list(tombstones)
-        }
+        encodeTopologySection(into: &writer)
         return Self.hash(writer.bytes)
     }
 
@@ -137,10 +46,7 @@ extension WireReader {
         _ field: StaticString, limit: Int
     ) throws(WireError) -> [Record] where Record.ID: Comparable {
         let start = offset
-        let records =
-            stateFormat < 5
-            ? try list(field, limit: limit, of: Record.self)
-            : try self.records(field, limit: limit, of: Record.self)
+        let records = try records(field, limit: limit, of: Record.self)
         guard records.map(\.id).isStrictlyAscending else {
             throw error(field, .malformed("not ascending"), at: start)
         }
@@ -325,12 +231,12 @@ extension Tombstone: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.value(id)
         writer.varint(revision)
-        if writer.stateFormat >= 5 { writer.optional(shard) }
+        writer.optional(shard)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(
             id: try reader.value(), revision: try reader.counter("revision"),
-            shard: reader.stateFormat < 5 ? nil : try reader.optional("shard"))
+            shard: try reader.optional("shard"))
     }
 }

@@ -15,7 +15,7 @@ package struct QuiesceRequest: Hashable, Sendable {
     }
 }
 
-/// How new the data of a replica is, by its own knowledge. From the third feature level on.
+/// How new the data of a replica is, by its own knowledge.
 package struct Freshness: Hashable, Sendable {
     /// Since the replica has had everything that its primary had.
     package let ageMilliseconds: UInt64

@@ -9,15 +9,12 @@ package struct WireReader {
     private var end: Int
     /// The largest term, index, epoch or incarnation that is taken.
     package var counterLimit = WireLimit.counter
-    /// Format of the ``ClusterState`` that is being read.
-    package var stateFormat = stateFormats.upperBound
     /// Number of the highest ``FeatureLevel`` that this reader knows. Tests lower it, to read as an
     /// older version does.
     package var level = Int.max
     /// Bytes consumed so far.
     package private(set) var offset = 0
-    /// Whether the bytes hold more than the value, or hold it in an older form. This version would
-    /// write other bytes for the value then.
+    /// Whether the bytes hold more than the value. This version would write fewer bytes for it.
     package private(set) var isOtherForm = false
 
     package init(_ buffer: UnsafeRawBufferPointer) {
@@ -68,15 +65,6 @@ package struct WireReader {
     package mutating func skipRest() {
         if remaining > 0 { isOtherForm = true }
         offset = end
-    }
-
-    /// The value is in a form that only older versions write.
-    package mutating func noteOlderForm() { isOtherForm = true }
-
-    /// Passes over a number that older versions wrote and that nobody needs any more.
-    package mutating func skipNumber(_ field: StaticString, limit: Int) throws(WireError) {
-        _ = try number(field, limit: limit)
-        noteOlderForm()
     }
 
     /// Refuses optional fields at the end of a record that have their defaults, because a writer

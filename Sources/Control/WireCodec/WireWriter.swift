@@ -3,8 +3,6 @@ import EmberCluster
 /// Appends values to a byte array. Conventions: head of `WireCodec.swift`.
 package struct WireWriter: Sendable {
     package private(set) var bytes: [UInt8]
-    /// Format of the ``ClusterState`` that is being written.
-    package var stateFormat = stateFormats.upperBound
 
     package init(reservingCapacity capacity: Int = 0) {
         bytes = []

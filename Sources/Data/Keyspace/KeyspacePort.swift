@@ -69,9 +69,6 @@ public protocol KeyspacePort {
 }
 
 extension CommandID {
-    /// Whether the command is a write that binaries before feature level 5 do not know.
-    var needsAllTypes: Bool { isKeyspaceWrite && place >= Command.firstLevelCount }
-
     /// See ``CommandSpec/diskUse``.
     package var diskUse: DiskUse {
         isKeyspaceWrite ? CommandTable.standard[self].diskUse : .grows

@@ -30,7 +30,7 @@ package enum LinkMessage {
     // From the replica.
     case request(ReplicaRequest)
     /// Effects are executed up to this offset. Repeated while nothing happens. `hasRoom` says
-    /// that the replica's disk would take the writes of clients; older versions never say so.
+    /// that the replica's disk would take the writes of clients.
     case acknowledgement(UInt64, isComplete: Bool, hasRoom: Bool = false)
     /// Answers `compare`.
     case digest(HashSlot, SlotDigest)

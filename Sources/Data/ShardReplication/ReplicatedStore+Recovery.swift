@@ -56,7 +56,7 @@ extension ReplicatedStore {
                 if incompleteSlot != nil { incompleteSlot = slot.index }
             }
             if kind == .copy, recovery?.skipsCopies == true { return }
-            let failures = kind == .copy ? .ofAppend : failuresOfStream
+            let failures = kind == .copy ? .never : failuresOfStream
             let count =
                 if let others { try others(body, failures) } else {
                     try execute(body, ignoring: failures)

@@ -259,7 +259,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// - Returns: Their number of bytes.
     func apply(copy: UnsafeRawBufferPointer) throws(LinkEnd) -> Int {
         try checkRoom()
-        let count = try execute(copy, ignoring: .ofAppend)
+        let count = try execute(copy)
         guard count > 0 else { return 0 }
         let units = UnsafeRawBufferPointer(rebasing: copy[..<count])
         incompleteSlot = EffectHead.lastSlot(in: units)?.index ?? incompleteSlot

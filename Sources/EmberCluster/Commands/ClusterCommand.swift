@@ -3,9 +3,11 @@
 /// Each is applied by ``ClusterState/apply(_:at:)``: it does its work, or is a no-op *with a
 /// reason*.
 public enum ClusterCommand: Hashable, Sendable {
-    /// The first entry of a cluster of one: its founder, with an empty shard.
+    /// Begins a state that is built by hand: its founder, with an empty shard that is named after
+    /// it. A node writes ``found(founder:address:at:lease:)``, and refuses a log that begins like this.
     case form(founder: NodeID, address: NodeAddress)
-    /// Adds a member in one step. Only the first releases write it; use ``admitNode(_:)``.
+    /// Adds a member to a state that is built by hand, with a shard that is named after it. A node
+    /// writes ``admitNode(_:)``.
     case addNode(NodeAdmission)
     /// A node reports another address; its identity stays.
     case updateNode(NodeID, NodeAddress)
@@ -53,8 +55,7 @@ public enum ClusterCommand: Hashable, Sendable {
     indirect case requested(ChangeOrigin, ClusterCommand)
     /// Adds records to the audit, at most ``AuditRecord/batchLimit``. Without any it does nothing.
     case audit([AuditRecord])
-    /// Admits a sealed node. It becomes a member when it reports its arrival. The first releases
-    /// used ``addNode(_:)`` instead.
+    /// Admits a sealed node. It becomes a member when it reports its arrival.
     case admitNode(NodeAdmission)
     /// The node has cancelled its join before it arrived.
     case withdrawNode(NodeID, nonce: UInt64)
@@ -62,8 +63,7 @@ public enum ClusterCommand: Hashable, Sendable {
     case arriveNode(NodeID, nonce: UInt64)
     /// The current obstacles of a job; empty when the job can continue.
     case obstructJob(JobID, [JobObstacle])
-    /// The first entry of a cluster above the first feature level; otherwise it is
-    /// ``form(founder:address:)``.
+    /// The first entry of a cluster of one: its founder, with an empty shard.
     ///
     /// From ``FeatureLevel/seventh`` on, `lease` is the first ``ClusterSettings/leaseLength``; nil
     /// for the default.
@@ -124,11 +124,10 @@ public struct NodeAdmission: Hashable, Sendable {
     public let slots: SlotSet
     /// The joiner's own; a repeat of the same join is recognised by it.
     public let nonce: UInt64
-    /// Number of the highest ``FeatureLevel`` that the joiner's binary knows. At the first level it
-    /// is always 1.
-    public var level = FeatureLevel.first.number
+    /// Number of the highest ``FeatureLevel`` that the joiner's binary knows.
+    public var level = FeatureLevel.highest.number
 
-    /// Creates an admission at the first feature level. Set ``level`` for a cluster above it.
+    /// Creates the admission of a node that runs this version.
     public init(id: NodeID, address: NodeAddress, slots: SlotSet, nonce: UInt64) {
         self.id = id
         self.address = address

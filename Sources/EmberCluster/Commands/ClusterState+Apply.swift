@@ -28,8 +28,9 @@ extension ClusterState {
             return .refused(.joining(target: seal.target))
         }
         switch command {
-        case .form(let founder, let address): return form(founder, address, index)
-        case .addNode(let admission): return add(admission, index)
+        case .form(let founder, let address): return form(.primary(founder, at: address), index)
+        case .addNode(let admission):
+            return add(admission, as: ShardID(ofFirstPrimary: admission.id), index)
         case .updateNode(let id, let address): return change(id, index) { $0.address = address }
         case .removeNode(let id): return remove(id, index)
         case .assignSlots(let assignments): return assign(assignments, index)
@@ -63,9 +64,10 @@ extension ClusterState {
         case .obstructJob(let id, let obstacles): return obstruct(id, obstacles, index)
         case .found(let founder, let address, let level, let lease):
             guard nodes.isEmpty else { return .unchanged }
-            begin(level)
+            featureLevel = level
             beginLeases(of: lease)
-            return form(founder, address, index)
+            let shard = ShardID(madeAt: index, in: id)
+            return form(ClusterNode(id: founder, address: address, shard: shard), index)
         case .raiseLevel(let level, let seen, let lease):
             return raise(to: level, seen: seen, lease: lease, index)
         case .expireLeases(let revision): return expireLeases(before: revision)
@@ -94,11 +96,9 @@ extension ClusterState {
 
     // MARK: Nodes
 
-    private mutating func form(
-        _ founder: NodeID, _ address: NodeAddress, _ index: Revision
-    ) -> ApplyOutcome {
+    private mutating func form(_ founder: ClusterNode, _ index: Revision) -> ApplyOutcome {
         guard nodes.isEmpty else { return .unchanged }
-        insert(ClusterNode.primary(founder, at: address), raftID: Self.founderRaftID, index)
+        insert(founder, raftID: Self.founderRaftID, index)
         return .changed
     }
 
@@ -106,7 +106,7 @@ extension ClusterState {
     /// which is always higher.
     public static let founderRaftID: UInt64 = 1
 
-    mutating func add(_ admission: NodeAdmission, _ index: Revision) -> ApplyOutcome {
+    mutating func add(_ admission: NodeAdmission, as shard: ShardID, _ index: Revision) -> ApplyOutcome {
         if let known = nodes[admission.id] {
             return known.joinNonce == admission.nonce
                 ? .unchanged : .refused(.joinRefused(.duplicateNode(admission.id)))
@@ -120,31 +120,26 @@ extension ClusterState {
         let overlap = admission.slots.intersection(taken)
         guard overlap.isEmpty else { return .refused(.joinRefused(.overlap(overlap.ranges))) }
 
-        var node = ClusterNode.primary(admission.id, at: admission.address)
+        var node = ClusterNode(id: admission.id, address: admission.address, shard: shard)
         node.joinNonce = admission.nonce
         tombstones[admission.id] = nil
-        let shard = insert(node, raftID: index, index)
+        insert(node, raftID: index, index)
         slots.assign(admission.slots, to: shard)
-        if keepsGenerations { generations.bring(admission.slots, by: shard, at: index) }
+        generations.bring(admission.slots, by: shard, at: index)
         shrinkQuarantine(of: former, by: admission.slots)
         return .changed
     }
 
     /// Adds a node as the primary of a new shard.
-    @discardableResult
-    private mutating func insert(
-        _ node: ClusterNode, raftID: UInt64, _ index: Revision
-    ) -> ShardID {
+    private mutating func insert(_ node: ClusterNode, raftID: UInt64, _ index: Revision) {
         var node = node
         node.raftID = raftID
         node.revision = index
-        if hasInSyncSets { node.shard = ShardID(madeAt: index, in: id) }
         nodes[node.id] = node
         var shard = Shard(id: node.shard, primary: node.id, configEpoch: index, revision: index)
-        if hasInSyncSets { shard.setPrimary(boot: .none, at: index) }
+        shard.setPrimary(boot: .none, at: index)
         shards[shard.id] = shard
         revision = index
-        return shard.id
     }
 
     private mutating func remove(_ id: NodeID, _ index: Revision) -> ApplyOutcome {
@@ -200,7 +195,7 @@ extension ClusterState {
         for assignment in assignments {
             let new = slots.assign(assignment.slots, to: assignment.shard)
             guard !new.isEmpty else { continue }
-            if keepsGenerations { generations.give(new, to: assignment.shard, at: index) }
+            generations.give(new, to: assignment.shard, at: index)
             // The old owner itself takes them back: nothing is left to wait for.
             shrinkQuarantine(of: assignment.shard, by: new)
             shards[assignment.shard]?.revision = index
@@ -271,7 +266,6 @@ extension ClusterState {
         guard var shard = shards[id] else { return .refused(.unknownShard(id)) }
         guard shard.configEpoch < (shards.map(\.configEpoch).max() ?? 0) else { return .unchanged }
         shard.configEpoch = index
-        if !hasInSyncSets { shard.primarySince = index }
         shard.revision = index
         shards[id] = shard
         revision = index
@@ -281,7 +275,6 @@ extension ClusterState {
     // MARK: Jobs
 
     mutating func create(_ job: Job, _ index: Revision) -> ApplyOutcome {
-        if job.purpose != nil, featureLevel < .fourth { return .refused(.needs(.fourth)) }
         if let key = job.idempotencyKey,
             let earlier = jobs.first(where: { $0.idempotencyKey == key })
         {

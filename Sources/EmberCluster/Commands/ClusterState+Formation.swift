@@ -30,7 +30,6 @@ extension ClusterState {
     }
 
     mutating func form(_ step: FormationStep, _ index: Revision) -> ApplyOutcome {
-        guard featureLevel >= .fourth else { return .refused(.needs(.fourth)) }
         let before = formation
         switch step {
         case .promise(let attempt):

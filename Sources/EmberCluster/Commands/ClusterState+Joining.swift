@@ -54,9 +54,7 @@ extension ClusterState {
         guard nodes[admission.id] != nil || admission.level >= featureLevel.number else {
             return .refused(.notReady("the feature level of the cluster has just risen"))
         }
-        // The node's keys depend on the generation of its slots.
-        keepGenerations()
-        let outcome = add(admission, index)
+        let outcome = add(admission, as: ShardID(madeAt: index, in: id), index)
         guard outcome == .changed else { return outcome }
         arrivals[admission.id] = Arrival(id: admission.id, nonce: admission.nonce)
         if let holder {
@@ -104,19 +102,17 @@ extension ClusterState {
     mutating func bury(_ node: ClusterNode, _ index: Revision) {
         var removedShard: ShardID?
         if var shard = shards[node.shard] {
-            if hasInSyncSets, shard.primary == node.id { removedShard = shard.id }
+            if shard.primary == node.id { removedShard = shard.id }
             shard.remove(node.id)
             shard.beginEpoch(at: index)
             shards[shard.id] = shard.primary == node.id ? nil : shard
-            if keepsGenerations, shard.primary == node.id { generations.forget(shard.id) }
+            if shard.primary == node.id { generations.forget(shard.id) }
         }
         nodes[node.id] = nil
         processes[node.id] = nil
         arrivals[node.id] = nil
-        if keepsGenerations {
-            spentJoins.append(node.joinNonce)
-            spentJoins.removeFirst(max(0, spentJoins.count - Self.spentJoinLimit))
-        }
+        spentJoins.append(node.joinNonce)
+        spentJoins.removeFirst(max(0, spentJoins.count - Self.spentJoinLimit))
         tombstones[node.id] = Tombstone(id: node.id, revision: index, shard: removedShard)
         if tombstones.count > Self.tombstoneLimit,
             let oldest = tombstones.min(by: { $0.revision < $1.revision })

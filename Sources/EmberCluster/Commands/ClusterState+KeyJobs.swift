@@ -16,7 +16,6 @@ extension ClusterState {
 
     /// Why no further key job can be made; nil if one can.
     var refusalOfKeyJob: ClusterError? {
-        guard featureLevel >= .sixth else { return .needs(.sixth) }
         let running = jobs.filter { !$0.status.isEnded && $0.kind.keyJobOrder != nil }
         return running.count < Self.runningKeyJobLimit ? nil : .conflictingJob(running[0].id)
     }

@@ -16,7 +16,6 @@ extension ClusterState {
     mutating func describe(
         _ id: NodeID, _ description: NodeDescription, _ index: Revision
     ) -> ApplyOutcome {
-        guard hasInSyncSets else { return .refused(.needsLevelOfReplicas) }
         if let refusal = refusal(ofZone: description.zone ?? "") { return .refused(refusal) }
         return change(id, index) { node in
             node.promotion = description.promotion ?? node.promotion
@@ -65,20 +64,17 @@ extension ClusterState {
             return .refused(.notReady("the members of its shard choose their primary"))
         }
         processes[process.id] = process
-        keepGenerations()
-        if hasInSyncSets {
             shards.update(node.shard) { shard in
                 if shard.primary == node.id { shard.setPrimary(boot: process.boot, at: index) }
             }
             if shards[node.shard]?.primary == node.id { repeatKeyJobs(in: node.shard) }
-        }
         return .changed
     }
 
     /// A primary that comes back may have no data. Members that have it decide, by a failover.
     private func needsFailover(toRestart node: ClusterNode) -> Bool {
         if Mutant.emptyPrimaryServed.isPlanted { return false }
-        guard hasInSyncSets, let shard = shards[node.shard] else { return false }
+        guard let shard = shards[node.shard] else { return false }
         return shard.primary == node.id && shard.choosesPrimary
     }
 
@@ -97,7 +93,6 @@ extension ClusterState {
     }
 
     mutating func announce(_ ports: TLSPorts?, of id: NodeID, _ index: Revision) -> ApplyOutcome {
-        guard featureLevel >= .fourth else { return .refused(.needs(.fourth)) }
         return change(id, index) { $0.tls = ports }
     }
 }

@@ -21,7 +21,6 @@ extension ClusterState {
 
     /// Why the job cannot be made; nil if it can.
     func refusal(of plan: MigrationPlan) -> ClusterError? {
-        guard hasInSyncSets else { return .needs(.second) }
         if let refusal = plan.refusal(of: plan.options, at: "/options") { return refusal }
         var seen = SlotSet()
         for move in plan.moves {
@@ -100,7 +99,6 @@ extension ClusterState {
     // MARK: Handing slots over
 
     mutating func pauseSlots(_ pause: SlotPause, _ index: Revision) -> ApplyOutcome {
-        guard hasInSyncSets else { return .refused(.needs(.second)) }
         guard isCurrent(pause) else { return .refused(.notReady("the migration has changed")) }
         let others = pausedSlots.reduce(SlotSet()) { $0.union($1.move.slots) }
         if let slot = others.intersection(pause.move.slots).ranges.first?.start {

@@ -7,7 +7,6 @@ extension ClusterState {
 
     /// - Parameter job: A migration of one slot.
     mutating func openSlot(by job: Job, _ index: Revision) -> ApplyOutcome {
-        guard featureLevel >= .third else { return .refused(.needs(.third)) }
         guard case .migration(let plan) = job.kind, plan.moves.count == 1, plan.slots.count == 1,
             let move = plan.moves.first, let slot = move.slots.ranges.first?.start,
             !job.status.isEnded

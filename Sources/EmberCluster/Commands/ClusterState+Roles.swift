@@ -41,7 +41,6 @@ extension ClusterState {
     }
 
     private func refusal(of node: ClusterNode, replicating shard: Shard) -> ClusterError? {
-        guard hasInSyncSets else { return .needsLevelOfReplicas }
         guard shard.primary != node.id else {
             return .invalidArgument(
                 pointer: "/primary_id", message: "a node cannot replicate itself")
@@ -91,7 +90,6 @@ extension ClusterState {
     mutating func setInSync(
         _ id: ShardID, since: Revision, _ members: [InSyncMember]
     ) -> ApplyOutcome {
-        guard hasInSyncSets else { return .refused(.needsLevelOfReplicas) }
         guard let shard = shards[id] else { return .refused(.unknownShard(id)) }
         var isOfPrimary = shard.primarySince == since
         if Mutant.formerPrimaryHeard.isPlanted { isOfPrimary = true }
@@ -111,7 +109,6 @@ extension ClusterState {
 
     /// Why nobody can try to give the shard another primary.
     func refusal(of order: FailoverOrder) -> ClusterError? {
-        guard hasInSyncSets else { return .needsLevelOfReplicas }
         guard let shard = shards[order.shard] else { return .unknownShard(order.shard) }
         if let mismatch = order.mismatch(with: shard) { return mismatch }
         guard !shard.replicas.isEmpty else {
@@ -166,7 +163,6 @@ extension ClusterState {
     }
 
     private func refusal(of failover: Failover, in shard: Shard) -> ClusterError? {
-        guard hasInSyncSets else { return .needsLevelOfReplicas }
         guard shard.primarySince == failover.primarySince else {
             return .preconditionFailed(
                 expected: failover.primarySince, actual: shard.primarySince)
@@ -228,9 +224,6 @@ extension Shard {
 }
 
 extension ClusterError {
-    static let needsLevelOfReplicas = ClusterError.unsupported(
-        "replicas need feature level \(FeatureLevel.second); raise the cluster's with "
-            + "PUT /v1/cluster/feature_level")
     fileprivate static let wrongInSyncSet = ClusterError.invalidArgument(
         pointer: "/in_sync", message: "the in-sync set does not fit the shard")
 }

@@ -26,15 +26,6 @@ public struct Precondition: Hashable, Sendable {
             case .job, .user, .token, .library: false
             }
         }
-
-        /// The lowest feature level whose log can check a condition on the subject.
-        package var level: FeatureLevel {
-            switch self {
-            case .topology, .node: .first
-            case .shard, .job, .user, .token: .fourth
-            case .library: .sixth
-            }
-        }
     }
 
     /// Revisions of another cluster never match.

@@ -12,8 +12,7 @@ public enum JoinRefusal: Hashable, Sendable {
     case memberElsewhere(NodeID, address: String)
     /// Another member is listed at the address of the newcomer.
     case addressTaken(by: NodeID, address: String)
-    /// The other node is in a cluster of several nodes, and such a cluster joins no other. Only
-    /// from the second feature level on.
+    /// The other node is in a cluster of several nodes, and such a cluster joins no other.
     case apart(here: ClusterOutline, there: ClusterOutline)
     /// The node was removed before it had arrived; only a new join brings it in.
     case removed
@@ -25,21 +24,10 @@ public enum JoinRefusal: Hashable, Sendable {
     case full(limit: Int)
     /// The cluster has this feature level, and the binary of the joining node does not know it.
     case version(UInt8)
-    /// The joining node has users of its own, and the other cluster has not the same ones. Only
-    /// from the fourth feature level on.
+    /// The joining node has users of its own, and the other cluster has not the same ones.
     case discardsUsers
-    /// The joining node has function libraries, and the other cluster has not the same ones. Only
-    /// from the sixth feature level on.
+    /// The joining node has function libraries, and the other cluster has not the same ones.
     case discardsFunctions
-}
-
-extension JoinRefusal {
-    /// The refusal as members at this feature level can read it. It may get into the log, as the
-    /// reason why an operation failed.
-    package func readable(at level: FeatureLevel) -> JoinRefusal {
-        guard level < .second, case .apart = self else { return self }
-        return .bothHaveSeveralNodes
-    }
 }
 
 /// Some members of a cluster, by which an operator recognises it.

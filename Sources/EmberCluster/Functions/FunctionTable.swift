@@ -137,7 +137,6 @@ public struct FunctionTable: Hashable, Sendable {
 
 extension ClusterState {
     mutating func changeFunctions(_ change: FunctionChange, _ index: Revision) -> ApplyOutcome {
-        guard featureLevel >= .sixth else { return .refused(.needs(.sixth)) }
         let before = functions.revision
         do { functions = try functions.applying(change, at: index) } catch {
             return .refused(error)

@@ -1,5 +1,4 @@
-/// A job that visits all keys of the cluster, and acts on those that match (DESIGN D25). It needs
-/// feature level 6.
+/// A job that visits all keys of the cluster, and acts on those that match (DESIGN D25).
 public struct KeyJobOrder: Hashable, Sendable {
     package enum Action: Hashable, Sendable {
         /// Counts the keys, and changes nothing.

@@ -10,7 +10,7 @@ package enum PrimaryQuestion: Hashable, Sendable {
     case room
     /// "What are the keys, the memory and the traffic of each slot that you serve?"
     case statistics
-    /// "Which keys would this job match?" It needs feature level 6.
+    /// "Which keys would this job match?"
     case preview(KeyJobOrder)
 }
 

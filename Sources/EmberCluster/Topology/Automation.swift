@@ -120,7 +120,6 @@ public enum AutomationChange: Hashable, Sendable {
 
 extension ClusterState {
     mutating func automate(_ change: AutomationChange, _ index: Revision) -> ApplyOutcome {
-        guard hasInSyncSets else { return .refused(.needsLevelOfReplicas) }
         let before = (pauses, skippedFailovers, failovers, outages)
         switch change {
         case .pause(let pause):

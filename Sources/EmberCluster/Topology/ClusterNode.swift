@@ -9,7 +9,7 @@ public struct ClusterNode: Identifiable, Hashable, Sendable {
     /// Where clients and peers reach it; ``NodeAddress/none`` after another node has taken its
     /// address over.
     public var address: NodeAddress
-    /// Nil if it speaks no TLS, and below feature level 4. The node reports them at each start.
+    /// Nil if it speaks no TLS. The node reports them at each start.
     public var tls: TLSPorts?
     /// The shard it serves as primary or replica.
     public var shard: ShardID

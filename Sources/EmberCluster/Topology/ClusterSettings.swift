@@ -39,8 +39,7 @@ public struct ClusterSettings: Hashable, Sendable {
     /// Set from a lowering of ``leaseLength`` until the longer leases have ended.
     package var formerLease: FormerLease?
     /// Parameters of Redis' `CONFIG SET` that hold for every node, by name. The log does not know
-    /// their meaning: a node checks them before it proposes them. They need
-    /// ``FeatureLevel/sixth``.
+    /// their meaning: a node checks them before it proposes them.
     public var parameters: [String: String] = [:]
     /// Index of the entry that changed them last; 0: none has.
     public var revision: Revision = 0
@@ -119,15 +118,6 @@ public struct SettingsChange: Hashable, Sendable {
 
 extension ClusterState {
     mutating func configure(_ change: SettingsChange, _ index: Revision) -> ApplyOutcome {
-        guard hasInSyncSets else {
-            return .refused(
-                .unsupported(
-                    "settings of the cluster need feature level \(FeatureLevel.second); raise it "
-                        + "with PUT /v1/cluster/feature_level"))
-        }
-        guard change.parameters.isEmpty || featureLevel >= .sixth else {
-            return .refused(.needs(.sixth))
-        }
         guard change.leaseLength == nil || featureLevel >= .seventh else {
             return .refused(.needs(.seventh))
         }

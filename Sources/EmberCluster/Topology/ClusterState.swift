@@ -8,7 +8,7 @@ public struct ClusterState: Hashable, Sendable {
     /// Index of the last entry that changed nodes, shards or slots: Redis' `currentEpoch`.
     public internal(set) var revision: Revision = 0
     /// Nothing above this level is in the log, in snapshots or on the bus.
-    public internal(set) var featureLevel = FeatureLevel.first
+    public internal(set) var featureLevel = FeatureLevel.oldest
     /// All members, primaries and replicas; at most ``nodeLimit``.
     public internal(set) var nodes = OrderedTable<ClusterNode>()
     /// Each node is in exactly one of them. A shard may have no slots.
@@ -17,10 +17,6 @@ public struct ClusterState: Hashable, Sendable {
     public internal(set) var slots: SlotMap
     /// The log index from which on the keys of each slot are valid.
     public internal(set) var generations: SlotGenerations
-    /// Whether ``generations`` and ``spentJoins`` are kept. The first versions of this program did
-    /// not keep them. Their entries must not change them either, or nodes that start from different
-    /// old snapshots would disagree. ``keepGenerations()`` begins with them.
-    package internal(set) var keepsGenerations = false
     /// Slots taken from an owner that may still serve them; not yet assignable to another.
     public internal(set) var quarantine: [SlotQuarantine] = []
     /// Nodes that were removed; only an explicit join lets them back in.
@@ -46,8 +42,7 @@ public struct ClusterState: Hashable, Sendable {
     public package(set) var pauses: OrderedTable<AutomationPause> = OrderedTable()
     /// The latest failovers that did not happen, by the index of their entries.
     public package(set) var skippedFailovers: OrderedTable<SkippedFailover> = OrderedTable()
-    /// For those of ``failovers`` that have one. No decision depends on them: a node that ran an
-    /// older version at the time of a failover lacks its estimate.
+    /// For those of ``failovers`` that have one. No decision depends on them.
     public package(set) var failoverEstimates: OrderedTable<FailoverEstimate> = OrderedTable()
     /// Shards whose primary does not do its work.
     public package(set) var outages: OrderedTable<Outage> = OrderedTable()
@@ -96,9 +91,9 @@ public struct ClusterState: Hashable, Sendable {
         generations = SlotGenerations()
     }
 
-    /// Creates a state from a snapshot. Old snapshots have no generations.
+    /// Creates a state from a snapshot. Without generations no slot has ever moved.
     package init(
-        id: ClusterID, revision: Revision, featureLevel: FeatureLevel = .first,
+        id: ClusterID, revision: Revision, featureLevel: FeatureLevel = .oldest,
         nodes: [ClusterNode], shards: [Shard], slots: SlotMap, quarantine: [SlotQuarantine],
         tombstones: [Tombstone], jobs: [Job], seal: ClusterSeal?,
         arrivals: [Arrival] = [], spentJoins: [UInt64] = [], processes: [NodeProcess] = [],
@@ -111,8 +106,7 @@ public struct ClusterState: Hashable, Sendable {
         self.nodes = OrderedTable(nodes)
         self.shards = OrderedTable(shards)
         self.slots = slots
-        self.generations = generations ?? SlotGenerations()
-        keepsGenerations = generations != nil
+        self.generations = generations ?? SlotGenerations(of: slots)
         self.quarantine = quarantine
         self.tombstones = OrderedTable(tombstones)
         self.jobs = OrderedTable(jobs)
@@ -131,17 +125,8 @@ public struct ClusterState: Hashable, Sendable {
         state.nodes[node.id] = node
         state.shards[node.shard] = Shard(id: node.shard, primary: node.id)
         state.slots = SlotMap(allOwnedBy: node.shard)
-        state.keepGenerations()
+        state.generations = SlotGenerations(of: state.slots)
         return state
-    }
-
-    /// Keeps ``generations`` and ``spentJoins`` from now on. Every slot counts as never moved. The
-    /// first `admitProcess` or ``ClusterCommand/admitNode(_:)`` entry does this.
-    /// Only newer versions write them, and a primary serves nothing before the former.
-    package mutating func keepGenerations() {
-        guard !keepsGenerations else { return }
-        keepsGenerations = true
-        generations = SlotGenerations(of: slots)
     }
 
     /// Whether some shard of this cluster serves the slot.
@@ -196,7 +181,7 @@ public struct Tombstone: Identifiable, Hashable, Sendable {
     /// Revision of the removal.
     public let revision: Revision
     /// The shard that was removed with its primary. Some of its slots may still be quarantined. Nil
-    /// for a replica, and at the first feature level.
+    /// for a replica.
     public let shard: ShardID?
 
     /// Restores a tombstone. ``ClusterCommand/removeNode(_:)`` makes new ones.

@@ -4,7 +4,7 @@
 /// binaries cannot read, so nothing above it is written. It rises when every member's binary knows
 /// the next one, and never falls. Until it rises, each member can return to its older binary.
 public struct FeatureLevel: Hashable, Comparable, Sendable {
-    /// From 1 on. Levels are ordered by it.
+    /// Levels are ordered by it. Those below 6 came before the first release.
     public let number: Int
     /// The first release that knows this level, as `ember-node --version` prints it.
     public let release: String
@@ -13,39 +13,47 @@ public struct FeatureLevel: Hashable, Comparable, Sendable {
     /// In bytes of UTF-8.
     package static let releaseByteLimit = 32
 
-    /// Names a level, also one that only a later release knows. Known levels are in ``all``.
+    /// Names a level, also one that this version does not know. Known levels are in ``all``.
     public init(number: Int, release: String) {
         self.number = number
         self.release = release
     }
 
-    /// The formats of the first releases. A log that names no level has this one.
-    public static let first = FeatureLevel(number: 1, release: "0.1.0")
-
-    /// A shard's id comes from the entry that made it. A shard has an in-sync set. Snapshots
-    /// consist of sections.
-    public static let second = FeatureLevel(number: 2, release: "0.2.0")
-
-    /// A slot can be open: its keys move one by one, and clients follow them by `ASK`.
-    public static let third = FeatureLevel(number: 3, release: "0.3.0")
-
-    /// The log holds users and tokens, the TLS ports of nodes, and who has asked for a change.
-    public static let fourth = FeatureLevel(number: 4, release: "0.4.0")
-
-    /// Keys have every data type. Replication streams and the files of keys hold their commands.
-    public static let fifth = FeatureLevel(number: 5, release: "0.5.0")
-
-    /// The log holds functions, Redis' settings and jobs on keys. Nodes forward published messages.
+    /// The formats of 0.6.0.
     public static let sixth = FeatureLevel(number: 6, release: "0.6.0")
 
     /// The formats that are new in 0.7.0. The changelog names what needs them.
     public static let seventh = FeatureLevel(number: 7, release: "0.7.0")
 
     /// The levels that this version knows, ascending.
-    public static let all = [first, second, third, fourth, fifth, sixth, seventh]
+    public static let all = [sixth, seventh]
+
+    /// The first of ``all``. No node runs in a cluster below it.
+    public static let oldest = sixth
 
     /// The last of ``all``.
     public static let highest = seventh
+
+    /// The level of a log, a snapshot or a peer that names none.
+    package static let unnamed = FeatureLevel(number: 1, release: "0.1.0")
+
+    /// Why this version cannot run in a cluster of this level, and what the operator can do.
+    package var refusal: String {
+        let oldest = "ember-node \(Self.oldest.release)"
+        let restore = "make a backup with \(oldest), and restore it into a new cluster"
+        if self == .unnamed {
+            // A higher level would not help: the old entries stay in the log.
+            return "the cluster's log began at feature level 1, which this version cannot read; "
+                + restore
+        }
+        let remedy =
+            self < .oldest
+            ? "run \(oldest) on all nodes and raise the level with 'emberctl upgrade finalize', or "
+                + restore
+            : "start ember-node \(release) or later"
+        return "the cluster has feature level \(number), which this version does not know; "
+            + remedy
+    }
 
     public static func < (left: FeatureLevel, right: FeatureLevel) -> Bool {
         left.number < right.number
@@ -53,6 +61,6 @@ public struct FeatureLevel: Hashable, Comparable, Sendable {
 }
 
 extension FeatureLevel: CustomStringConvertible {
-    /// For messages to operators, such as `2 (ember-node 0.2.0 and later)`.
+    /// For messages to operators, such as `7 (ember-node 0.7.0 and later)`.
     public var description: String { "\(number) (ember-node \(release) and later)" }
 }

@@ -8,7 +8,7 @@ public struct ImportOrder: Hashable, Sendable {
         case server(host: String, port: UInt16)
         /// A file in the data directory of the node that runs the job.
         case file(String)
-        /// Files that a client sends to the node that runs the job. It needs feature level 4.
+        /// Files that a client sends to the node that runs the job.
         case upload(ImportUpload)
     }
 
@@ -24,16 +24,13 @@ public struct ImportOrder: Hashable, Sendable {
     /// Whether to leave out what this cluster does not store. Otherwise the job fails when it meets
     /// something like that.
     public let isPartial: Bool
-    /// Whether the source is reached with TLS. It needs feature level 4.
+    /// Whether the source is reached with TLS.
     public let usesTLS: Bool
 
     /// Nil unless a client sends the keys.
     public var upload: ImportUpload? {
         if case .upload(let upload) = source { upload } else { nil }
     }
-
-    /// The lowest feature level whose members can read the order.
-    var level: FeatureLevel { usesTLS || upload != nil ? .fourth : .second }
 
     /// The phase in which the job takes the last changes from a server. An operator sets it.
     public static let cutOverPhase = "cutting over"
@@ -149,16 +146,13 @@ extension ImportOrder.Source: CustomStringConvertible {
 extension ClusterState {
     /// Why the job cannot be made; nil if it can.
     func refusal(of order: ImportOrder) -> ClusterError? {
-        guard hasInSyncSets else { return .needs(.second) }
-        guard featureLevel >= order.level else { return .needs(order.level) }
-        return nodes[order.node] == nil ? .unknownNode(order.node) : nil
+        nodes[order.node] == nil ? .unknownNode(order.node) : nil
     }
 
     /// Does nothing unless this process runs the import.
     mutating func steerImport(
         _ id: JobID, runner: NodeID, _ boot: Boot, _ step: ImportStep, _ index: Revision
     ) -> ApplyOutcome {
-        guard featureLevel >= .third else { return .refused(.needs(.third)) }
         guard let job = jobs[id] else { return .refused(.unknownJob(id.description)) }
         guard case .keyImport(let order) = job.kind, !job.status.isEnded, order.node == runner,
             order.boot == boot

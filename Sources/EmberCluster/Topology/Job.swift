@@ -97,7 +97,7 @@ public struct Job: Identifiable, Hashable, Sendable {
     public var obstacles: [JobObstacle]
     /// Revision of the last change to this record.
     public var revision: Revision
-    /// Only for the record. The log takes it from the fourth feature level on.
+    /// Only for the record.
     package var purpose: Purpose?
 
     /// With the defaults, a new job for ``ClusterCommand/createJob(_:)``.

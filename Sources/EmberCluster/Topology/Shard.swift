@@ -23,12 +23,10 @@ public struct Shard: Identifiable, Hashable, Sendable {
     /// The node that takes writes. It is not in ``replicas``.
     public var primary: NodeID
     /// Revision at which the present primary and its process were set (DESIGN D3). Leases name it.
-    /// At the first feature level it equals ``configEpoch``.
     public var primarySince: Revision
     /// Ascending.
     public var replicas: [NodeID]
-    /// The members whose data is complete, ascending. It always contains the primary; at the first
-    /// feature level it is empty.
+    /// The members whose data is complete, ascending. It always contains the primary.
     public var inSync: [InSyncMember]
     /// Redis' `configEpoch`: the revision at which the primary was set, or a later one by `CLUSTER
     /// BUMPEPOCH`.
@@ -92,8 +90,8 @@ extension ShardID {
         self.init(high: mixer.next(), middle: index, low: cluster.low)
     }
 
-    /// The id at the first feature level, where each node is the primary of one shard. A node that
-    /// comes back gets the same one, which is wrong when the shard has another primary by then.
+    /// The id of a shard that is made without a join; see ``ClusterCommand/addNode(_:)``. A node
+    /// that comes back gets the same one, which is wrong when the shard has another primary by then.
     public init(ofFirstPrimary node: NodeID) {
         self.init(high: ~node.high, middle: node.middle, low: node.low)
     }

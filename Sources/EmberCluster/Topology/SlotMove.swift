@@ -23,7 +23,7 @@ public struct MigrationPlan: Hashable, Sendable {
     /// At the start; see ``ClusterState/options(of:_:)``.
     public var options = MigrationOptions()
     /// The goal of a drain: the job succeeds only if these shards have no slots at its end.
-    /// Ascending. The log takes them from the third feature level on.
+    /// Ascending.
     public var drained: [ShardID] = []
 
     /// Each move has a slot that no other one has.

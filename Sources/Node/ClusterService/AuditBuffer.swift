@@ -3,8 +3,8 @@ import Synchronization
 
 /// The audit records of this node that the log does not have yet.
 ///
-/// These are refusals, and changes that are no entry of the log or were made below feature level
-/// 4. Like refusals are counted in one record, so a flood of them takes no more room than a few.
+/// These are refusals, and changes that are no entry of the log. Like refusals are counted in one
+/// record, so a flood of them takes no more room than a few.
 package final class AuditBuffer: Sendable {
     /// Refusals that share their limits.
     private struct Refusals {

@@ -68,8 +68,7 @@ extension ClusterService {
     ///
     /// - Returns: The plan of a dry run, or else the result of the use case.
     /// - Throws: ``ClusterError/preconditionFailed(expected:actual:)`` and
-    ///   ``ClusterError/idempotencyKeyReused(_:)``, also in a dry run. ``ClusterError/needs(_:)``
-    ///   when the cluster's feature level cannot honour the terms.
+    ///   ``ClusterError/idempotencyKeyReused(_:)``, also in a dry run.
     package func change<Value: Sendable, Failure: Error>(
         on terms: ChangeTerms, _ useCase: (ClusterService) async -> Result<Value, Failure>
     ) async throws(ClusterError) -> RequestOutcome<Result<Value, Failure>> {
@@ -120,7 +119,7 @@ extension ClusterService {
             if let receipt = try view.state.receipt(repeating: key) {
                 return ChangeContext(key: key, dryRun: dryRun, receipt: receipt)
             }
-            // Below feature level 4 only jobs have keys. The condition held when it was made.
+            // A job can outlive its receipt. The condition held when it was made.
             if view.state.jobs.contains(where: { $0.idempotencyKey == key.text }) {
                 return ChangeContext(key: key, dryRun: dryRun, repeatsJob: true)
             }
@@ -179,28 +178,11 @@ extension ClusterService {
         let open = context?.isOpen == true ? context : nil
         guard !caller.isNode || open != nil else { return try await propose(command, in: state.id) }
         let summary = summary ?? ChangeSummary(command, in: state.id)
-        let outcome: ApplyOutcome
-        if state.featureLevel >= .fourth {
-            let origin = ChangeOrigin(
-                record(.change, of: caller, summary), key: open?.key, condition: open?.condition)
-            outcome = try await propose(.requested(origin, command), in: state.id)
-        } else {
-            outcome = try await propose(Self.olderForm(of: command, open), in: state.id)
-            if outcome != .unchanged, !state.knowsJob(of: outcome) { recordChange(summary) }
-        }
+        let origin = ChangeOrigin(
+            record(.change, of: caller, summary), key: open?.key, condition: open?.condition)
+        let outcome = try await propose(.requested(origin, command), in: state.id)
         open?.progress.withLock { $0.hasCommitted = true }
         return outcome
-    }
-
-    /// Below feature level 4 an entry has one condition at most, and only a job has a key.
-    private static func olderForm(
-        of command: ClusterCommand, _ context: ChangeContext?
-    ) throws(ClusterError) -> ClusterCommand {
-        if context?.key != nil {
-            guard case .createJob = command.action else { throw .needs(.fourth) }
-        }
-        // A use case has checked its own condition on a view in which the client's held.
-        return context?.condition.map { .guarded($0, command.action) } ?? command
     }
 }
 
@@ -218,18 +200,12 @@ extension ClusterState {
         let (subject, actual) = (terms.subject, try revision(of: terms.subject))
         // Only what does not exist has the revision 0.
         if expected.isEmpty, actual > 0 { return nil }
-        let whole = Precondition(cluster: id, subject: .topology, revisions: [revision])
         guard expected.contains(actual) else {
-            if subject.isInTopology, expected.contains(revision) { return whole }
+            if subject.isInTopology, expected.contains(revision) {
+                return Precondition(cluster: id, subject: .topology, revisions: [revision])
+            }
             throw .preconditionFailed(expected: expected.last ?? 0, actual: actual)
         }
-        let own = Precondition(cluster: id, subject: subject, revisions: [actual])
-        if featureLevel >= subject.level { return own }
-        guard subject.isInTopology else { throw .needs(subject.level) }
-        return whole
-    }
-
-    fileprivate func knowsJob(of outcome: ApplyOutcome) -> Bool {
-        if case .job(let id) = outcome { jobs[id] != nil } else { false }
+        return Precondition(cluster: id, subject: subject, revisions: [actual])
     }
 }

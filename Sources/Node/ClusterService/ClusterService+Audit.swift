@@ -7,11 +7,8 @@ package import EmberCluster
 
 extension ClusterService {
     /// The records that the log has kept, in no order.
-    ///
-    /// - Throws: ``ClusterError/needs(_:)`` below feature level 4.
-    package func auditRecords(in view: ClusterView) throws(ClusterError) -> [AuditRecord] {
-        guard view.state.featureLevel >= .fourth else { throw .needs(.fourth) }
-        return view.state.auditedChanges.elements + view.state.auditedRefusals.elements
+    package func auditRecords(in view: ClusterView) -> [AuditRecord] {
+        view.state.auditedChanges.elements + view.state.auditedRefusals.elements
     }
 
     /// Records that a client was refused access. It does not wait, and any thread may call it.
@@ -45,11 +42,6 @@ extension ClusterService {
         var refusalsDue = Instant.zero
         for await _ in audit.additions.stream {
             while !Task.isCancelled, !batch.isEmpty || !audit.isEmpty {
-                let generation = published.content.generation
-                if view.state.featureLevel < .fourth {
-                    guard await published.content.wait(after: generation) else { return }
-                    continue
-                }
                 if batch.isEmpty { batch = audit.take(.change) }
                 if batch.isEmpty, refusalsDue <= now() { batch = audit.take(.refusal) }
                 if let kind = batch.first?.kind, await flush(batch) {
@@ -65,9 +57,7 @@ extension ClusterService {
     /// - Returns: Whether the log has the records.
     private func flush(_ batch: [AuditRecord]) async -> Bool {
         let view = view
-        guard view.isStable, view.leader != nil, view.state.featureLevel >= .fourth else {
-            return false
-        }
+        guard view.isStable, view.leader != nil else { return false }
         return (try? await commit(.audit(batch))) != nil
     }
 }

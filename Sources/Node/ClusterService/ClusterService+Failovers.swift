@@ -28,7 +28,6 @@ extension ClusterService {
         _ order: FailoverOrder, idempotencyKey: String?, in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
         guard let shard = view.state.shards[order.shard] else { throw .unknownShard(order.shard) }
-        if order.expectedPrimary != nil, view.state.featureLevel < .fourth { throw .needs(.fourth) }
         if let node = order.successor, view.state.nodes[node] == nil { throw .unknownNode(node) }
         // A repeated request has the answer of the first one.
         let isRepeated = view.state.jobs.contains {

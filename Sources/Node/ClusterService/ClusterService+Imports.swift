@@ -167,7 +167,7 @@ extension ClusterService {
     }
 
     /// Asks the node that runs an import to end it, and waits for that. Until then its last keys
-    /// may come. An older version does not answer.
+    /// may come.
     func stopImport(_ id: JobID) async throws(ClusterError) {
         @Sendable func isCancelling(_ view: ClusterView) -> Bool {
             let job = view.state.jobs[id]
@@ -225,14 +225,12 @@ extension ClusterService {
     /// Records the phase in the log, unless another process runs the job by now.
     package func note(_ phase: ImportProgress.Phase, of job: JobID) async throws(ClusterError) {
         let phase = phase.rawValue
-        try await commit(own(.advance(phase), of: job) ?? .advanceJob(job, phase: phase))
+        try await commit(own(.advance(phase), of: job))
     }
 
-    /// An entry that does nothing once another process runs the job. Nil at the levels where jobs
-    /// do not move.
-    private func own(_ step: ImportStep, of job: JobID) -> ClusterCommand? {
+    /// An entry that does nothing once another process runs the job.
+    private func own(_ step: ImportStep, of job: JobID) -> ClusterCommand {
         let view = view
-        guard view.state.featureLevel >= .third else { return nil }
         return .steerImport(job, runner: view.selfID, view.boot, step)
     }
 
@@ -253,7 +251,7 @@ extension ClusterService {
         _ job: JobID, _ status: Job.Status
     ) async throws(ClusterError) -> Bool {
         let time = control.wallMilliseconds()
-        try await commit(own(.end(status, at: time), of: job) ?? .endJob(job, status, at: time))
+        try await commit(own(.end(status, at: time), of: job))
         return view.state.jobs[job]?.status == status
     }
 }

@@ -153,7 +153,7 @@ extension ClusterService {
     ) async throws(ClusterError) -> Job {
         try Self.check(idempotencyKey)
         var job = makeJob(kind, createdBy: createdBy, idempotencyKey: idempotencyKey)
-        if view.state.featureLevel >= .fourth { job.purpose = purpose }
+        job.purpose = purpose
         guard case .job(let id) = try await commit(.createJob(job).expecting(condition)) else {
             throw .internal("a job was made without an id")
         }

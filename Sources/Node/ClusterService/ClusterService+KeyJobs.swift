@@ -8,9 +8,7 @@ extension ClusterService {
     func startKeyJob(
         _ order: KeyJobOrder, createdBy: String, idempotencyKey: String?
     ) async throws(ClusterError) -> Job {
-        // Older members could not read the entry, so it must not reach the log.
-        guard try await planningView().state.featureLevel >= .sixth else { throw .needs(.sixth) }
-        return try await start(.keyJob(order), createdBy: createdBy, idempotencyKey: idempotencyKey)
+        try await start(.keyJob(order), createdBy: createdBy, idempotencyKey: idempotencyKey)
     }
 
     /// The plan of a key job. The primaries count the keys that match, for two seconds at most.

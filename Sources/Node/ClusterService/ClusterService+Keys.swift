@@ -86,7 +86,7 @@ extension ClusterService {
     {
         let reason =
             isSilent
-            ? "does not answer, or runs a slow script or a release before 0.6.0"
+            ? "does not answer, or runs a slow script"
             : "does not serve them now, or they are between two nodes"
         return .notReady("node \(node.short) has the keys of slot \(slot), and \(reason)")
     }

@@ -59,9 +59,8 @@ extension ClusterService {
         _ number: Int, after present: FeatureLevel, in survey: LevelSurvey
     ) throws(ClusterError) -> FeatureLevel {
         guard let level = survey.levels.first(where: { $0.number == number }) else {
-            throw .invalidArgument(
-                pointer: "/level",
-                message: "this node knows the levels 1 to \(survey.levels.last?.number ?? 1)")
+            let known = survey.levels.map { "\($0.number)" }.joined(separator: ", ")
+            throw .invalidArgument(pointer: "/level", message: "this node knows the levels \(known)")
         }
         guard level > present else {
             throw .unsupported("the cluster has level \(present.number), and a level never falls")

@@ -15,8 +15,6 @@ extension ClusterService {
     ) async throws(ClusterError) -> Job {
         let state = view.state
         if let other = state.migration(to: plan.drained) { throw .conflictingJob(other) }
-        var plan = plan
-        if state.featureLevel < .third { plan.drained = [] }
         return try await start(
             .migration(plan), for: purpose, createdBy: createdBy, idempotencyKey: idempotencyKey,
             expecting: condition)
@@ -36,9 +34,7 @@ extension ClusterService {
     package func planMigration(
         _ migration: MigrationPlan, idempotencyKey: String?, in view: ClusterView
     ) async throws(ClusterError) -> ChangePlan {
-        var ordered = migration
-        if view.state.featureLevel < .third { ordered.drained = [] }
-        var plan = try Self.plan(.migration(ordered), idempotencyKey, in: view)
+        var plan = try Self.plan(.migration(migration), idempotencyKey, in: view)
         if plan.blockers.isEmpty, let other = view.state.migration(to: migration.drained) {
             plan.blockers = [.conflictingJob(other)]
         }
@@ -89,7 +85,7 @@ extension ClusterService {
             if let silent {
                 throw .notReady(
                     "node \(silent.primary) has not said what its slots weigh; try again, or use "
-                        + "the strategy slots while it runs an older version")
+                        + "the strategy slots")
             }
             return state.balancingPlan(
                 by: load, weights: weights, excluding: excluded, leaving: untouched,

@@ -25,7 +25,7 @@ extension ClusterService {
     package func submit(
         _ request: JobRequest, createdBy author: String, waiting timeout: Duration
     ) async throws(ClusterError) -> Job {
-        // The job keeps the key too. It needs it below feature level 4, and in another cluster.
+        // The job keeps the key too. It needs it if it goes on in another cluster.
         let key = context?.key?.text
         if let view = dryRunView { throw endDryRun(with: try await plan(request, key, in: view)) }
         if case .job(let id)? = receipt?.outcome {
@@ -60,10 +60,6 @@ extension ClusterService {
                 try await startKeyJob(order, createdBy: author, idempotencyKey: key)
             }
         // A job that was found under way is the result of this key too. That takes a receipt.
-        if key != nil, job.idempotencyKey != key, view.state.featureLevel < .fourth {
-            if job.status.isEnded { throw .needs(.fourth) }
-            throw .conflictingJob(job.id)
-        }
         if key != nil, context?.isOpen == true { try await commit(.createJob(job)) }
         return try await unconditional.follow(job, for: timeout)
     }

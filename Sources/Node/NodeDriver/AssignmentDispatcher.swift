@@ -49,8 +49,6 @@ package struct AssignmentDispatcher: Sendable {
     /// role it has passed none.
     private var barrier = (number: 0, isPassed: false)
     private var resumeCount = 0
-    /// The nonce of the last seal for which the keys were checked.
-    private var checkedSeal: UInt64?
 
     package init() {}
 
@@ -83,8 +81,6 @@ package struct AssignmentDispatcher: Sendable {
         case .paused(let id, let stream): engine.quiesced(id, stream, at: now)
         case .answer(let answer, let origin): engine.queried(answer, for: origin, at: now)
         case .barrier(let number): if number == barrier.number { barrier.isPassed = true }
-        case .keysChecked(let nonce, let hasOnlyStrings):
-            engine.keysChecked(after: nonce, hasOnlyStrings: hasOnlyStrings, at: now)
         }
     }
 
@@ -96,7 +92,7 @@ package struct AssignmentDispatcher: Sendable {
         _ request: QuiesceRequest, as id: DataPauseID, through ports: some AssignmentPorts
     ) {
         let state = ports.published.view.state
-        let slots = state.featureLevel >= .third ? state.slots.slots(of: request.shard) : nil
+        let slots = state.slots.slots(of: request.shard)
         let task = DataTask.pause(
             PauseRequest(request, as: id, resumeCount: resumeCount, slots: slots))
         if Mutant.pauseBeforeThreads.isPlanted { return ports.send(task) }
@@ -124,12 +120,6 @@ package struct AssignmentDispatcher: Sendable {
         if hasOtherMoves { ports.send(.migrate(migration)) }
         if hasOtherEntries, followKeyJobs(view) { ports.send(.runKeyJobs(keyJobs)) }
         ports.show(view)
-        if let nonce = view.condition.sealAwaitingKeyCheck, nonce != checkedSeal,
-            ports.foundKeys != nil
-        {
-            checkedSeal = nonce
-            ports.send(afterThreadsPolled: .checkKeys(after: nonce))
-        }
         guard hasOtherMoves, let revision = migration?.barrier else { return }
         ports.send(afterThreadsPolled: .slotsQuiesced(through: revision))
     }

@@ -4,9 +4,8 @@ import EmberCluster
 import GossipProtocol
 
 extension ClusterView {
-    /// The other members, for Pub/Sub. None while some member may not know message links.
+    /// The other members, for Pub/Sub.
     package var messagePeers: [MessagePeer] {
-        guard state.featureLevel >= .sixth else { return [] }
         let shard = selfNode?.shard
         return state.nodes.filter { $0.id != selfID }.map { node in
             let health: MessagePeer.Health =

@@ -79,8 +79,6 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         self.ports = ports
         let byteLimit = replicator.store.log.withBacklog { $0.byteLimit }
         flow = (FlowControl(backlogByteLimit: byteLimit), FlowControl(backlogByteLimit: byteLimit))
-        // The feature level comes with the first role, and so before clients and copies.
-        replicator.store.keyspace.setAllowsAllTypes(false)
         member = ShardMember(replicator) { replies.apply($0) }
         mover = SlotMover(replicator.store, node: replicator.node, settings: migration)
         keyMover = KeyMover(replicator.store) { [unowned ports] in ports.wallMilliseconds }
@@ -127,9 +125,6 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
             // next tick.
             if isDecided { updateInSync(at: now) }
         case .barrier(let number): return ports.report(.barrier(number))
-        case .checkKeys(let nonce):
-            let hasOnlyStrings = store.keyspace.hasOnlyStrings()
-            return ports.report(.keysChecked(after: nonce, hasOnlyStrings: hasOnlyStrings))
         case .effectsAppended: if beginBatches(at: now) { return armTimer() }
         case .disk(let event): guard handle(event) else { return }
         }

@@ -29,8 +29,6 @@ package enum DataTask: Sendable {
     case proposalEnded(ClusterCommand, isDecided: Bool)
     /// Asks for a report when all earlier tasks are done.
     case barrier(Int)
-    /// Asks for the types of the keys. No I/O thread writes after the seal with this nonce.
-    case checkKeys(after: UInt64)
     /// The stream has effects that a link waits for.
     case effectsAppended
     case disk(KeyDiskEvent)
@@ -62,5 +60,4 @@ package enum DataReport: Sendable {
     case paused(DataPauseID, StreamReport)
     case answer(PrimaryAnswer, for: QueryOrigin)
     case barrier(Int)
-    case keysChecked(after: UInt64, hasOnlyStrings: Bool)
 }

@@ -12,8 +12,6 @@ package struct MemberAssignment: Hashable, Sendable {
     package var unpromotable: [NodeID] = []
     /// Automatic failovers are paused until this time, in Unix milliseconds.
     package var failoverPauseEnd: Int64 = 0
-    /// Whether the feature level lets keys have every type.
-    package var allowsAllTypes = true
 
     package init(
         _ replication: ReplicationAssignment, inSync: [InSyncMember] = [],
@@ -42,7 +40,6 @@ package struct MemberAssignment: Hashable, Sendable {
             inSync: shard.inSync.filter { $0.node != shard.primary }, view.state.settings)
         unpromotable = shard.replicas.filter { view.state.nodes[$0]?.promotion == .mustNot }
         failoverPauseEnd = view.state.pause(of: .failover, at: 0)?.expiresAt ?? 0
-        allowsAllTypes = view.state.featureLevel >= .fifth
     }
 
     /// Whether replies of this node wait for its replicas.

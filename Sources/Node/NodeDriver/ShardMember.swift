@@ -25,7 +25,6 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     private var rule = ReplyRule.all
     /// See ``MemberAssignment``.
     private var restraints: (unpromotable: [NodeID], pauseEnd: Int64) = ([], 0)
-    private var allowsAllTypes = false
     /// Called when the rule changes, before the store takes a write under the new rule.
     private let release: (ReplyRule) -> Void
 
@@ -53,11 +52,6 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         self.settings = settings
         restraints = (asked.unpromotable, asked.failoverPauseEnd)
         inSync.apply(asked.inSync)
-        // A replica's stream can be ahead of its log. Its store then allows all types already.
-        if assignment.isPrimary || asked.allowsAllTypes != allowsAllTypes {
-            allowsAllTypes = asked.allowsAllTypes
-            replicator.store.keyspace.setAllowsAllTypes(allowsAllTypes)
-        }
         // A new primary takes writes at once, and a former one takes none any more.
         let isPromoted = assignment.isPrimary && isOther
         if isPromoted { releaseReplies(as: assignment, again: true) }

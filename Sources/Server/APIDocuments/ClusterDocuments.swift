@@ -196,7 +196,7 @@ public struct ClusterConfigDocument: Codable, Hashable, Sendable {
     public var replica_migration: Bool
     /// Replicas that a shard keeps when it gives one away.
     public var replica_migration_barrier: Int
-    /// Parameters of `CONFIG SET` that hold for all nodes. Nil from releases before 0.6.0.
+    /// Parameters of `CONFIG SET` that hold for all nodes.
     public var parameters: [String: String]?
 
     package init(

@@ -68,7 +68,7 @@ public struct HotKeysDocument: Codable, Hashable, Sendable {
     public var commands_per_second: Double
     /// The hottest first.
     public var keys: [HotKeyDocument]
-    /// Nodes that are down, silent or of an older release, or that run too many measurements.
+    /// Nodes that are down or silent, or that run too many measurements.
     public var unreported_node_ids: [String]
 
     package init(

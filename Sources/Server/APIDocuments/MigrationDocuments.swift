@@ -56,7 +56,7 @@ public struct MigrationOptionsDocument: Codable, Hashable, Sendable {
 
 /// A rebalance spreads this evenly over the shards.
 public enum RebalanceStrategy: String, Hashable, Sendable, CaseIterable {
-    /// The number of slots. Only this one works while a node runs an older version.
+    /// The number of slots.
     case slots
     /// The number of keys.
     case keys

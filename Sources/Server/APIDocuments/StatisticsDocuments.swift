@@ -17,7 +17,7 @@ public struct NodeStatisticsListDocument: Codable, Hashable, Sendable {
 public struct NodeStatisticsDocument: Codable, Hashable, Sendable {
     /// A node id: 40 hexadecimal digits.
     public var node_id: String
-    /// Null if the node is down, has not answered within a second, or runs an older release.
+    /// Null if the node is down, has not answered within a second, or runs a slow script.
     @Nullable public var usage: NodeUsageDocument?
 
     package init(node_id: String, usage: NodeUsageDocument?) {

@@ -2,8 +2,8 @@ import EmberCluster
 import Glibc
 
 /// Prevents a second process from using a data directory. It locks the directory itself, which
-/// nobody can replace under a running node. It also locks a file in it, because the first releases
-/// lock only that file.
+/// nobody can replace under a running node. It also locks a file in it, for file systems that
+/// cannot lock directories.
 final class DirectoryLock: Sendable {
     private let directory: Int32
     private let file: Int32

@@ -52,12 +52,7 @@ struct EventLog {
         case .outdatedPeer(let node, let boot, let known): report(node, boot: boot, known: known)
         case .cloneFound(let boot, let address): report(clone: boot, at: address)
         case .cloneRefused(let boot, let address): report(refused: boot, at: address)
-        case .levelUnknown(let level):
-            log.critical(
-                """
-                the cluster has feature level \(level.number), which this version does not know; \
-                start ember-node \(level.release) or later
-                """)
+        case .levelUnknown(let level): log.critical("\(level.refusal)")
         case .handingOver(let node):
             log.notice("handing leadership on", metadata: member(node))
         case .leaveFinished: log.debug("leave announced")

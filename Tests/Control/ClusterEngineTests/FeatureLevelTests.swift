@@ -31,25 +31,25 @@ import Testing
 
     @Test func `members are upgraded one by one, rolled back, and then the level rises`() throws {
         let cluster = VirtualCluster.bootstrapped(3, seed: 2, old: [0, 1, 2])
-        #expect(cluster.state(0)?.featureLevel == .first)
+        #expect(cluster.state(0)?.featureLevel == .sixth)
         for node in 0...1 { install(cluster, node, isOld: false) }
         let survey = try survey(cluster, at: 0)
-        #expect(survey.membersBelow(.second).map(\.node) == [cluster.id(2)])
-        #expect(survey.common == .first)
+        #expect(survey.membersBelow(.seventh).map(\.node) == [cluster.id(2)])
+        #expect(survey.common == .sixth)
         install(cluster, 0, isOld: true)
         for node in [0, 2] { install(cluster, node, isOld: false) }
 
         let complete = try self.survey(cluster, at: 1)
         #expect(complete.common == .highest)
-        let answer = cluster.answer(1, .propose(.raiseLevel(.second, seen: complete.seen)))
+        let answer = cluster.answer(1, .propose(.raiseLevel(.seventh, seen: complete.seen)))
         guard case .success(.applied(.changed, _)) = answer else {
             throw Surprise(answer: "\(String(describing: answer))")
         }
         #expect(
             cluster.run(for: .seconds(5)) {
                 (0...2).allSatisfy {
-                    cluster.state($0)?.featureLevel == .second && cluster.holdsLease($0)
-                        && cluster.nodes[$0].disk.level == .second
+                    cluster.state($0)?.featureLevel == .seventh && cluster.holdsLease($0)
+                        && cluster.nodes[$0].disk.level == .seventh
                 }
             })
         // Too late.
@@ -58,45 +58,15 @@ import Testing
         cluster.start(2)
         #expect(
             cluster.run(for: .seconds(5)) {
-                cluster.events.contains { $0.node == 2 && $0.event == .levelUnknown(.second) }
+                cluster.events.contains { $0.node == 2 && $0.event == .levelUnknown(.seventh) }
             })
-    }
-
-    /// The cluster model reads each message as the receiver's binary does, and complains.
-    @Test func `a change that older members cannot read is refused, and sent to nobody`() throws {
-        let cluster = VirtualCluster.bootstrapped(3, seed: 6, old: [0, 1, 2])
-        for node in 0...1 { install(cluster, node, isOld: false) }
-        let shard = try #require(cluster.state(0)?.shards.first).id
-        let order = FailoverOrder(shard: shard, successor: nil, mode: .graceful)
-        let changes: [ClusterCommand] = [
-            .replicate(cluster.id(2), shard, expecting: nil),
-            .setInSync(shard, primarySince: 1, []), .configure(SettingsChange(failsOver: false)),
-            .describeNode(cluster.id(2), NodeDescription(zone: "a")),
-            .automate(.resume(.failover)),
-            .createJob(
-                Job(
-                    id: JobID(high: 3, low: 1), kind: .failover(order), createdAt: 0, createdBy: "t"
-                )
-            ),
-        ]
-        for node in 0...1 {
-            for change in changes {
-                #expect(
-                    cluster.answer(node, .propose(change)) == .failure(.needs(.second)),
-                    "\(change.name) at \(node)")
-            }
-        }
-        let unreadable = cluster.events.filter {
-            if case .applied(let change, _, _) = $0.event { change.level > .first } else { false }
-        }
-        #expect(unreadable.isEmpty, "\(unreadable)")
     }
 
     @Test func `a member that does not answer holds the level back`() throws {
         let cluster = VirtualCluster.bootstrapped(3, seed: 3)
         cluster.kill(2)
         let survey = try survey(cluster, at: 0)
-        #expect(survey.membersBelow(.second) == [.init(node: cluster.id(2), level: nil)])
+        #expect(survey.membersBelow(.seventh) == [.init(node: cluster.id(2), level: nil)])
     }
 
     @Test func `the leader raises the level when every member has known it long enough`() {
@@ -118,27 +88,5 @@ import Testing
         #expect(answer == .failure(.joinRefused(.version(7))))
         #expect(cluster.state(0)?.nodes.count == 2)
         #expect(cluster.run(for: .seconds(20)) { cluster.holdsLease(newcomer) })
-    }
-
-    @Test(arguments: [0, 1])
-    func `a node with a hash joins only a cluster that has all types`(asked: Int) {
-        let cluster = VirtualCluster.bootstrapped(2, seed: 7, old: [0, 1])
-        let newcomer = cluster.addNode()
-        cluster.nodesWithHashes = [newcomer]
-        cluster.run(for: .milliseconds(200))
-        let (first, second) = asked == 0 ? (0, newcomer) : (newcomer, 0)
-        let refusal = String(describing: cluster.meet(first, second))
-        #expect(refusal.contains("keys other than strings, which need feature level 5"))
-        cluster.run(for: .seconds(2))
-        #expect(cluster.state(0)?.nodes.count == 2)
-        #expect(cluster.state(newcomer)?.seal == nil && cluster.holdsLease(newcomer))
-
-        cluster.nodesWithHashes = []
-        #expect(cluster.meet(first, second) == .success(.met(cluster.id(second))))
-
-        let current = VirtualCluster.bootstrapped(2, seed: 7)
-        current.nodesWithHashes = [current.addNode()]
-        current.run(for: .milliseconds(200))
-        #expect(current.meet(first, second) == .success(.met(current.id(second))))
     }
 }

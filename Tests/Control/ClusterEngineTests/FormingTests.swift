@@ -301,8 +301,7 @@ import WireCodec
         }
         let newcomer = Newcomer(
             id: id, address: former.address, replicasPerShard: 1, predecessors: [former.id])
-        var admission = NodeAdmission(id: id, address: former.address, slots: SlotSet(), nonce: 9)
-        admission.level = FeatureLevel.highest.number
+        let admission = NodeAdmission(id: id, address: former.address, slots: SlotSet(), nonce: 9)
         apply(.formation(.enroll(newcomer)))
         apply(.admitNode(admission))
         apply(.arriveNode(id, nonce: 9))

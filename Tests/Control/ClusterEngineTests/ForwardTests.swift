@@ -76,22 +76,6 @@ import WireCodec
         #expect(cluster.answers[next] == .success(.forwarded(.silent)))
     }
 
-    @Test func `during an upgrade new binaries answer, and old ones get no request`() {
-        let cluster = VirtualCluster.bootstrapped(3, seed: 4, old: [0, 1, 2])
-        for node in 0...1 {
-            cluster.kill(node)
-            cluster.oldNodes.remove(node)
-            cluster.start(node)
-            #expect(cluster.run(for: .seconds(20)) { cluster.holdsLease(node) })
-        }
-        let (new, old) = (ask(cluster, 1), ask(cluster, 2))
-        cluster.run(for: .milliseconds(10))
-        #expect(cluster.forwarded.map(\.node) == [1])
-        serve(cluster)
-        #expect(cluster.answers[new] == .success(.forwarded(.answered(Self.reply))))
-        #expect(cluster.answers[old] == .success(.forwarded(.olderRelease)))
-    }
-
     @Test func `a node works on a limited number of requests, and only on its own`() {
         let cluster = VirtualCluster.bootstrapped(3, seed: 5)
         func deliver(to node: Int) {

@@ -30,12 +30,4 @@ import Testing
         let lost = try #require(cluster.state(0)?.slots.slots(of: dead))
         #expect(try weigh(cluster, at: 0).slots == SlotSet.all.subtracting(lost))
     }
-
-    @Test func `members of the first level are not asked`() {
-        let cluster = VirtualCluster.bootstrapped(2, seed: 3, old: [0, 1])
-        guard case .failure(.unsupported) = cluster.answer(0, .query(.weights(.keys))) else {
-            Issue.record("the question was asked")
-            return
-        }
-    }
 }

@@ -17,17 +17,4 @@ import Testing
             #expect(isKnown, "\(cluster.trace)")
         }
     }
-
-    @Test func `the ports wait for the level that older members lack`() {
-        let cluster = VirtualCluster.bootstrapped(3, seed: 2, old: [0, 1, 2])
-        cluster.kill(1)
-        cluster.oldNodes.remove(1)
-        cluster.settings.tlsPorts = ports
-        cluster.start(1)
-        #expect(cluster.run(for: .seconds(20)) { cluster.holdsLease(1) })
-        let revision = cluster.state(0)?.revision
-        cluster.run(for: .seconds(3))
-        #expect(cluster.state(0)?.revision == revision)
-        #expect(cluster.state(1)?.nodes[cluster.id(1)]?.tls == nil)
-    }
 }

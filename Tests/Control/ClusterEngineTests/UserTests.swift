@@ -127,18 +127,4 @@ import WireCodec
             host: address.host, respPort: address.respPort, busPort: address.busPort)
         return cluster.answer(node, .meet(target, .invite))
     }
-
-    /// B50 of the field reports.
-    @Test func `no user is written while a member could not read it`() {
-        let cluster = VirtualCluster(nodes: 2, seed: 4, old: [0])
-        cluster.run(for: .milliseconds(200))
-        let address = cluster.nodes[1].address
-        let target = JoinTarget(
-            host: address.host, respPort: address.respPort, busPort: address.busPort)
-        #expect(cluster.answer(0, .meet(target, .invite)) == .success(.met(cluster.id(1))))
-        cluster.run(for: .seconds(1))
-        let change = ClusterCommand.changeAccess(.putUsers([User(name: "ann")]))
-        #expect(cluster.answer(1, .propose(change)) == .failure(.needs(.fourth)))
-        #expect(cluster.state(0)?.accessRevision == 0)
-    }
 }

@@ -9,7 +9,7 @@ extension VirtualCluster {
         var identity: NodeIdentity
         var boot = Boot.none
         var place = BootPlace.unknown
-        var level = FeatureLevel.first
+        var level: FeatureLevel?
         var hardState = HardState()
         var snapshot: SnapshotToInstall?
         var entries: [RaftEntry<ClusterCommand>] = []

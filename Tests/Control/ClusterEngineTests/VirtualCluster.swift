@@ -28,7 +28,6 @@ final class VirtualCluster {
         case durable(StoreTask)
         case quiesced(DataPauseID, StreamReport)
         case queried(PrimaryAnswer, QueryOrigin)
-        case keysChecked(after: UInt64)
         /// The connection was refused.
         case unreachable(NodeAddress)
     }
@@ -66,10 +65,8 @@ final class VirtualCluster {
     var forwarded: [(node: Int, request: ForwardedRequest, origin: QueryOrigin)] = []
     /// How far the data of a node goes. Without it no replica has whole data.
     var report: (_ node: Int) -> StreamReport = { _ in .empty }
-    /// Nodes whose binaries know the first feature level alone.
+    /// Nodes whose binaries know the oldest feature level alone.
     var oldNodes: Set<Int>
-    /// Nodes that have keys other than strings.
-    var nodesWithHashes: Set<Int> = []
     /// Changes the settings with which a node starts.
     var ownSettings: (_ node: Int, inout EngineSettings) -> Void
     let seed: UInt64
@@ -121,7 +118,7 @@ final class VirtualCluster {
         let disk = nodes[index].disk
         var settings = settings
         if index < zones.count { settings.zone = zones[index] }
-        if oldNodes.contains(index) { settings.featureLevels = [.first] }
+        if oldNodes.contains(index) { settings.featureLevels = [.oldest] }
         ownSettings(index, &settings)
         do {
             nodes[index].engine = try ClusterEngine(
@@ -307,9 +304,6 @@ final class VirtualCluster {
             nodes[index].engine?.quiesced(id, report, at: now)
         case .queried(let answer, let origin):
             nodes[index].engine?.queried(answer, for: origin, at: now)
-        case .keysChecked(let nonce):
-            let hasOnlyStrings = !nodesWithHashes.contains(index)
-            nodes[index].engine?.keysChecked(after: nonce, hasOnlyStrings: hasOnlyStrings, at: now)
         case .durable(let task):
             nodes[index].disk.perform(task)
             nodes[index].engine?.finished([task], at: now)
@@ -399,8 +393,6 @@ final class VirtualCluster {
         func publishLease(until deadline: Instant, orWaitUntil end: Instant) {}
         func publish(_ view: ClusterView) {
             cluster.onView(view, index)
-            guard let nonce = view.condition.sealAwaitingKeyCheck else { return }
-            cluster.schedule(.keysChecked(after: nonce), on: index)
         }
         func wake(at deadline: Instant) {}
     }
@@ -410,7 +402,7 @@ final class VirtualCluster {
         let isOld = oldNodes.contains { nodes[$0].address.busPort == address.busPort }
         do {
             return try WireReader.read(message.wireBytes) { (reader) throws(WireError) in
-                if isOld { reader.level = 1 }
+                if isOld { reader.level = FeatureLevel.oldest.number }
                 return try reader.value()
             }
         } catch {

@@ -175,23 +175,32 @@ import WireSpecimens
     }
 
     private func state(runs: [(String, ShardID)], tombstones: [UInt64]) -> [UInt8] {
-        var writer = WireWriter()
-        writer.stateFormat = 3
-        writer.uint8(3)
-        writer.value(ClusterID(high: 1, middle: 2, low: 3))
-        for _ in 0..<3 { writer.varint(0) }
-        writer.varint(UInt64(runs.count))
-        for (range, shard) in runs {
-            writer.value(SlotRange(range)!)
-            writer.value(shard)
+        let cluster = ClusterID(high: 1, middle: 2, low: 3)
+        func start(runs: [(String, ShardID)], tombstones: [UInt64]) -> [UInt8] {
+            var writer = WireWriter()
+            writer.uint8(ClusterState.format)
+            writer.value(FeatureLevel.oldest)
+            writer.uint8(1)
+            writer.record { writer in
+                writer.value(cluster)
+                for _ in 0..<3 { writer.varint(0) }
+                writer.varint(UInt64(runs.count))
+                for (range, shard) in runs {
+                    writer.value(SlotRange(range)!)
+                    writer.value(shard)
+                }
+                for _ in 0..<2 { writer.varint(0) }
+                writer.records(
+                    tombstones.map {
+                        Tombstone(id: NodeID(high: $0, middle: 0, low: 0), revision: 1)
+                    })
+            }
+            return writer.bytes
         }
-        writer.varint(0)
-        writer.list(
-            tombstones.map { Tombstone(id: NodeID(high: $0, middle: 0, low: 0), revision: 1) })
-        writer.varint(0)
-        writer.bool(false)
-        writer.varint(0)
-        return writer.bytes
+        // The sections after the topology are those of an empty state.
+        let skipped = start(runs: [], tombstones: []).count
+        return start(runs: runs, tombstones: tombstones)
+            + ClusterState(id: cluster).wireBytes.dropFirst(skipped)
     }
 
     @Test func `what moves between two revisions is not in the hash of the topology`() {

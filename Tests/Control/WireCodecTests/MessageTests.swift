@@ -76,8 +76,6 @@ struct MessageTests {
                 var bytes = specimen.bytes
                 let offset = Int.random(in: bytes.indices, using: &generator)
                 bytes[offset] ^= UInt8.random(in: 1...255, using: &generator)
-                // A refusal in the form of the first releases has another form now.
-                guard !bytes.starts(with: [11, 8]) else { continue }
                 guard let again = try? specimen.recode(bytes) else { continue }
                 #expect(again == bytes, "\(specimen.name), byte \(offset), seed \(seed)")
             }

@@ -35,16 +35,9 @@ import WireSpecimens
     }
 
     @Test func `a stream says which level its sender knows`() throws {
-        let found = try messages(in: peer.greeting + frame([7, 1]), readAt: 2)
+        let found = try messages(in: peer.greeting + frame([7, 1]), readAt: 6)
         #expect(found.peer == peer)
         #expect(found.messages == [.streamPong(1)])
-    }
-
-    /// It comes to the engine as an answer to a question that it never asked.
-    @Test func `the first versions read the greeting of a later one`() throws {
-        let found = try messages(in: peer.greeting, readAt: 1)
-        #expect(found.peer?.level == 1)
-        #expect(found.messages == [.reply(id: .max, .readIndex(7))])
     }
 
     @Test func `unknown messages are skipped, and unknown fields too`() throws {
@@ -56,35 +49,25 @@ import WireSpecimens
         writer.overwrite(crc.value, at: 32)
         let bytes =
             peer.greeting + writer.bytes + frame([99]) + frame([4, 1, 99]) + frame([7, 1, 0, 0])
-        let found = try messages(in: bytes, readAt: 2)
+        let found = try messages(in: bytes, readAt: 6)
         #expect(found.messages == [.streamPong(1)])
         #expect(found.skipped == 3)
-        #expect(throws: WireError.self) { try messages(in: bytes, readAt: 1) }
     }
 
-    @Test func `a command of a later level is no command of the first`() {
-        let raise = ClusterCommand.raiseLevel(.second, seen: 1)
-        let frame = frame(BusMessage.request(id: 1, .propose(raise)).wireBytes)
-        #expect(throws: WireError.self) { try messages(in: peer.greeting + frame, readAt: 1) }
-        #expect(throws: Never.self) { try messages(in: peer.greeting + frame, readAt: 2) }
-    }
-
-    @Test func `the purpose of a job needs the fourth level, and is in snapshots`() throws {
+    @Test func `the purpose of a job is in snapshots`() throws {
         let node = NodeID(high: 1, middle: 0, low: 7)
         var job = Job(
             id: JobID(high: 1, low: 1), kind: .migration(MigrationPlan([])), createdAt: 0,
             createdBy: "test")
         job.purpose = .drain(node)
         var state = ClusterState(id: cluster)
-        _ = state.apply(.found(founder: node, address: peer.address, at: .third), at: 1)
-        #expect(state.apply(.createJob(job), at: 2) == .refused(.needs(.fourth)))
-        _ = state.apply(.raiseLevel(.fourth, seen: 2), at: 3)
-        #expect(state.apply(.createJob(job), at: 4) == .job(job.id))
+        _ = state.apply(.found(founder: node, address: peer.address, at: .oldest), at: 1)
+        #expect(state.apply(.createJob(job), at: 2) == .job(job.id))
         #expect(try ClusterState(wireBytes: state.wireBytes).jobs[job.id]?.purpose == .drain(node))
     }
 
     @Test func `fields at the end of a record are skipped`() throws {
-        let raise = ClusterCommand.raiseLevel(.second, seen: 1)
+        let raise = ClusterCommand.raiseLevel(.seventh, seen: 1)
         var bytes = raise.wireBytes + [1, 2, 3]
         bytes[1] += 3
         #expect(try ClusterCommand(wireBytes: bytes) == raise)
@@ -115,8 +98,8 @@ import WireSpecimens
         #expect(read.hash64 == state.hash64)
     }
 
-    /// Whoever has a snapshot of the first level must arrive at the same state as everybody else.
-    @Test func `a snapshot taken anywhere leads to the same state`() throws {
+    /// The log began below the oldest level.
+    @Test func `a log that was raised leads to one state, wherever its snapshot was taken`() throws {
         let nodes = (1...3).map { NodeID(high: $0, middle: 0, low: 7) }
         func address(_ port: UInt16) -> NodeAddress {
             NodeAddress(host: "h", respPort: port, httpPort: port, busPort: port)
@@ -126,33 +109,27 @@ import WireSpecimens
                 id: nodes[position], address: address(UInt16(position)), slots: SlotSet(),
                 nonce: nonce)
         }
-        let shard = ShardID(ofFirstPrimary: nodes[0])
-        var late = admission(2, nonce: 5)
-        late.level = 2
+        let shard = ShardID(madeAt: 1, in: cluster)
+        let fourth = FeatureLevel(number: 4, release: "0.4.0")
         let entries: [ClusterCommand] = [
-            .form(founder: nodes[0], address: address(9)), .admitNode(admission(1, nonce: 1)),
+            .found(founder: nodes[0], address: address(9), at: fourth), .admitNode(admission(1, nonce: 1)),
             .admitProcess(NodeProcess(id: nodes[0], boot: 3, place: .unknown), after: .none),
             .arriveNode(nodes[1], nonce: 1), .bumpEpoch(shard),
             .assignSlots([SlotAssignment(shard: shard, slots: .all)]),
             .admitNode(admission(2, nonce: 2)), .withdrawNode(nodes[2], nonce: 2),
-            .raiseLevel(.second, seen: 8), .admitNode(late),
+            .raiseLevel(.sixth, seen: 8), .admitNode(admission(2, nonce: 5)),
             .admitProcess(NodeProcess(id: nodes[0], boot: 4, place: .unknown), after: 3),
             .withdrawNode(nodes[2], nonce: 5),
         ]
-        func state(withSnapshotAfter count: Int = 0, through last: Int = 12) throws -> ClusterState
+        func state(withSnapshotAfter count: Int) throws -> ClusterState
         {
             var state = ClusterState(id: cluster)
-            for (position, entry) in entries.prefix(last).enumerated() {
+            for (position, entry) in entries.enumerated() {
                 if position == count { state = try ClusterState(wireBytes: state.wireBytes) }
                 #expect(state.apply(entry, at: Revision(position + 1)) == .changed, "\(entry)")
             }
             return state
         }
-        // The first versions compute these hashes too, and members compare them.
-        let early = try state(through: 8)
-        #expect(early.wireBytes.first == 4)
-        #expect(early.topologyHash64 == 1_768_445_202_012_635_544)
-        #expect(early.hash64 == 3_313_044_874_412_178_034)
         let expected = try state(withSnapshotAfter: 0)
         for count in entries.indices {
             #expect(try state(withSnapshotAfter: count) == expected, "after \(count)")

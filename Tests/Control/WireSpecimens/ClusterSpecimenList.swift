@@ -5,7 +5,6 @@ import WireCodec
 package func clusterSpecimens(_ draw: inout Draw) -> [Specimen] {
     var result = [
         Specimen("job", draw.job()), Specimen("state", draw.state()),
-        Specimen("first state", draw.state(isFirst: true)),
     ]
     for command in draw.commands() { result.append(Specimen("command \(command.name)", command)) }
     for error in draw.errors() { result.append(Specimen("error \(error)", error)) }

@@ -37,7 +37,7 @@ extension Draw {
         FeatureLevel(number: int(2...FeatureLevel.numberLimit), release: bool() ? "0.2.0" : "")
     }
 
-    /// As a joiner asks for it in a cluster above the first feature level.
+    /// Of a joiner with any binary.
     private mutating func leveledAdmission() -> NodeAdmission {
         var admission = admission()
         admission.level = int(2...FeatureLevel.numberLimit)
@@ -346,7 +346,7 @@ extension Draw {
         [.changed, .unchanged, .job(jobID()), .refused(error())]
     }
 
-    /// A node of which an operator may have said something, above the first feature level.
+    /// A node of which an operator may have said something.
     private mutating func describedNode() -> ClusterNode {
         var node = clusterNode()
         node.promotion = PromotionRule.allCases.randomElement(using: &generator)!
@@ -398,10 +398,8 @@ extension Draw {
     }
 
     /// Records as they come, not as a log would leave them: the codec asks for their order alone.
-    ///
-    /// - Parameter isFirst: Whether the state has the first feature level.
-    package mutating func state(isFirst: Bool = false) -> ClusterState {
-        let shards = list(0...2) { isFirst ? $0.shard() : $0.inSyncShard() }
+    package mutating func state() -> ClusterState {
+        let shards = list(0...2) { $0.inSyncShard() }
         var slots = SlotMap()
         for shard in shards { slots.assign(fewSlots(), to: shard.id) }
         let former = fewSlots().subtracting(SlotSet(slots.runs.map(\.range)))
@@ -410,8 +408,8 @@ extension Draw {
             owners: slots, former: former.ranges.map { ($0, owner) },
             runs: fewSlots().ranges.map { ($0, max(1, counter())) })
         var state = ClusterState(
-            id: clusterID(), revision: counter(), featureLevel: isFirst ? .first : level(),
-            nodes: list(0...2) { isFirst ? $0.clusterNode() : $0.describedNode() },
+            id: clusterID(), revision: counter(), featureLevel: level(),
+            nodes: list(0...2) { $0.describedNode() },
             shards: shards, slots: slots,
             quarantine: list(0...2) { draw in
                 SlotQuarantine(
@@ -420,7 +418,7 @@ extension Draw {
             tombstones: list(0...2) { draw in
                 Tombstone(
                     id: draw.node(), revision: draw.counter(),
-                    shard: isFirst ? nil : draw.optional { $0.shardID() })
+                    shard: draw.optional { $0.shardID() })
             },
             jobs: list(0...2) { draw in
                 var job = draw.job()
@@ -433,37 +431,35 @@ extension Draw {
             proposals: ProposalTable(
                 sessions: OrderedTable(list(0...2) { $0.session() })),
             generations: generations,
-            failovers: isFirst
-                ? []
-                : list(0...2) { draw in
+            failovers: list(0...2) { draw in
                     var record = FailoverRecord(
                         id: draw.counter(), shard: draw.shardID(), formerPrimary: draw.node(),
                         primary: draw.node(), account: draw.account())
                     record.isAcknowledged = draw.bool()
                     return record
                 })
-        if !isFirst, bool() { state.settings = settings() }
-        if !isFirst, bool() {
+        if bool() { state.settings = settings() }
+        if bool() {
             state.pauses = OrderedTable([pause()])
             state.skippedFailovers = OrderedTable(list(0...2) { $0.skippedFailover() })
         }
-        if !isFirst, bool() {
+        if bool() {
             state.pausedSlots = OrderedTable(list(0...2) { $0.slotPause() })
             state.migrations = OrderedTable([
                 MigrationRecord(of: jobID(), migrationOptions(), movedKeyCount: int(0...9))
             ])
         }
-        if !isFirst, bool() { state.failoverEstimates = OrderedTable([estimate()]) }
-        if !isFirst, bool() { state.openSlots = OrderedTable([openSlot()]) }
-        if !isFirst, bool() { addAccess(to: &state) }
-        if !isFirst, bool() { state.functions = functionTable() }
-        if !isFirst, bool() { state.auditedChanges = OrderedTable([auditRecord()]) }
-        if !isFirst, bool() { state.auditedRefusals = OrderedTable([auditRecord()]) }
-        if !isFirst, bool() { state.receipts = OrderedTable([receipt()]) }
-        if !isFirst, bool() { state.formation = formation() }
-        if !isFirst, bool() { state.keyJobs = OrderedTable([keyJobRecord()]) }
-        if !isFirst, bool() { state.outages = OrderedTable([outage()]) }
-        if !isFirst, bool() {
+        if bool() { state.failoverEstimates = OrderedTable([estimate()]) }
+        if bool() { state.openSlots = OrderedTable([openSlot()]) }
+        if bool() { addAccess(to: &state) }
+        if bool() { state.functions = functionTable() }
+        if bool() { state.auditedChanges = OrderedTable([auditRecord()]) }
+        if bool() { state.auditedRefusals = OrderedTable([auditRecord()]) }
+        if bool() { state.receipts = OrderedTable([receipt()]) }
+        if bool() { state.formation = formation() }
+        if bool() { state.keyJobs = OrderedTable([keyJobRecord()]) }
+        if bool() { state.outages = OrderedTable([outage()]) }
+        if bool() {
             state.unknownSections = [UnknownSection(tag: 200, bytes: bytes(0...9))]
         }
         return state

@@ -84,10 +84,9 @@ struct Log {
         for number in 1...3 {
             let id = NodeID(high: UInt64(number), middle: 0, low: 0)
             let address = NodeAddress(host: "h\(number)", respPort: 1, httpPort: 2, busPort: 3)
-            var admission = NodeAdmission(id: id, address: address, slots: SlotSet(), nonce: 1)
-            admission.level = 3
+            let admission = NodeAdmission(id: id, address: address, slots: SlotSet(), nonce: 1)
             if number == 1 {
-                apply(.found(founder: id, address: address, at: .third))
+                apply(.found(founder: id, address: address, at: .highest))
             } else {
                 apply(.admitNode(admission))
                 apply(.arriveNode(id, nonce: 1))

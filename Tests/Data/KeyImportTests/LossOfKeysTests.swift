@@ -15,7 +15,6 @@ import Testing
         state = try oneNode()
         let address = NodeAddress(host: "h", respPort: 4, httpPort: 5, busPort: 6)
         apply(.addNode(NodeAdmission(id: second, address: address, slots: SlotSet(), nonce: 1)))
-        apply(.raiseLevel(.second, seen: index))
     }
 
     private mutating func apply(_ command: ClusterCommand) {

@@ -34,7 +34,6 @@ import Testing
             let address = NodeAddress(host: "h", respPort: 4, httpPort: 5, busPort: 6)
             let admission = NodeAdmission(id: id, address: address, slots: SlotSet(), nonce: 1)
             _ = state.apply(.addNode(admission), at: 3)
-            _ = state.apply(.raiseLevel(.second, seen: 3), at: 4)
             _ = state.apply(.replicate(id, shard.id, expecting: nil), at: 5)
             let members = (state.shards[shard.id]?.inSync ?? []) + [InSyncMember(node: id, boot: 1)]
             let command = ClusterCommand.setInSync(

@@ -15,10 +15,6 @@ import Testing
     func `copies and replicas end equal to their source`(seed: UInt64) throws {
         try CopyWorld(seed: seed).run(stepCount: 1_000)
     }
-
-    @Test func `copies in the format before feature level 5 end equal too`() throws {
-        try CopyWorld(seed: testSeed, allowsAllTypes: false).run(stepCount: 1_000)
-    }
 }
 
 /// A store and the stream of its effects.
@@ -110,7 +106,6 @@ private final class RunningCopy {
 /// A primary with a random writer, a replica that lags, and up to three running copies.
 private final class CopyWorld {
     private let seed: UInt64
-    private let allowsAllTypes: Bool
     private var writer: RandomWriter
     private let primary: Source
     private let replica: Source
@@ -118,12 +113,11 @@ private final class CopyWorld {
     private var copies: [RunningCopy] = []
     private var finishedCount = 0
 
-    init(seed: UInt64, allowsAllTypes: Bool = true) {
+    init(seed: UInt64) {
         self.seed = seed
-        self.allowsAllTypes = allowsAllTypes
-        var writer = RandomWriter(seed: seed, families: allowsAllTypes ? nil : [.strings])
-        primary = Source(.random(&writer, allowsAllTypes: allowsAllTypes))
-        replica = Source(.random(&writer, allowsAllTypes: allowsAllTypes))
+        var writer = RandomWriter(seed: seed)
+        primary = Source(.random(&writer))
+        replica = Source(.random(&writer))
         replica.server.keyspace.take(.replica)
         self.writer = writer
     }
@@ -168,7 +162,7 @@ private final class CopyWorld {
         let kind = RunningCopy.Kind.allCases[writer.below(3)]
         return RunningCopy(
             kind, of: kind == .baseOfReplica ? replica : primary,
-            into: .random(&writer, allowsAllTypes: allowsAllTypes),
+            into: .random(&writer),
             byteLimit: [1, 30, 200, 2_000][writer.below(4)])
     }
 
@@ -182,7 +176,7 @@ private final class CopyWorld {
     }
 
     private func expectRestoredValuesAreEqual() throws {
-        let (source, restored) = (primary.server, StoreServer.random(&writer, allowsAllTypes: true))
+        let (source, restored) = (primary.server, StoreServer.random(&writer))
         (source.store.now, restored.store.now) = (0, 0)
         for key in try source.replies(to: [Request(words: "KEYS", "*")])[0].strings {
             let read = try source.replies(to: ["PTTL", "DUMP"].map { Request(words: $0) + [key] })
@@ -211,9 +205,7 @@ private final class CopyWorld {
 
 extension StoreServer {
     /// An empty store whose limits are tiny, small or the usual ones.
-    fileprivate static func random(
-        _ dice: inout RandomWriter, allowsAllTypes: Bool
-    ) -> StoreServer {
+    fileprivate static func random(_ dice: inout RandomWriter) -> StoreServer {
         let server = StoreServer(
             partitionCount: 1 << dice.below(3), seed: UInt64(dice.below(1 << 30)))
         var limits = EncodingLimits()
@@ -226,7 +218,6 @@ extension StoreServer {
             limits[keyPath: path] = dice.below([3, 12, 100][dice.below(3)])
         }
         server.keyspace.setEncodingLimits(limits)
-        server.keyspace.setAllowsAllTypes(allowsAllTypes)
         return server
     }
 }

@@ -21,10 +21,9 @@ import Testing
             let addresses = [1, 2].map {
                 NodeAddress(host: "h", respPort: $0, httpPort: $0, busPort: $0)
             }
-            apply(.found(founder: nodes[0], address: addresses[0], at: .third))
-            var admission = NodeAdmission(
+            apply(.found(founder: nodes[0], address: addresses[0], at: .highest))
+            let admission = NodeAdmission(
                 id: nodes[1], address: addresses[1], slots: SlotSet(), nonce: 1)
-            admission.level = 3
             apply(.admitNode(admission))
             apply(.arriveNode(nodes[1], nonce: 1))
             let owner = isOwner ? own : other

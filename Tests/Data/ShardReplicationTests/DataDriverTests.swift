@@ -255,15 +255,4 @@ private final class DrivenNode: DataPorts {
             #expect((node.pauseCount, node.driver.replicator.isPaused) == (count, count == 1))
         }
     }
-
-    @Test func `the commands of other types begin with their feature level`() {
-        let node = DrivenNode(1, .primary(isFollowed: false), ClusterSettings(), at: now)
-        var assignment = MemberAssignment(node.driver.replicator.assignment!)
-        for allows in [false, true] {
-            assignment.allowsAllTypes = allows
-            node.driver.handle(.follow(assignment), at: now)
-            node.node.send("HSET", "a", "b", "c")
-            #expect(node.driver.store.keyspace.hasOnlyStrings() != allows)
-        }
-    }
 }

@@ -35,7 +35,6 @@ private final class OpenSlotPair {
         now = world.now
         source = Mover(world.movers[0].store) { 0 }
         target = Mover(world.movers[1].store) { 0 }
-        world.commit(.raiseLevel(.third, seen: .max))
         for key in ["{a}1", "{a}2"] { world.set(key, "value") }
         for (mover, disk) in zip(world.movers, disks) { mover.store.disk = disk }
         follow()

@@ -20,9 +20,8 @@ private final class Pair {
         let processes = [0, 1].map { NodeProcess(id: Self.id($0), boot: 1, place: .unknown) }
         nodes = processes.map { MigrationNode($0, using: &random, wallClock: { 1_000 }) }
         commit(.found(founder: Self.id(0), address: Self.address(0), at: .highest))
-        var admission = NodeAdmission(
+        let admission = NodeAdmission(
             id: Self.id(1), address: Self.address(1), slots: SlotSet(), nonce: 1)
-        admission.level = FeatureLevel.highest.number
         commit(.admitNode(admission))
         commit(.arriveNode(Self.id(1), nonce: 1))
         for process in processes { commit(.admitProcess(process, after: .none)) }

@@ -63,10 +63,9 @@ final class MoveWorld {
                 ), node: Self.id(number), settings: settings)
         }
         state = ClusterState(id: ClusterID(high: 1, middle: 2, low: 3))
-        commit(.found(founder: Self.id(0), address: Self.address(0), at: .second))
-        var admission = NodeAdmission(
+        commit(.found(founder: Self.id(0), address: Self.address(0), at: .highest))
+        let admission = NodeAdmission(
             id: Self.id(1), address: Self.address(1), slots: SlotSet(), nonce: 1)
-        admission.level = 2
         commit(.admitNode(admission))
         commit(.arriveNode(Self.id(1), nonce: 1))
         for number in 0..<2 {

@@ -9,7 +9,6 @@ struct Journal {
     init() {
         state = ClusterState(id: ClusterID(high: 0xC, middle: 0, low: 0))
         index = 0
-        state.keepGenerations()
     }
 
     /// A cluster as a snapshot gives it.

@@ -95,9 +95,8 @@ private final class OpenSlotWorld {
         let addresses = [7_001, 7_002 as UInt16].map {
             NodeAddress(host: "10.0.0.1", respPort: $0, httpPort: $0 + 1_000, busPort: $0 + 10_000)
         }
-        var admission = NodeAdmission(id: id(1), address: addresses[1], slots: SlotSet(), nonce: 1)
-        admission.level = 3
-        apply(.found(founder: id(0), address: addresses[0], at: .third))
+        let admission = NodeAdmission(id: id(1), address: addresses[1], slots: SlotSet(), nonce: 1)
+        apply(.found(founder: id(0), address: addresses[0], at: .highest))
         apply(.admitNode(admission))
         apply(.arriveNode(id(1), nonce: 1))
         for node in 0..<2 {

@@ -14,7 +14,7 @@ enum StateTarget: FuzzTarget {
     static func run(_ random: inout SplitMix64) throws(Flaw) {
         var draw = Draw(seed: random.next())
         var mutator = Mutator(&random)
-        let original = draw.state(isFirst: random.chance(30)).wireBytes
+        let original = draw.state().wireBytes
         for _ in 0..<8 {
             let bytes = random.chance(20) ? original : mutator.mutate(original)
             guard let (state, isOtherForm) = try? read(bytes) else { continue }

@@ -11,8 +11,7 @@ extension Example {
         let addressA = NodeAddress(host: "a", respPort: 6379, httpPort: 7379, busPort: 16379)
         let addressB = NodeAddress(host: "b", respPort: 6379, httpPort: 7379, busPort: 16379)
         let processes = [a, b].map { NodeProcess(id: $0, boot: 1, place: .unknown) }
-        var admission = NodeAdmission(id: b, address: addressB, slots: SlotSet(), nonce: 1)
-        admission.level = FeatureLevel.highest.number
+        let admission = NodeAdmission(id: b, address: addressB, slots: SlotSet(), nonce: 1)
         var cluster = ClusterState(id: .random(using: &random))
         var index: Revision = 0
         let nodes = processes.map { MigrationNode($0, using: &random, wallClock: { 0 }) }

@@ -10,7 +10,6 @@ import Testing
     private var draft = ViewDraft.replicated
 
     init() throws {
-        draft.apply(.raiseLevel(.third, seen: draft.applied))
         let plan = MigrationPlan([SlotMove(slots(0, 0), from: shard(1), to: shard(2))])
         let job = Job(id: id, kind: .migration(plan), createdAt: 0, createdBy: "test")
         let outcome = draft.apply(.openSlot(job))

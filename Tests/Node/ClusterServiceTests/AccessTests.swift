@@ -7,7 +7,6 @@ import Testing
 @Suite struct AccessTests {
     private static let ready = {
         var draft = ViewDraft.halfAssigned
-        draft.apply(.raiseLevel(.fourth, seen: draft.applied))
         return draft
     }()
 

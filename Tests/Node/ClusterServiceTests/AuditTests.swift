@@ -6,7 +6,7 @@ import Testing
 @testable import ClusterService
 
 @Suite struct AuditTests {
-    private let control = ScriptedControl(.three(at: .fourth))
+    private let control = ScriptedControl(.three)
     private let service: ClusterService
 
     init() { service = ClusterService(control) }
@@ -78,7 +78,7 @@ import Testing
     }
 
     @Test func `refusals push no change out, and a batch that comes twice counts once`() {
-        var draft = ViewDraft.three(at: .fourth)
+        var draft = ViewDraft.three
         func batch(_ kind: AuditRecord.Kind, _ number: Int) -> ClusterCommand {
             let summary = ChangeSummary("\(number)", of: "")
             return .audit(Array(repeating: service.record(kind, of: .alice, summary), count: 100))

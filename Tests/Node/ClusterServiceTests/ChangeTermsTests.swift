@@ -10,14 +10,6 @@ extension Caller {
         action: "PUT /x", reason: "ticket 7")
 }
 
-extension ViewDraft {
-    static func three(at level: FeatureLevel) -> ViewDraft {
-        var draft = ViewDraft.three
-        draft.apply(.raiseLevel(level, seen: draft.applied))
-        return draft
-    }
-}
-
 extension ClusterService {
     /// Runs a use case as an adapter does. Nil is a dry run.
     @discardableResult
@@ -51,7 +43,7 @@ extension ChangeTerms {
 
 /// Any use case gets dry runs, conditions and keys from `commit`, without code of its own.
 @Suite struct ChangeTermsTests {
-    private let control = ScriptedControl(.three(at: .fourth))
+    private let control = ScriptedControl(.three)
     private let service: ClusterService
 
     init() { service = ClusterService(control).acting(for: .alice) }
@@ -117,10 +109,7 @@ extension ChangeTerms {
         #expect(state.auditedChanges.isEmpty)
     }
 
-    @Test(arguments: [FeatureLevel.third, .fourth])
-    func `the log checks a condition again`(level: FeatureLevel) async throws {
-        let control = ScriptedControl(.three(at: level))
-        let service = ClusterService(control).acting(for: .alice)
+    @Test func `the log checks a condition again`() async throws {
         let revision = try service.view.state.revision(of: .shard(shard(2)))
         let error = await #expect(throws: ClusterError.self) {
             try await service.run(on: ChangeTerms(.shard(shard(2)), revision: revision)) {
@@ -139,32 +128,6 @@ extension ChangeTerms {
             try await $0.commit(label("b"))
         }
         #expect(state.nodes[node(2)]?.zone == "b")
-    }
-
-    @Test func `below the fourth level a key that cannot be kept is refused`() async throws {
-        let control = ScriptedControl(.three(at: .third))
-        let service = ClusterService(control).acting(for: .alice)
-        await #expect(throws: ClusterError.needs(.fourth)) {
-            try await service.run(on: ChangeTerms(key: "k")) { try await $0.commit(label("a")) }
-        }
-        #expect(control.calls.isEmpty)
-        try await service.commit(label("a"))
-        #expect(control.calls == [.propose(label("a"))])
-        #expect(service.audit.take(.change).map(\.user) == ["alice"])
-    }
-
-    @Test func `below the fourth level a job under way cannot take another key`() async throws {
-        let service = ClusterService(ScriptedControl(.three(at: .third))).acting(for: .alice)
-        let join = JobRequest.join(JoinTarget(host: "h", respPort: 1, busPort: 2))
-        func submit(_ key: String) async throws -> Job? {
-            try await service.run(on: ChangeTerms(key: key)) {
-                try await $0.submit(join, createdBy: "", waiting: .zero)
-            }
-        }
-        let first = try #require(try await submit("k"))
-        let again = try await submit("k")
-        #expect(again?.id == first.id)
-        await #expect(throws: ClusterError.conflictingJob(first.id)) { try await submit("other") }
     }
 
     @Test func `the key of a job without a receipt is good for nothing else`() async throws {

@@ -20,7 +20,6 @@ import Testing
     /// The first shard has fewer slots than the others.
     private var three: ViewDraft {
         var draft = ViewDraft.three
-        draft.apply(.raiseLevel(.second, seen: draft.applied))
         draft.apply(.unassignSlots(slots(0, 99), from: nil))
         return draft
     }
@@ -152,7 +151,6 @@ import Testing
 
     @Test func `the last shard keeps its slots`() async throws {
         var draft = ViewDraft.one
-        draft.apply(.raiseLevel(.second, seen: draft.applied))
         let control = ScriptedControl(draft)
         await #expect {
             try await drain(1, control)

@@ -48,13 +48,12 @@ struct FindingHistoryTests {
     }
 
     @Test func `a member whose address was taken over is named without one`() {
-        var draft = ViewDraft.three(at: .highest)
+        var draft = ViewDraft.three
         let former = draft.state.nodes[node(3)]!
         let newcomer = Newcomer(
             id: node(4), address: former.address, replicasPerShard: 0, predecessors: [former.id])
-        var admission = NodeAdmission(
+        let admission = NodeAdmission(
             id: node(4), address: former.address, slots: SlotSet(), nonce: 2)
-        admission.level = FeatureLevel.highest.number
         draft.apply(.formation(.enroll(newcomer)))
         draft.apply(.admitNode(admission))
         let view = ClusterService(ScriptedControl(draft)).view

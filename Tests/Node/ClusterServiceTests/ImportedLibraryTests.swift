@@ -9,7 +9,6 @@ import Testing
 
     init() {
         var draft = ViewDraft.halfAssigned
-        draft.apply(.raiseLevel(.sixth, seen: draft.applied))
         service = ClusterService(ScriptedControl(draft))
     }
 

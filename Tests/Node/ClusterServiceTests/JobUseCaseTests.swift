@@ -92,7 +92,6 @@ import Testing
         let job = Job(
             id: JobID(high: 1, low: 2), kind: .keyImport(order), createdAt: 1, createdBy: "test")
         control.publish { draft in
-            draft.apply(.raiseLevel(.second, seen: draft.applied))
             draft.apply(.createJob(job))
         }
         return try service.job(job.id.description)

@@ -5,13 +5,7 @@ import Testing
 
 /// Changes are planned on the newest state (DESIGN D8), and plans know the memory of their targets.
 @Suite struct PlanningTests {
-    private var three: ViewDraft {
-        var draft = ViewDraft.three
-        for level in FeatureLevel.all.dropFirst() {
-            draft.apply(.raiseLevel(level, seen: draft.applied))
-        }
-        return draft
-    }
+    private let three = ViewDraft.three
 
     private func migration(_ slots: SlotSet, from source: Int, to target: Int) -> Job {
         let plan = MigrationPlan([SlotMove(slots, from: shard(source), to: shard(target))])

@@ -11,7 +11,6 @@ import Testing
 
     init() {
         var draft = ViewDraft.three
-        draft.apply(.raiseLevel(.second, seen: draft.applied))
         control = ScriptedControl(draft)
         service = ClusterService(control)
     }

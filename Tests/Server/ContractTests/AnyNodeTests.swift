@@ -146,12 +146,9 @@ private struct StubImports: KeyImports {
         }
     }
 
-    @Test(arguments: [
-        (ForwardOutcome.silent, "node_unreachable"), (.notReached(.refused), "node_unreachable"),
-        (.olderRelease, "older_release"),
-    ])
+    @Test(arguments: [ForwardOutcome.silent, .notReached(.refused)])
     func `a node that cannot answer is named in a retryable problem`(
-        outcome: ForwardOutcome, blocker: String
+        outcome: ForwardOutcome
     ) async throws {
         try await RunningAPI.run { api in
             api.cluster.follow { $0.silence = outcome }
@@ -159,7 +156,7 @@ private struct StubImports: KeyImports {
             let problem = try reply.json()
             #expect(reply.status == 504 && reply.fields["retry-after"] == "1")
             #expect(problem["retryable"] == .bool(true))
-            #expect(problem["blockers"]?[0]?["code"]?.string == blocker)
+            #expect(problem["blockers"]?[0]?["code"]?.string == "node_unreachable")
             #expect(problem["blockers"]?[0]?["subject"]?.string == "node:\(Exchanges.servingNode)")
         }
     }

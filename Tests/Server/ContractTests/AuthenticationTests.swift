@@ -273,7 +273,6 @@ extension RunningAPI {
         let body = #"{"snapshot":\#(snapshot),"nodes":[\#(nodes.joined(separator: ","))]}"#
         try await RunningAPI.run { api in
             let restore = Request.post("/v1/cluster/restore", body)
-            api.cluster.apply(.raiseLevel(.fourth, seen: 6))
             // With some slots free and some owned, a restore would fail.
             api.cluster.apply(.assignSlots([StubCluster.assignment(2, 16_000, 16_383)]))
             let refused = try await api.send(restore)

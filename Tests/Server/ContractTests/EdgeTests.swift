@@ -300,7 +300,6 @@ import Testing
 
     @Test func `settings and pauses are changed on the state that was read`() async throws {
         try await RunningAPI.run { api in
-            api.cluster.apply(.raiseLevel(.second, seen: 6))
             let path = "/v1/cluster/config"
             let tag = try #require(try await api.send(.get(path)).fields["etag"])
             let first = try await api.send(.patch(path, Exchanges.sync, ["If-Match": tag]))

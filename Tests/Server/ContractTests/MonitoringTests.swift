@@ -123,14 +123,6 @@ import Testing
         }
     }
 
-    @Test func `a release that sends no report is known by its level`() async throws {
-        try await RunningAPI.run { api in
-            api.cluster.follow { $0.reports[StubCluster.address(1)] = .some(nil) }
-            let found = try await problems(api, "code=mixed_versions")
-            #expect(found.first?["evidence"]?.string?.contains("0.2.0 on node") == true)
-        }
-    }
-
     @Test func `a spare node is offered to one shard, and becomes its replica`() async throws {
         try await RunningAPI.run { api in
             api.cluster.publish { $0.reviving(StubCluster.nodeIDs[3]) }

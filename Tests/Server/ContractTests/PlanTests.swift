@@ -82,9 +82,8 @@ struct PlanTests {
         var state = ClusterState(id: ClusterID(high: 1, middle: 2, low: 3))
         _ = state.apply(
             .found(founder: nodes[0], address: StubCluster.address(0), at: .highest), at: 1)
-        var admission = NodeAdmission(
+        let admission = NodeAdmission(
             id: nodes[1], address: StubCluster.address(1), slots: SlotSet(), nonce: 1)
-        admission.level = FeatureLevel.highest.number
         _ = state.apply(.admitNode(admission), at: 2)
         _ = state.apply(.arriveNode(nodes[1], nonce: 1), at: 3)
         let shard = try #require(state.nodes[nodes[0]]).shard

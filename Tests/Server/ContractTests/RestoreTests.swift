@@ -19,7 +19,6 @@ import Testing
     private func withFormedCluster(_ body: (RunningAPI) async throws -> Void) async throws {
         try await RunningAPI.run { api in
             Exchanges.prepare(api.cluster)
-            api.cluster.apply(.raiseLevel(.fourth, seen: 1_000))
             api.cluster.follow { $0.holdsJobs = true }
             try await body(api)
         }
@@ -136,7 +135,6 @@ import Testing
             try await expect(request, blockedBy: "no_candidate", at: api)
         }
         try await RunningAPI.run { api in
-            api.cluster.apply(.raiseLevel(.fourth, seen: 1_000))
             try await expect(request, blockedBy: "slot_unassigned", at: api)
         }
     }

@@ -12,7 +12,7 @@ import Testing
     /// A comparison changes nothing, so it has no plan and is not in the audit.
     private static let comparison = "verifyShard"
 
-    /// Runs `body` with a request of the operation that would succeed, at feature level 4.
+    /// Runs `body` with a request of the operation that would succeed.
     private func withRequest(
         of id: String, _ body: (RunningAPI, Request, Contract.Operation) async throws -> Void
     ) async throws {
@@ -25,8 +25,6 @@ import Testing
             api.cluster.follow { $0.holdsJobs = true }
             exchange.setUp(api.cluster)
             Self.giveWork(to: id, in: api.cluster)
-            // Its own request raises the level.
-            if id != "setFeatureLevel" { api.cluster.apply(.raiseLevel(.fourth, seen: 1_000)) }
             try await body(api, exchange.request, operation)
         }
     }
@@ -245,9 +243,7 @@ extension RunningAPI {
 
     /// The newest change in the audit; nil if none comes.
     fileprivate func auditedChange() async -> AuditRecord? {
-        // The record of a change below level 4 waits for that level.
-        cluster.apply(.raiseLevel(.fourth, seen: 1_000))
-        return await cluster.published.view(by: cluster.now().advanced(by: .seconds(20))) {
+        await cluster.published.view(by: cluster.now().advanced(by: .seconds(20))) {
             !$0.state.auditedChanges.isEmpty
         }.state.auditedChanges.last
     }
@@ -270,7 +266,6 @@ extension Exchanges {
                 address: "10.0.0.9:4000", action: "PUT /x", reason: "", subject: subject,
                 detail: "")
         }
-        cluster.apply(.raiseLevel(.fourth, seen: 1_000))
         cluster.apply(
             .audit([
                 record(.change, "alice", "node:1"), record(.refusal, "bob", ""),

@@ -69,7 +69,6 @@ import Testing
             let sent = try JSONValue(parsing: (exchange.request.body ?? "").utf8).object ?? [:]
             try await RunningAPI.run { api in
                 exchange.setUp(api.cluster)
-                api.cluster.apply(.raiseLevel(.fourth, seen: 6))
                 let reply = try await api.send(exchange.request)
                 let made = try reply.json()
                 #expect(made["kind"]?.string == kind, "\(reply.text)")
@@ -98,16 +97,12 @@ import Testing
         }
     }
 
-    @Test(arguments: [(FeatureLevel.third, "failover", "shard"), (.fourth, "drain", "node")])
-    func `a drain is one from feature level 4 on, also if a replica takes over`(
-        level: FeatureLevel, kind: String, subject: String
-    ) async throws {
+    @Test func `a drain is one also if a replica takes over`() async throws {
         try await RunningAPI.run { api in
             Exchanges.replicate(api.cluster)
-            api.cluster.apply(.raiseLevel(level, seen: 6))
             let reply = try await api.send(.post("/v1/drains", #"{"node_id":"self"}"#))
-            #expect(try reply.json()["kind"]?.string == kind, "\(reply.text)")
-            #expect(try reply.json()["subject"]?.string?.hasPrefix(subject) == true)
+            #expect(try reply.json()["kind"]?.string == "drain", "\(reply.text)")
+            #expect(try reply.json()["subject"]?.string?.hasPrefix("node") == true)
             #expect(try await api.send(.get(reply.fields["location"] ?? "")).status == 200)
         }
     }
@@ -141,7 +136,6 @@ import Testing
     @Test(arguments: ["", #","target_node_id":"2000""#])
     func `a failover without its replica is refused by a guard`(rest: String) async throws {
         try await RunningAPI.run { api in
-            api.cluster.apply(.raiseLevel(.second, seen: 6))
             let body = #"{"shard_id":"efff"\#(rest)}"#
             for (query, status) in [("", 422), ("?dry_run", 200)] {
                 let reply = try await api.send(.post("/v1/failovers" + query, body))

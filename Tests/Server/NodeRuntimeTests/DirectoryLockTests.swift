@@ -31,7 +31,7 @@ import Testing
         #expect(!isRefused)
     }
 
-    @Test func `who locks the file alone, as the first releases do, keeps others out`() throws {
+    @Test func `who locks the file alone keeps others out`() throws {
         _ = try DataDirectory(directory("a"))
         let file = open(directory("a/lock"), O_RDWR | O_CLOEXEC)
         #expect(flock(file, LOCK_EX | LOCK_NB) == 0)

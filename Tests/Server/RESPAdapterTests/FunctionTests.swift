@@ -18,7 +18,6 @@ import Testing
     ) async throws {
         var fixture = ClusterFixture.alone()
         if nodes > 1 { fixture.nodes.append(ClusterFixture.second) }
-        fixture.level = .sixth
         try await SecuredCluster.run(nodes: nodes, in: fixture, body)
     }
 
@@ -163,13 +162,6 @@ import Testing
             for line in ["FUNCTION LIST", "FUNCTION DUMP", "FCALL f 0"] {
                 try await client.expectInline(line, begins: "-LOADING")
             }
-        }
-    }
-
-    @Test func `below feature level 6 there is nothing to load or to flush`() async throws {
-        try await SecuredCluster.run { _, client in
-            try await client.expect("FUNCTION", "LOAD", Self.code("one"), shows: "feature level 6")
-            try await client.expect("FUNCTION", "FLUSH", is: ok)
         }
     }
 }

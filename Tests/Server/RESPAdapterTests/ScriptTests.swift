@@ -349,7 +349,6 @@ import Testing
 
     @Test func `FCALL follows the libraries of the cluster`() async throws {
         var fixture = ClusterFixture.alone()
-        fixture.level = .sixth
         try await SecuredCluster.run(in: fixture) { cluster, client in
             for step in [1, 10] {
                 let code = """

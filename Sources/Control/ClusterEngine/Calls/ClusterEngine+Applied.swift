@@ -8,9 +8,6 @@ import WireCodec
 
 extension ClusterEngine {
     mutating func awaitApplied(_ index: Revision, for caller: CallID, at now: Instant) {
-        guard state.featureLevel >= .fourth else {
-            return outbox.answer(caller, .failure(.needs(.fourth)))
-        }
         guard hasRoomForCalls else { return outbox.answer(caller, .failure(.overloaded)) }
         var wait = ApplyWatch.Wait(
             id: local.nextRequestID(), caller: caller,

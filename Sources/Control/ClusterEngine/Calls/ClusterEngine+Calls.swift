@@ -127,7 +127,7 @@ extension ClusterEngine {
     }
 
     /// The cluster has this feature level, or a higher one that this node has not heard of.
-    private var knownLevel: FeatureLevel { max(state.featureLevel, levels.recorded) }
+    private var knownLevel: FeatureLevel { max(state.featureLevel, levels.recorded ?? .oldest) }
 
     /// Older members could not read the change: neither in the log nor in a request to the leader.
     private mutating func refuse(_ id: UInt64, needing level: FeatureLevel, at now: Instant) {

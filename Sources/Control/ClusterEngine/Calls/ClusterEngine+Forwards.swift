@@ -18,26 +18,13 @@ extension ClusterEngine {
         guard gossip.health(of: request.node)?.isPresent != false else {
             return outbox.answer(caller, .success(.forwarded(.silent)))
         }
-        // An older binary would skip the request, or close the stream.
-        let mayBeOlder = state.featureLevel < .fourth
         let id = local.nextRequestID()
         forwards.add(
             ForwardBook.Forward(
                 id: id, caller: caller, request: request, address: address,
-                deadline: now.advanced(by: timeout), isLong: timeout > ForwardBook.shortTimeout,
-                stage: mayBeOlder ? .probing : .queued))
-        if mayBeOlder { outbox.ask(.standing, as: id, to: address) }
+                deadline: now.advanced(by: timeout), isLong: timeout > ForwardBook.shortTimeout))
         sendForwards(to: request.node)
         clock.wake(by: now.advanced(by: timeout))
-    }
-
-    /// The stream of an answer says which level the peer's binary knows.
-    mutating func forwardProbed(_ id: UInt64, by peer: PeerIdentity) {
-        guard peer.level >= FeatureLevel.fourth.number else {
-            return endForward(id, of: peer, with: .success(.forwarded(.olderRelease)))
-        }
-        forwards.probed(id)
-        sendForwards(to: peer.node)
     }
 
     /// Late and repeated answers are ignored, and so are those of another node.

@@ -1,7 +1,6 @@
 // A call asks the primaries for something that only they know, such as the weights of their slots.
 //
-// Members of the first feature level would close the stream, so they are not asked. Other versions
-// that do not know the question skip it.
+// Versions that do not know the question skip it.
 
 package import EmberCluster
 import GossipProtocol
@@ -29,9 +28,6 @@ extension ClusterEngine {
     mutating func query(
         _ question: PrimaryQuestion, of shards: Set<ShardID>?, for caller: CallID, at now: Instant
     ) {
-        guard state.featureLevel >= .second else {
-            return outbox.answer(caller, .failure(.needs(.second)))
-        }
         guard hasRoomForCalls else { return outbox.answer(caller, .failure(.overloaded)) }
         let request = local.nextRequestID()
         let chosen = state.shards.filter {

@@ -6,10 +6,6 @@ import WireCodec
 
 extension ClusterEngine {
     mutating func collectReports(of addresses: [NodeAddress], for caller: CallID, at now: Instant) {
-        // Members of the first feature level would close the stream.
-        guard state.featureLevel >= .second else {
-            return outbox.answer(caller, .failure(.needs(.second)))
-        }
         if let answers = reports.recentAnswers(of: addresses, at: now) {
             return outbox.answer(caller, .success(.reports(answers)))
         }

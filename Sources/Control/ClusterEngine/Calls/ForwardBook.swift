@@ -7,14 +7,10 @@ package enum ForwardOutcome: Equatable, Sendable {
     case notReached(ReachFailure)
     /// The time was over, or gossip takes the node for gone.
     case silent
-    /// The node's binary does not know forwarded requests.
-    case olderRelease
 }
 
 /// Requests of this node's clients that wait for another node, and the count of those of other
 /// nodes that this one works on.
-///
-///     probing → queued → sent
 ///
 /// Invariant: at most ``window`` requests are sent to one node, and half as many long ones.
 struct ForwardBook: Sendable {
@@ -25,13 +21,6 @@ struct ForwardBook: Sendable {
     /// Requests of other nodes that are worked on at a time. Further ones are refused.
     static let servedLimit = 256
 
-    enum Stage: Sendable {
-        /// The node is asked which feature level its binary knows.
-        case probing
-        case queued
-        case sent
-    }
-
     struct Forward: Sendable {
         /// Number of the request on the bus.
         let id: UInt64
@@ -40,7 +29,7 @@ struct ForwardBook: Sendable {
         let address: NodeAddress
         let deadline: Instant
         let isLong: Bool
-        var stage: Stage
+        var isSent = false
     }
 
     /// Oldest first.
@@ -55,26 +44,19 @@ struct ForwardBook: Sendable {
 
     mutating func add(_ forward: Forward) { forwards.append(forward) }
 
-    /// The node knows forwarded requests.
-    mutating func probed(_ id: UInt64) {
-        guard let position = forwards.firstIndex(where: { $0.id == id && $0.stage == .probing })
-        else { return }
-        forwards[position].stage = .queued
-    }
-
     /// The requests that fit into the node's window. They count as sent.
     mutating func takeSendable(to node: NodeID) -> [Forward] {
         let own = forwards.indices.filter { forwards[$0].request.node == node }
-        let sent = own.filter { forwards[$0].stage == .sent }
+        let sent = own.filter { forwards[$0].isSent }
         var longRoom = Self.window / 2 - sent.count { forwards[$0].isLong }
         var due: [Forward] = []
-        for position in own where forwards[position].stage == .queued {
+        for position in own where !forwards[position].isSent {
             guard sent.count + due.count < Self.window else { break }
             if forwards[position].isLong {
                 guard longRoom > 0 else { continue }
                 longRoom -= 1
             }
-            forwards[position].stage = .sent
+            forwards[position].isSent = true
             due.append(forwards[position])
         }
         return due

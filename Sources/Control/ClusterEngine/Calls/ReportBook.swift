@@ -33,7 +33,7 @@ struct ReportBook: Sendable {
         var answers: [ReportAnswer?]
     }
 
-    /// How long the nodes may take. Older versions never answer.
+    /// How long the nodes may take.
     static let timeout = Duration.seconds(1)
     static let reuseTime = Duration.seconds(2)
     /// Rounds at a time. Each may open a stream to every one of its addresses.

@@ -15,7 +15,7 @@ extension ClusterEngine {
             return proposeInternally(.endJob(job.id, .cancelled, at: time), at: now)
         }
         // A new process empties the cluster first, and has none of the former one's files.
-        if case .server = order.source, !order.merges, job.hasBegun, state.featureLevel >= .third {
+        if case .server = order.source, !order.merges, job.hasBegun {
             let step = ImportStep.move(to: local.id, local.boot)
             return proposeInternally(
                 .steerImport(job.id, runner: order.node, order.boot, step), at: now)
@@ -73,9 +73,8 @@ extension ClusterEngine {
         if state.jobs[access.job]?.status == .running { importAccess = access }
     }
 
-    /// The first other members that are there. None while members may not know the messages.
+    /// The first other members that are there.
     private func accessHolders(_ count: Int) -> [NodeAddress] {
-        guard state.featureLevel >= .third else { return [] }
         let others = state.nodes.filter {
             $0.id != local.id && gossip.health(of: $0.id)?.isPresent != false
         }

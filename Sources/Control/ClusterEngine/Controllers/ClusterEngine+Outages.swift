@@ -6,7 +6,6 @@ import EmberCluster
 extension ClusterEngine {
     mutating func reportOutages(at now: Instant) -> Bool {
         let state = state
-        guard state.hasInSyncSets else { return false }
         controllers.outages.forget { state.shards[$0] == nil }
         var outages: [Outage] = []
         for shard in state.shards {

@@ -59,11 +59,9 @@ extension ClusterEngine {
         let shard = view.shard
         let forecast = FailoverForecast(
             of: shard, among: presentReplicas(of: shard), in: view.nodes)
-        // Members of older levels could not read this cause.
-        let isTooNew = skip.cause == .processEnded && state.featureLevel < .third
         let skipped = SkippedFailover(
             shard: shard.id, primary: shard.primary, primarySince: shard.primarySince,
-            reason: skip.reason, cause: isTooNew ? .leaseExpired : skip.cause,
+            reason: skip.reason, cause: skip.cause,
             candidates: skip.rejected ?? forecast.candidates,
             at: view.wallClock)
         if !state.hasRecorded(skipped) { proposeInternally(.automate(.skip(skipped)), at: now) }
@@ -79,8 +77,7 @@ extension ClusterEngine {
 
     /// See ``FailoverController/View/missingSince``.
     private func missingSince(of shard: Shard) -> Instant? {
-        guard state.settings.durability == .async, state.featureLevel >= .third,
-            process(of: shard.primary) == nil,
+        guard state.settings.durability == .async, process(of: shard.primary) == nil,
             shard.replicas.contains(where: { process(of: $0) != nil })
         else { return nil }
         return gossip.report(of: shard.primary)?.since

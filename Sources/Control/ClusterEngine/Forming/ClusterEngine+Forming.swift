@@ -121,8 +121,7 @@ extension ClusterEngine {
 
     /// Shows founders with an empty disk that their cluster exists.
     private mutating func remindFounders(at now: Instant) {
-        // Older members could not read the request.
-        guard max(state.featureLevel, levels.recorded) >= .fourth,
+        guard
             raft.isLeader || isLost(at: now)
                 || hasMissedLeader(for: FounderPoll.leaderSilence, at: now)
         else { return }
@@ -222,7 +221,6 @@ extension ClusterEngine {
     private func refusal(
         ofEnrolling peer: PeerIdentity, _ status: FormationStatus, as own: FormationStatus
     ) -> ClusterError? {
-        if state.featureLevel < .fourth { return .needs(.fourth) }
         if own.stage != .formed {
             guard status.isFounder else { return .notReady("the founders have not all joined") }
             if let mismatch = status.mismatch(with: own) {

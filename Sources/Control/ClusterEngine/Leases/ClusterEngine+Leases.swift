@@ -64,10 +64,8 @@ extension ClusterEngine {
         if dataPath.mustYieldToReplica(in: shard) { return }
         let id = local.nextRequestID()
         holder.requested(key, as: id, at: now, wallClock: clock.wallTime(at: now))
-        // A leader of the first level refuses a request in which the two revisions differ.
-        let reported = state.featureLevel >= .second ? applied.rawValue : seenRevision
         let request = LeaseRequest(
-            shard: key.shard, epoch: shard.epoch, place: local.place, applied: reported,
+            shard: key.shard, epoch: shard.epoch, place: local.place, applied: applied.rawValue,
             seen: seenRevision, offset: shard.replicas.isEmpty ? 0 : dataPath.streamOffset,
             outage: ownOutage)
         if raft.isLeader {

@@ -13,14 +13,26 @@ extension ClusterEngine {
     /// Records the level when it has risen. To be called after each entry, and now and then for
     /// snapshots.
     mutating func recordLevel() {
-        if state.featureLevel > settings.highestLevel, !local.hasLeft {
-            // This node may not understand what follows in the log.
-            local.leave()
-            return outbox.log(.levelUnknown(state.featureLevel))
+        let level = state.featureLevel
+        // This node may not understand what follows in the log.
+        if level > settings.highestLevel { return leave(over: level) }
+        guard level >= .oldest else {
+            // Lower levels are harmless in the past of a cluster, where they only refused entries.
+            let isMember = state.nodes[local.id]?.raftID == local.raftID.rawValue
+            if isMember, levels.recorded == nil { leave(over: level) }
+            return
         }
-        guard state.featureLevel > levels.recorded else { return }
-        levels.record(state.featureLevel)
-        outbox.add(.record(local.stored(at: levels.recorded)))
+        // The first entry names the level.
+        guard !state.nodes.isEmpty, levels.recorded.map({ level > $0 }) ?? true else { return }
+        levels.record(level)
+        outbox.add(.record(local.stored(at: level)))
+    }
+
+    /// Ends the process, because its binary does not know the level.
+    mutating func leave(over level: FeatureLevel) {
+        guard !local.hasLeft else { return }
+        local.leave()
+        outbox.log(.levelUnknown(level))
     }
 
     // MARK: Surveys
@@ -67,48 +79,19 @@ extension ClusterEngine {
         joiner.level < state.featureLevel.number
             ? .version(UInt8(clamping: state.featureLevel.number)) : nil
     }
-
-    /// The nonce of a seal for a cluster that may take only strings, while this node's keys may
-    /// have all types. Clients write nothing after the seal, so the data thread can check the keys.
-    var sealAwaitingKeyCheck: UInt64? {
-        guard state.featureLevel >= .fifth, joiner.targetHasAllTypes != true else { return nil }
-        return state.seal?.nonce
-    }
-
-    /// The data thread's answer to ``OwnCondition/sealAwaitingKeyCheck``.
-    package mutating func keysChecked(after nonce: UInt64, hasOnlyStrings: Bool, at now: Instant) {
-        joiner.keyCheck = (nonce, hasOnlyStrings)
-        clock.wake(by: now)
-    }
-
-    /// Whether the sealed node may ask for admission now. If it has keys that older members could
-    /// not read, it cancels the join.
-    mutating func mayBringKeys(under seal: ClusterSeal, at now: Instant) -> Bool {
-        guard sealAwaitingKeyCheck != nil else { return true }
-        guard let check = joiner.keyCheck, check.nonce == seal.nonce else { return false }
-        if check.hasOnlyStrings { return true }
-        guard joiner.targetHasAllTypes == false else {
-            takeBack(seal, .notReady("the node has restarted during its join"), at: now)
-            return false
-        }
-        // The node that has invited this one hears the reason when it asks again.
-        let end = now.advanced(by: settings.retryInterval * 4)
-        joiner.decline(seal.target, with: .joinBringsAllTypes, until: end)
-        endAllMeetings(.joinBringsAllTypes)
-        takeBack(seal, .joinBringsAllTypes, at: now)
-        return false
-    }
 }
 
 extension ClusterError {
-    /// Members at every feature level can read this in a job.
-    static let joinBringsAllTypes = ClusterError.unsupported(
-        "the joining node has keys other than strings, which need feature level "
-            + "\(FeatureLevel.fifth); raise the cluster's with PUT /v1/cluster/feature_level, or "
-            + "delete these keys")
+    static let clusterTooOld = ClusterError.unsupported(
+        "one of the two clusters is below feature level \(FeatureLevel.oldest.number); run "
+            + "ember-node \(FeatureLevel.oldest.release) on its nodes, and raise the level with "
+            + "'emberctl upgrade finalize'")
 }
 
 extension Introduction {
+    /// Whether the sender shows that its cluster is below the oldest level.
+    var isTooOld: Bool { identity.level < FeatureLevel.oldest.number || !hasAllTypes }
+
     /// The introduction with the level that the stream has announced.
     func withLevel(by peer: PeerIdentity) -> Introduction {
         var introduction = self
@@ -118,10 +101,10 @@ extension Introduction {
 }
 
 extension NodeAdmission {
-    /// The admission with the level of the joiner's binary, in a cluster whose log has room for it.
-    func by(_ joiner: PeerIdentity, at state: ClusterState) -> NodeAdmission {
+    /// The admission with the level of the joiner's binary.
+    func by(_ joiner: PeerIdentity) -> NodeAdmission {
         var admission = self
-        if state.featureLevel > .first { admission.level = joiner.level }
+        admission.level = joiner.level
         return admission
     }
 }

@@ -21,7 +21,7 @@ struct LevelWatch: Sendable {
     private static let interval = Duration.seconds(60)
 
     /// The level in the identity file.
-    private(set) var recorded: FeatureLevel
+    private(set) var recorded: FeatureLevel?
     /// The calls that wait for the survey.
     private(set) var callers: [CallID] = []
     private var survey: Survey?
@@ -29,7 +29,7 @@ struct LevelWatch: Sendable {
     /// Since when, by the leader's surveys, every member has known a higher level.
     private var knownSince: Instant?
 
-    init(recorded: FeatureLevel) { self.recorded = recorded }
+    init(recorded: FeatureLevel?) { self.recorded = recorded }
 
     mutating func record(_ level: FeatureLevel) { recorded = level }
 

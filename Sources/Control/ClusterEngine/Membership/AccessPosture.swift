@@ -28,7 +28,6 @@ package enum AccessPosture: Equatable, Sendable {
     }
 }
 
-// Members at every feature level can read these in a job.
 extension ClusterError {
     static let closedToMeeting = ClusterError.unsupported(
         "the other node needs credentials, and meets only nodes that are closed by a bootstrap "

@@ -33,7 +33,7 @@ extension ClusterEngine {
             return outbox.reply(.refused(.joinRefused(refusal)), as: id, to: peer)
         }
         self.request(
-            .admission(admission.by(peer, at: state)), for: .peer(request: id, peer), at: now)
+            .admission(admission.by(peer)), for: .peer(request: id, peer), at: now)
     }
 
     func acceptance(of admission: NodeAdmission, _ outcome: ApplyOutcome) -> BusReply {

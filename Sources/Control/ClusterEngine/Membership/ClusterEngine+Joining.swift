@@ -52,7 +52,7 @@ extension ClusterEngine {
         introduction.credentials = state.credentialDigest
         introduction.functions = state.functions.digest
         introduction.isClosedByFile = posture == .closedByFile
-        introduction.hasAllTypes = state.featureLevel >= .fifth
+        introduction.hasAllTypes = true
         return introduction
     }
 
@@ -87,6 +87,7 @@ extension ClusterEngine {
     /// Why this node refuses to introduce itself; nil when it does not refuse.
     private func objection(to introduction: Introduction, at now: Instant) -> ClusterError? {
         if introduction.identity.cluster == local.cluster { return nil }
+        if introduction.isTooOld { return .clusterTooOld }
         // During a change of cluster, or before its first entry, a node cannot describe itself.
         guard state.nodes[local.id] != nil else { return .notReady("the node is starting") }
         guard introduction.nodeCount > 0 else {
@@ -170,7 +171,6 @@ extension ClusterEngine {
         joiner.prepare([target.address] + introduction.others)
         joiner.targetCredentials = introduction.credentials
         joiner.targetFunctions = introduction.functions
-        joiner.targetHasAllTypes = introduction.hasAllTypes
         let seal = ClusterSeal(
             target: target.cluster, contact: target.address, nonce: random.next())
         proposeInternally(.seal(seal), at: now)
@@ -193,7 +193,6 @@ extension ClusterEngine {
         case nil: break
         case .giveUp: takeBack(seal, .unreachable(address: seal.contact.resp), at: now)
         case .ask(let contact):
-            guard mayBringKeys(under: seal, at: now) else { return }
             let request = local.nextRequestID()
             joiner.asked(as: request, at: now)
             let admission = NodeAdmission(

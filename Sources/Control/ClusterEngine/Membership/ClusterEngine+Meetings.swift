@@ -47,6 +47,7 @@ extension ClusterEngine {
         _ introduction: Introduction, in id: UInt64, at now: Instant
     ) {
         guard let intent = meetings[id]?.intent else { return }
+        if introduction.isTooOld { return endMeeting(id, .failure(.clusterTooOld)) }
         meetings.update(id) { $0.introduced(introduction) }
         switch JoinRule.verdict(left: self.introduction(intent, at: now), right: introduction) {
         case .leftJoins: confirm(with: introduction.identity, at: now)
@@ -55,13 +56,7 @@ extension ClusterEngine {
         case .refused(.sealed(let target)):
             // It will be a member of that cluster in moments, and can be met there.
             meetings.update(id) { $0.lastRefusal = .joinRefused(.sealed(target: target)) }
-        case .refused(.discardsUsers) where state.featureLevel < .fourth:
-            // Older members could not read this refusal in a job.
-            endMeeting(id, .failure(.unsupported(JoinRefusal.discardsUsers.description)))
-        case .refused(.discardsFunctions) where state.featureLevel < .sixth:
-            endMeeting(id, .failure(.unsupported(JoinRefusal.discardsFunctions.description)))
         case .refused(let refusal):
-            let refusal = refusal.readable(at: state.featureLevel)
             endMeeting(id, .failure(.joinRefused(refusal)))
         }
         if let meeting = meetings[id] { checkMeeting(meeting) }

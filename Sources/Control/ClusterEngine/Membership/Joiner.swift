@@ -39,10 +39,6 @@ struct Joiner: Sendable {
     var targetCredentials: UInt64 = 0
     /// The same for the function libraries.
     var targetFunctions: UInt64 = 0
-    /// Whether the target has confirmed that its keys have all types; nil after a restart.
-    var targetHasAllTypes: Bool?
-    /// The data thread has checked the store's types after the seal with this nonce.
-    var keyCheck: (nonce: UInt64, hasOnlyStrings: Bool)?
 
     private static let confirmationLimit = 8
     private static let contactLimit = 8

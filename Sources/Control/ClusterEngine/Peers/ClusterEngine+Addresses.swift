@@ -20,7 +20,7 @@ extension ClusterEngine {
             proposeInternally(.arriveNode(node.id, nonce: arrival.nonce), at: now)
         } else if node.address != local.address, !isTaken(local.address, from: node.id) {
             proposeInternally(.updateNode(local.id, local.address), at: now)
-        } else if node.tls != settings.tlsPorts, state.featureLevel >= .fourth {
+        } else if node.tls != settings.tlsPorts {
             proposeInternally(.announceTLS(local.id, settings.tlsPorts), at: now)
         }
     }

@@ -12,12 +12,13 @@ package struct StoredIdentity: WireCodable, Hashable, Sendable {
     package var boot: Boot
     /// Place of the last process that was certainly the only one of the node.
     package var place: BootPlace
-    /// Feature level of the node's cluster, as far as the node has applied it.
-    package var level: FeatureLevel
+    /// Feature level of the node's cluster, as far as the node has applied it. Nil before its
+    /// first entry.
+    package var level: FeatureLevel?
 
     package init(
         identity: NodeIdentity, boot: Boot, place: BootPlace = .unknown,
-        level: FeatureLevel = .first
+        level: FeatureLevel? = nil
     ) {
         self.level = level
         self.identity = identity
@@ -34,8 +35,7 @@ package struct StoredIdentity: WireCodable, Hashable, Sendable {
         writer.varint(boot.epoch)
         writer.uint32(boot.nonce)
         writer.uint64(place.rawValue)
-        // The first versions refuse more fields.
-        if level > .first { writer.value(level) }
+        if let level { writer.value(level) }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -45,10 +45,15 @@ package struct StoredIdentity: WireCodable, Hashable, Sendable {
             generation: try reader.counter("generation"),
             contact: try reader.optional("contact"))
         let epoch = BootEpoch(try reader.number("boot epoch", limit: Int(UInt32.max >> 1)))
-        // The first releases stored only the fields above.
-        let isOld = reader.remaining == 0
-        boot = Boot(epoch: epoch, nonce: isOld ? 0 : try reader.uint32("boot nonce"))
-        place = isOld ? .unknown : BootPlace(rawValue: try reader.uint64("place"))
-        level = reader.remaining == 0 ? .first : try reader.value()
+        guard reader.remaining > 0 else {
+            // Only 0.1.0 wrote no more than this. The level lets a node say so.
+            boot = Boot(epoch: epoch, nonce: 0)
+            place = .unknown
+            level = .unnamed
+            return
+        }
+        boot = Boot(epoch: epoch, nonce: try reader.uint32("boot nonce"))
+        place = BootPlace(rawValue: try reader.uint64("place"))
+        level = reader.remaining == 0 ? nil : try reader.value()
     }
 }

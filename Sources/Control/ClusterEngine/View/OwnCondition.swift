@@ -22,8 +22,6 @@ package struct OwnCondition: Hashable, Sendable {
     package var secondLeader: NodeID?
     /// A setting of this node does not fit the cluster.
     package var timingConflict: TimingConflict?
-    /// The nonce of a join that goes on only if this node has no keys but strings.
-    package var sealAwaitingKeyCheck: UInt64?
 
     package init() {}
 }

@@ -7,7 +7,7 @@ package import EmberCluster
 // SlotRange      u16 start, u16 end
 // SlotSet        list of SlotRange, canonical
 // ClusterNode    id, address, shard, varint raft id, u64 join nonce, text zone, u8 voting,
-//                varint revision; above the first level, if one of them says something: u8
+//                varint revision; if one of them says something: u8
 //                promotion rule, bool has fixed zone; then optional TLS ports
 // Shard          id, varint epoch, primary, list of replicas, varint config epoch, varint revision
 //                (its in-sync set stands elsewhere in a state)
@@ -127,7 +127,7 @@ extension ClusterNode: WireCodable {
         writer.text(zone)
         writer.value(voting)
         writer.varint(revision)
-        guard writer.stateFormat >= 5, promotion != .neutral || hasFixedZone || tls != nil else {
+        guard promotion != .neutral || hasFixedZone || tls != nil else {
             return
         }
         writer.uint8(promotion.rawValue)
@@ -141,7 +141,7 @@ extension ClusterNode: WireCodable {
             raftID: try reader.counter("raft id"), joinNonce: try reader.uint64("join nonce"),
             zone: try reader.zone(), voting: try reader.value(),
             revision: try reader.counter("node revision"))
-        guard reader.stateFormat >= 5, reader.remaining > 0 else { return }
+        guard reader.remaining > 0 else { return }
         promotion = try reader.choice("promotion rule")
         hasFixedZone = try reader.bool("has fixed zone")
         try reader.refuseDefaults("promotion rule", promotion == .neutral && !hasFixedZone)

@@ -1,6 +1,6 @@
 import EmberCluster
 
-// Requests of clients that pass between nodes. Only binaries of the fourth feature level get them.
+// Requests of clients that pass between nodes.
 //
 // field    text name, counted value
 // request  node, text operation and path, lists of path parameters, query and header fields

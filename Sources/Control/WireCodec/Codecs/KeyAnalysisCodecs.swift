@@ -1,6 +1,6 @@
 import EmberCluster
 
-// The analysis of keys, from the sixth feature level on.
+// The analysis of keys.
 //
 // options    varint top count, bytes delimiter, varint depth
 // usage      varint keys, bytes of memory, expiring keys, bytes of their memory

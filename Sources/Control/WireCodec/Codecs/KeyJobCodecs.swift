@@ -1,6 +1,6 @@
 import EmberCluster
 
-// Key jobs, from feature level 6 on. A later version can add fields at the end of each record:
+// Key jobs. A later version can add fields at the end of each record:
 //   order    action, bytes pattern, text type (empty for any), varint rate limit
 //   action   u8 0 count | 1 analyze, options | 2 delete | 3 expire, varint ms, u8 condition
 //   result   record: varint visited, matched, changed, memory; list of bytes; optional analysis

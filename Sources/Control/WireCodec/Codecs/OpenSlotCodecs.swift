@@ -1,6 +1,6 @@
 import EmberCluster
 
-// Open slots, from the third feature level on:
+// Open slots:
 //   open slot     u16 slot, varint opening, job id, source, target, bool returning
 //   slot closing  u16 slot, varint opening, signed varint time, u8 outcome, and for a slot that has
 //                 moved or returned varint source since

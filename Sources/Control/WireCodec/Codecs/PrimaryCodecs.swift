@@ -1,6 +1,6 @@
 import EmberCluster
 
-// Answers of primaries. No version sends these to members below the second feature level.
+// Answers of primaries.
 //
 // slot measure  u8
 // slot weights  slots, varint weight of each

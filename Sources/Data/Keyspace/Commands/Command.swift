@@ -25,15 +25,16 @@ struct Command: Sendable {
     let onKeyspace: OnKeyspace?
 
     /// - Parameters:
-    ///   - mayTakeLong: See ``CommandID/mayTakeLong``.
+    ///   - mayTakeLong: See ``CommandID/mayTakeLong``. By default the commands of the category
+    ///     `@slow` do. `SET` is there too, but its time follows its request.
     ///   - diskUse: See ``CommandSpec/diskUse``.
     init(
         _ name: StaticString, _ arity: Int, _ flags: CommandFlags, keys: [KeySpec],
-        _ categories: CommandCategories, tips: CommandTips = [], mayTakeLong: Bool = false,
+        _ categories: CommandCategories, tips: CommandTips = [], mayTakeLong: Bool? = nil,
         diskUse: DiskUse? = nil, in container: StaticString? = nil, _ execute: @escaping OnKeys
     ) {
         var spec = CommandSpec(
-            name, arity, flags, keys: keys, categories, tips: tips, mayTakeLong: mayTakeLong,
+            name, arity, flags, keys: keys, categories, tips: tips, mayTakeLong: mayTakeLong ?? categories.contains(.slow),
             in: container)
         if let diskUse { spec.diskUse = diskUse }
         self.spec = spec
@@ -48,7 +49,7 @@ struct Command: Sendable {
         in container: StaticString? = nil, onKeyspace execute: @escaping OnKeyspace
     ) {
         spec = CommandSpec(
-            name, arity, flags, categories, tips: tips, touchesAllKeys: touchesKeys, in: container)
+            name, arity, flags, categories, tips: tips, mayTakeLong: categories.contains(.slow), touchesAllKeys: touchesKeys, in: container)
         onKeys = .none
         onKeyspace = execute
     }

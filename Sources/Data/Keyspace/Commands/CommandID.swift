@@ -19,10 +19,7 @@ public struct CommandID: Hashable, Sendable {
         if isWrite { bits |= isOfServer ? Self.serverWriteBit : Self.writeBit }
         if !isOfServer, !spec.keys.isEmpty { bits |= Self.keyedBit }
         if spec.flags.contains(.blocking) { bits |= Self.blockingBit }
-        // The first families have slow commands such as `SET`, whose time follows their request.
-        let isSlow =
-            !isOfServer && place >= Command.firstLevelCount && spec.categories.contains(.slow)
-        if spec.mayTakeLong || isSlow { bits |= Self.longBit }
+        if spec.mayTakeLong { bits |= Self.longBit }
         rawValue = UInt16(place) | bits
     }
 

@@ -16,15 +16,11 @@ package enum ExpectedFailures: Hashable, Sendable {
     case never
     /// A copy has not brought the keys of this slot and of the later ones yet.
     case fromSlot(Int)
-    /// The units are of a copy. Below feature level 5 it repeats effects, so an `APPEND` can make a
-    /// string too long.
-    case ofAppend
 
-    fileprivate func include(_ command: CommandID, in slot: HashSlot) -> Bool {
+    fileprivate func include(_ slot: HashSlot) -> Bool {
         switch self {
         case .never: false
         case .fromSlot(let first): slot.index >= first
-        case .ofAppend: CommandTable.standard[command].fullName == "append"
         }
     }
 }
@@ -167,7 +163,7 @@ package struct EffectReader: ~Copyable {
 
     /// The store's error reply to the last command; nil if it was executed, or may fail.
     private mutating func refusal(of command: CommandID, in slot: HashSlot) -> String? {
-        guard reply.bytes.first == UInt8(ascii: "-"), !expected.include(command, in: slot) else {
+        guard reply.bytes.first == UInt8(ascii: "-"), !expected.include(slot) else {
             return nil
         }
         let error = String(decoding: reply.bytes.dropFirst().dropLast(2), as: UTF8.self)

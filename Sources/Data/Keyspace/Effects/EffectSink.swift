@@ -12,7 +12,7 @@
 //
 // Two kinds hold no commands, because no client can ask for them. They carry the generation of a
 // slot (DESIGN D3) as a UInt64, or nothing for keys from a cluster that the node has left. Two more
-// kinds stand in copies only, from feature level 5 on; see SlotCopy.swift.
+// kinds stand in copies only; see SlotCopy.swift.
 
 package import EmberCluster
 

@@ -8,10 +8,6 @@
 // - An effect on a slot whose copy has not begun may do anything, or fail. The first part of the
 //   copy empties the slot. On a slot that is whole, an effect that fails is an error.
 // - After a unit of the kind `copyPart`, the receiver skips effects on the slot until `copyEnd`.
-//
-// Below feature level 5 these two kinds are not sent, so the receiver executes each effect twice.
-// The second time repairs the first, because the effects of that level overwrite one key each. Only
-// `APPEND` does not, so the last part brings its keys again.
 
 @_spi(Mutants) package import EmberCluster
 import RESPCodec
@@ -32,16 +28,12 @@ package struct SlotCursor: Sendable {
 
 /// The effects on a slot since its snapshot.
 struct CatchUp {
-    /// Whether the receiver executes them from the stream as well.
-    fileprivate let isRepeated: Bool
     fileprivate let limits: CatchUpLimits
     /// A planted bug.
     var isDeaf = false
     fileprivate var effects = PieceQueue()
     /// Bytes that have come since the last part.
     fileprivate var newByteCount = 0
-    /// The keys of `APPEND`, if effects are repeated.
-    fileprivate var appended: Set<[UInt8]> = []
 
     var byteCount: Int { effects.byteCount }
     fileprivate var isOutrun: Bool { byteCount > limits.outrun }
@@ -105,12 +97,6 @@ extension EmbeddedKeyspace {
             if !stream.isEmpty { stream.withUnsafeBytes { deliver($0) } }
         }
     }
-
-    /// Whether the cluster has feature level 5. Without it, clients can write strings only, with
-    /// the commands that older binaries know, and copies have their formats.
-    package func setAllowsAllTypes(_ allows: Bool) {
-        forEachPartition { $0.setAllowsAllTypes(allows) }
-    }
 }
 
 extension StorePartition {
@@ -130,22 +116,19 @@ extension StorePartition {
             (cursor.snapshot, cursor.hasBegun) = (nil, false)
             guard keyCount(in: slot) > 0 else { return cursor.isAtEnd = true }
             cursor.snapshot = snapshot(of: slot, as: .commands, byteLimit: byteLimit)
-            cursor.snapshot?.catchUp = CatchUp(
-                isRepeated: withGeneration && !allowsAllTypes, limits: catchUpLimits(of: slot))
+            cursor.snapshot?.catchUp = CatchUp(limits: catchUpLimits(of: slot))
         }
         guard let snapshot = cursor.snapshot else { return }
         let pieces = nextPieces(of: snapshot)
         cursor.isAtEnd = snapshot.isAtEnd && snapshot.catchUp?.effects.isEmpty != false
         if Mutant.catchUpCut.isPlanted { cursor.isAtEnd = snapshot.isAtEnd }
-        let hasMarks = withGeneration && snapshot.catchUp?.isRepeated == false
-        let isMarked = hasMarks && (cursor.hasBegun || !cursor.isAtEnd)
+        let isMarked = withGeneration && (cursor.hasBegun || !cursor.isAtEnd)
         for piece in pieces where isMarked || !piece.isEmpty {
             stream.addUnit(isMarked ? .copyPart : .commands, in: slot, piece)
         }
         cursor.hasBegun = true
         guard cursor.isAtEnd else { return }
         if isMarked { stream.addUnit(.copyEnd, in: slot, []) }
-        copyAgain(snapshot.catchUp?.appended ?? [], in: slot, into: &stream)
         end(snapshot)
         cursor.snapshot = nil
     }
@@ -172,19 +155,6 @@ extension StorePartition {
         stream.addUnit(.slotEmptied, in: slot, body ?? [])
     }
 
-    private mutating func copyAgain(
-        _ keys: Set<[UInt8]>, in slot: HashSlot, into stream: inout [UInt8]
-    ) {
-        for key in keys.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
-            let table = contents.tables[layout.place(of: slot)]
-            guard let entry = key.withUnsafeBytes({ table.find($0, hash: hash(of: $0))?.entry })
-            else { continue }
-            scratch.removeAll()
-            scratch.restore(entry, expiry: contents.expiries.when(entry))
-            stream.addUnit(.commands, in: slot, Array(scratch.bytes))
-        }
-    }
-
     /// Keeps effects on the slot for the copies that are running.
     ///
     /// - Parameter parts: Whole commands.
@@ -204,21 +174,6 @@ extension StorePartition {
                 end(snapshot, as: .outrun(byteCount: byteCount))
             }
         }
-    }
-
-    /// Called for each `APPEND`.
-    func noteAppend(to key: UnsafeRawBufferPointer, in slot: HashSlot) {
-        for snapshot in snapshots
-        where snapshot.slot == slot && snapshot.catchUp?.isRepeated == true {
-            snapshot.catchUp?.appended.insert(Array(key))
-        }
-    }
-
-    /// Copies in the older format cannot carry the new effects, so their slots begin again.
-    mutating func setAllowsAllTypes(_ allows: Bool) {
-        guard allows != allowsAllTypes else { return }
-        allowsAllTypes = allows
-        for snapshot in snapshots where snapshot.catchUp?.isRepeated == true { end(snapshot) }
     }
 }
 

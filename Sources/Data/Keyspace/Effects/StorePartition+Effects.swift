@@ -69,10 +69,6 @@ extension StorePartition {
             refuseWrite(into: &reply)
             return false
         }
-        if !allowsAllTypes, call.command.needsAllTypes {
-            Self.refuseBelowFeatureLevel(into: &reply)
-            return false
-        }
         if isSampled { sample(call) }
         if hasWaiters { beginSignalling(for: call) }
         events?.author = call.tracker.client
@@ -94,14 +90,6 @@ extension StorePartition {
 
     static func refuseWhileLoading(into reply: inout ReplyWriter) {
         reply.error("LOADING Redis is loading the dataset in memory")
-    }
-
-    static func refuseBelowFeatureLevel(into reply: inout ReplyWriter) {
-        reply.error(
-            """
-            ERR this command needs feature level 5; upgrade all nodes to 0.5.0 or later, \
-            then run 'emberctl upgrade'
-            """)
     }
 
     /// Hands the effects of the command over, with those of the waiters that it serves.
@@ -202,8 +190,6 @@ extension StorePartition {
     ) {
         if Mutant.partialSlotTakesEffects.isPlanted { partialSlot = nil }
         guard partialSlot != slot || isOfCopy else { return }
-        // The primary may hear of the feature level first.
-        if !allowsAllTypes, command.needsAllTypes { setAllowsAllTypes(true) }
         events?.isMuted =
             role != .replica || isOfCopy
             || keeping.records[layout.place(of: slot)].generation == SlotKeeping.arriving

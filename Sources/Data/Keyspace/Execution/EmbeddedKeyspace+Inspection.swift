@@ -17,19 +17,6 @@ extension EmbeddedKeyspace {
             return (entry.type, entry.length(now: now), entry.byteCount)
         }
     }
-
-    /// Visits every key, and holds a partition for one slot at a time.
-    package func hasOnlyStrings() -> Bool {
-        SlotSet.all.slots.allSatisfy { slot in
-            withPartition(of: slot) { partition in
-                var areStrings = true
-                partition.contents.tables[partition.layout.place(of: slot)].forEach {
-                    if $0.type != .string { areStrings = false }
-                }
-                return areStrings
-            }
-        }
-    }
 }
 
 extension Entry {

@@ -66,10 +66,6 @@ extension StorePartition {
         } catch {
             return refuse(error, into: &reply)
         }
-        if value.type != .string, !allowsAllTypes {
-            guard call.isEffect else { return Self.refuseBelowFeatureLevel(into: &reply) }
-            setAllowsAllTypes(true)
-        }
         // The new value has already expired, so the command only removes the old one.
         if time > 0, when <= call.time {
             if let entry = place.entry { delete(entry) }

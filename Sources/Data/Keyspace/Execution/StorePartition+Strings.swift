@@ -85,7 +85,6 @@ extension StorePartition {
         let value = call.arguments[2]
         guard fitsString((place.entry?.valueCount ?? 0) + value.count, into: &reply) else { return }
         let entry = appendValue(value, of: call.arguments[1], in: call.slot, at: place)
-        noteAppend(to: entry.key, in: call.slot)
         notify(.string, "append", entry.key)
         propagate(call)
         reply.integer(entry.valueCount)

@@ -48,8 +48,6 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     var partialSlot: HashSlot?
     /// Holds one command at a time.
     var scratch = ReplyWriter(capacity: 64)
-    /// See ``EmbeddedKeyspace/setAllowsAllTypes(_:)``.
-    var allowsAllTypes = true { didSet { isObserved = mustBeObserved } }
     /// Nil while the store has no sink.
     var effects: EffectOutput? { didSet { isObserved = mustBeObserved } }
     /// Nil while nobody wants keyspace notifications or tracks keys.
@@ -64,7 +62,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     /// Set while a write needs a replica in sync and there is none.
     var lacksReplicas = false { didSet { isObserved = mustBeObserved } }
     private var mustBeObserved: Bool {
-        effects != nil || role != .primary || lacksReplicas || !allowsAllTypes || hasWaiters
+        effects != nil || role != .primary || lacksReplicas || hasWaiters
             || isSampled || events != nil
     }
     /// Whether a command needs checks or effects beside its execution. Otherwise it costs one

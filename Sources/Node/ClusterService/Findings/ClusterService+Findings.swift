@@ -17,17 +17,10 @@ extension ClusterService {
         let answers = zip(others, await reports(of: others.map(\.address))).compactMap {
             $1?.node == $0.id ? $1 : nil
         }
-        var levels: [NodeID: Int] = [:]
-        if answers.count < others.count, view.state.featureLevel < .fourth,
-            case .levels(let survey)? = try? await control.call(.surveyLevels)
-        {
-            for member in survey.members { levels[member.node] = member.level }
-        }
         var rules = rules(for: view)
         var own = ownReport(release: release)
         own.wallTime = rules.wallTime
         rules.answers = answers + [ReportAnswer(node: view.selfID, report: own, clockOffset: 0...0)]
-        rules.levels = levels
         return published.findings.date(rules.all, hasReports: true, at: rules.wallTime)
     }
 

@@ -120,13 +120,7 @@ extension FindingRules {
     }
 
     var mixedVersions: [Finding] {
-        // A release that sends no report is known by its feature level.
-        let older = FeatureLevel.all.filter { $0 < .fourth }
-        var releases = (answers ?? []).map { (node: $0.node, release: $0.report.release) }
-        for (node, number) in levels {
-            guard let level = older.first(where: { $0.number == number }) else { continue }
-            releases.append((node, level.release))
-        }
+        let releases = (answers ?? []).map { (node: $0.node, release: $0.report.release) }
         let groups = Dictionary(grouping: releases.filter { !$0.release.isEmpty }, by: \.release)
         guard groups.count > 1 else { return [] }
         let parts = groups.sorted { $0.key < $1.key }.map { release, members in
@@ -150,8 +144,7 @@ extension FindingRules {
         return [
             Finding(
                 .reportsMissing, of: cluster, "no report has come in time from \(names(silent))",
-                remedy: "ask these nodes themselves; releases before "
-                    + "\(FeatureLevel.fourth.release) send none",
+                remedy: "ask these nodes themselves",
                 [.request(method: "GET", path: "/readyz?verbose", to: first)])
         ]
     }

@@ -16,8 +16,6 @@ package struct FindingRules: Sendable {
     let instant: Instant?
     /// The reports of the members, this node's included. Nil if they were not asked.
     package var answers: [ReportAnswer]?
-    /// The highest feature level of the members that sent no report, as far as it is known.
-    package var levels: [NodeID: Int] = [:]
 
     /// A move of one slot by hand takes less time, in milliseconds.
     private static let openSlotGrace: Int64 = 600_000

@@ -64,9 +64,7 @@ extension ClusterService {
 
     /// The table with every change that was committed before the call.
     func currentFunctions() async throws(ClusterError) -> FunctionTable {
-        let state = try await stableState()
-        guard state.featureLevel >= .sixth else { throw .needs(.sixth) }
-        return state.functions
+        try await stableState().functions
     }
 
     /// A source that the table has already is not compiled again.

@@ -48,14 +48,17 @@ package struct NodeStore<Files: NodeFiles> {
     /// The place stays that of the last process that was certainly the only one of the node.
     ///
     /// - Parameter highest: The highest feature level that this version knows.
-    /// - Throws: ``LogError/unknownLevel(_:)`` when the node's cluster is above it.
+    /// - Throws: ``LogError/unknownLevel(_:)`` when the node's cluster is above it, or below
+    ///   ``FeatureLevel/oldest``. The directory stays as it is then.
     package static func identify(
         on files: Files, at place: BootPlace, knowing highest: FeatureLevel,
         using generator: inout some RandomNumberGenerator
     ) throws(LogError) -> StoredIdentity {
         let found = try storedIdentity(on: files)
         if found == nil { try requireNoLog(on: files) }
-        if let found, found.level > highest { throw .unknownLevel(found.level) }
+        if let level = found?.level, !(FeatureLevel.oldest...highest).contains(level) {
+            throw .unknownLevel(level)
+        }
         var stored =
             found
             ?? StoredIdentity(
@@ -72,12 +75,11 @@ package struct NodeStore<Files: NodeFiles> {
         try AtomicFile("identity", on: files.root, version: 2, oldestVersion: 1).read()
     }
 
-    /// Above the first feature level the file has version 2, so that the first versions refuse it
-    /// by name.
+    /// The file has version 2 if it names a level.
     private static func write(
         _ stored: StoredIdentity, on files: Files
     ) throws(LogError) {
-        let version: UInt32 = stored.level > .first ? 2 : 1
+        let version: UInt32 = stored.level == nil ? 1 : 2
         try AtomicFile("identity", on: files.root, version: version).write(stored)
     }
 
@@ -121,6 +123,7 @@ package struct NodeStore<Files: NodeFiles> {
             throw LogError(error)
         }
         var (log, recovered) = try Log.open(on: directory, settings: files.logSettings)
+        if recovered.beginsUnnamed { throw .unknownLevel(.unnamed) }
         let begun = try Mark.begun.generation(on: files)
         let distrusted = try Mark.distrusted.generation(on: files)
         recovered.isLost =
@@ -217,6 +220,16 @@ package struct NodeStore<Files: NodeFiles> {
 }
 
 extension RecoveredLog<ClusterCommand> {
+    /// Whether the state would begin at ``FeatureLevel/unnamed``. Entries had other results there,
+    /// so this version would arrive at another state than the members that have applied them.
+    fileprivate var beginsUnnamed: Bool {
+        if let format = snapshot?.bytes.first { return format < ClusterState.format }
+        return entries.contains { entry in
+            guard case .command(let command) = entry.payload else { return false }
+            return if case .form = command.action { true } else { false }
+        }
+    }
+
     /// The state that the engine starts from. Even a founder knows no voter, not itself, when its
     /// log is lost: others may have followed it.
     package func state(of identity: NodeIdentity) -> RecoveredState<ClusterCommand> {

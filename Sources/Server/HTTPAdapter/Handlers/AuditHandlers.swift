@@ -16,7 +16,7 @@ extension ControlHandlers {
         let kind = try query.choice("kind", of: AuditRecordDocument.Kind.self)
         let (user, subject) = (try query.text("user"), try query.text("subject"))
         let last = try query.integer("after_id", in: 0...UInt64(Int64.max)) ?? 0
-        let records = try value(of: service.auditRecords(in: reading.view)).filter { record in
+        let records = service.auditRecords(in: reading.view).filter { record in
             record.id > last && kind.admits(record.kind.name) && user.admits(record.user)
                 && record.subject.hasPrefix(subject ?? "")
         }

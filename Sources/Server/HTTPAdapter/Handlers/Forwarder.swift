@@ -78,7 +78,6 @@ final class Forwarder: Sendable {
         case .notReached(let failure):
             throw Problem(needing: node, "cannot be reached: \(failure.explanation(of: bus))")
         case .silent: throw Problem(needing: node, "does not answer at \(bus)")
-        case .olderRelease: throw Problem(needingNewer: node)
         }
     }
 
@@ -124,17 +123,10 @@ extension Problem {
     /// Only this node has the answer.
     ///
     /// - Parameter trouble: A clause about the node, without its subject.
-    init(needing node: NodeID, _ trouble: String, blocker: BlockerCode = .nodeUnreachable) {
+    init(needing node: NodeID, _ trouble: String) {
         self.init(.nodeUnreachable, "Only node \(node) has the answer, and it \(trouble).")
-        block(blocker, "node:\(node)", "it \(trouble)")
+        block(.nodeUnreachable, "node:\(node)", "it \(trouble)")
         retryAfter = .seconds(1)
-    }
-
-    fileprivate init(needingNewer node: NodeID) {
-        self.init(
-            needing: node,
-            "runs an older release that cannot send it over the bus; repeat this after its upgrade",
-            blocker: .olderRelease)
     }
 }
 

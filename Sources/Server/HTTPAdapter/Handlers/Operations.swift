@@ -45,8 +45,6 @@ extension ControlHandlers {
 }
 
 extension Job {
-    /// Below feature level 4 the log has no purposes. A drain or a rebalance is then called what it
-    /// is made of.
     var kindName: OperationKind {
         switch purpose {
         case .drain: return .drain

@@ -109,7 +109,7 @@ extension ChangePlan.Warning {
         case .waits(let reason): reason
         case .roomUnknown(let shard):
             "it is not known whether the keys fit into the memory of shard \(shard.short): a "
-                + "primary has not answered, or runs an older version"
+                + "primary has not answered"
         case .movesInPart(let shard):
             "the operation would fail when the memory of shard \(shard.short) is used up; the "
                 + "slots that have moved until then stay there"

@@ -47,7 +47,7 @@ extension ControlHandlers {
         guard let primary = silent.first else { return slots }
         throw Problem(
             needing: primary,
-            "does not answer, or runs an older release; with ?node_id= another node gives the "
+            "does not answer; with ?node_id= another node gives the "
                 + "slots of its shard"
         ).at(service.view)
     }

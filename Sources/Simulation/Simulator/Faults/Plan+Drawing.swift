@@ -338,7 +338,7 @@ extension Plan {
     mutating func addVersions(_ random: inout SplitMix64) {
         startsOld = true
         settings.levelDelay = .milliseconds(400 + random.below(1_600))
-        let (old, new) = (FeatureLevel.first.number, FeatureLevel.highest.number)
+        let (old, new) = (FeatureLevel.oldest.number, FeatureLevel.highest.number)
         let last = random.below(nodeCount)
         var faults: [Fault] = []
         func install(_ node: Int, _ level: Int, at milliseconds: Int) {

@@ -19,7 +19,7 @@ package struct Plan: Sendable {
     package var spreadsSlots = false
     /// The last node announces the address of the first; see ``Fault/Action/misdirect(_:)``.
     package var hasSecondCoordinator = false
-    /// Every node begins with a binary that knows the first feature level alone.
+    /// Every node begins with a binary that knows the oldest feature level alone.
     package var startsOld = false
     package var settings = EngineSettings()
     /// Whether each process draws the settings that an operator can give a node.

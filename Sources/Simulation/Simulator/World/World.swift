@@ -167,7 +167,7 @@ package final class World: @unchecked Sendable {
             let node = SimNode(
                 index: index, address: address, clock: clock,
                 random: streams.stream("node \(index)"))
-            if plan.startsOld { node.highestLevel = .first }
+            if plan.startsOld { node.highestLevel = .oldest }
             node.settingsRandom = streams.stream("settings of node \(index)")
             nodes.append(node)
             nodeOfPort[address.busPort] = index

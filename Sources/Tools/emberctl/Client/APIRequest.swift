@@ -95,7 +95,7 @@ struct APIResponse: Sendable {
         } catch {
             throw CommandError(
                 "the reply of \(endpoint) cannot be read: \(error)",
-                hint: "check that this is the HTTP port of an ember-node of 0.4.0 or later")
+                hint: "check that this is the HTTP port of an ember-node")
         }
     }
 }

@@ -39,10 +39,9 @@ struct FailoverCommand: ParsableCommand {
                     + "\(node.address)'")
         }
         let successor = try self.successor(in: shard, client)
-        let level = try client.get("/v1/cluster", as: ClusterDocument.self).feature_level
         let body = FailoverRequestDocument(
             shard_id: shard.id, mode: mode.rawValue, target_node_id: successor,
-            expected_primary_id: level >= 4 ? shard.primary_id : nil)
+            expected_primary_id: shard.primary_id)
         var failover = Change(try APIRequest("POST", "/v1/failovers", json: body))
         failover.describe = { _, topology in
             let next = successor.map(topology.name(ofNode:)) ?? "the replica with the most data"

@@ -261,8 +261,7 @@ extension OperationDocument {
     static let importCutOverStep: StyledText =
         "cut over: hold the source's writers back for ten minutes, and take their last changes"
 
-    /// Such a request does the same however often it is sent. It has no idempotency key, because
-    /// a cluster below feature level 4 would refuse one.
+    /// Such a request does the same however often it is sent. So it needs no idempotency key.
     func action(_ action: String, in collection: String = "operations") -> APIRequest {
         var request = APIRequest("POST", "/v1/\(collection)/\(id)/\(action)")
         request.needsKey = false

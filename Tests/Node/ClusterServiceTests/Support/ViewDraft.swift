@@ -51,7 +51,6 @@ struct ViewDraft {
     /// Node 3 replicates node 1, and has not synchronised yet.
     static let replicated = {
         var draft = ViewDraft.three
-        draft.apply(.raiseLevel(.second, seen: draft.applied))
         let freed = draft.state.slots(servedBy: node(3))
         draft.apply(.unassignSlots(freed, from: nil))
         draft.apply(.releaseSlots(shard(3), upTo: draft.applied))

@@ -8,7 +8,6 @@ extension StubCluster {
     /// the secret. `default` stays as it is.
     func addUsers() {
         published.access.configure(hasClusterSecret: true)
-        apply(.raiseLevel(.fourth, seen: 6))
         for role in [nil] + AccessRole.allCases {
             var user = User(name: role?.name ?? "none")
             (user.isEnabled, user.role) = (true, role)

@@ -44,13 +44,11 @@ extension Exchanges {
     }
 
     private static func addLibrary(to cluster: StubCluster) {
-        cluster.apply(.raiseLevel(.sixth, seen: 1_000))
         cluster.apply(loading("queue", with: "push"))
     }
 
     private static var restoreFunctions: Request {
         var state = StubCluster.initialState
-        _ = state.apply(.raiseLevel(.sixth, seen: 1_000), at: 7)
         _ = state.apply(loading("saved", with: "peek"), at: 8)
         let snapshot = SnapshotDocument(ClusterBackup(state))
         return .post(

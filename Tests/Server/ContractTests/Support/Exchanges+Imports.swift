@@ -37,7 +37,6 @@ extension Exchanges {
 
     /// Every slot has an owner.
     @Sendable static func prepare(_ cluster: StubCluster) {
-        cluster.apply(.raiseLevel(.second, seen: 6))
         cluster.apply(.releaseSlots(StubCluster.shardIDs[2], upTo: 6))
         cluster.apply(.assignSlots([StubCluster.assignment(3, 16_000, 16_383)]))
     }

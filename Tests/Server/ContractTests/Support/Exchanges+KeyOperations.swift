@@ -34,7 +34,6 @@ extension Exchanges {
     }()
 
     @Sendable static func allowKeyJobs(_ cluster: StubCluster) {
-        cluster.apply(.raiseLevel(.sixth, seen: 6))
         cluster.follow { $0.holdsJobs = true }
     }
 

@@ -20,13 +20,12 @@ extension Exchanges {
                 .post(
                     "/v1/migrations",
                     "{\"slots\":[\"0-9\"],\"target_shard_id\":\"\(otherShard)\"}",
-                    ["If-Match": "\"3\""]), setUp: raiseLevel),
+                    ["If-Match": "\"3\""])),
             Exchange(
-                "startRebalance", 412, .post("/v1/rebalances", "{}", ["If-Match": "\"3\""]),
-                setUp: raiseLevel),
+                "startRebalance", 412, .post("/v1/rebalances", "{}", ["If-Match": "\"3\""])),
             Exchange(
                 "startRebalance", 200,
-                .post("/v1/rebalances?dry_run=true", "{\"strategy\":\"memory\"}"), setUp: raiseLevel
+                .post("/v1/rebalances?dry_run=true", "{\"strategy\":\"memory\"}")
             ),
             Exchange(
                 "listOperationSlots", 200, .get("/v1/operations/\(job)/slots"), setUp: migrate),
@@ -65,12 +64,11 @@ extension Exchanges {
     ) -> [Exchange] {
         [
             Exchange(operation, 202, .post(path, body)) {
-                raiseLevel($0)
                 $0.follow { $0.holdsJobs = true }
             },
-            Exchange(operation, 200, .post(path + "?wait=10s", body), setUp: raiseLevel),
-            Exchange(operation, 200, .post(path + "?dry_run=true", body), setUp: raiseLevel),
-            Exchange(operation, 404, missing, setUp: raiseLevel),
+            Exchange(operation, 200, .post(path + "?wait=10s", body)),
+            Exchange(operation, 200, .post(path + "?dry_run=true", body)),
+            Exchange(operation, 404, missing),
             Exchange(operation, 409, .post(path, body)) {
                 $0.follow { $0.refusal = .conflictingJob(job) }
             },
@@ -78,10 +76,6 @@ extension Exchanges {
                 $0.follow { $0.refusal = .idempotencyKeyReused("k") }
             },
         ]
-    }
-
-    @Sendable private static func raiseLevel(_ cluster: StubCluster) {
-        cluster.apply(.raiseLevel(.second, seen: 6))
     }
 
     /// The job runs for ever.
@@ -96,14 +90,12 @@ extension Exchanges {
     /// A migration with this purpose is under way.
     private static func serving(_ purpose: Job.Purpose) -> @Sendable (StubCluster) -> Void {
         { cluster in
-            cluster.apply(.raiseLevel(.fourth, seen: 6))
             start(.migration(MigrationPlan([])), for: purpose, cluster)
         }
     }
 
     /// A migration is under way.
     @Sendable private static func migrate(_ cluster: StubCluster) {
-        raiseLevel(cluster)
         let move = SlotMove(
             SlotSet([StubCluster.range(0, 9)]), from: StubCluster.shardIDs[0],
             to: StubCluster.shardIDs[1])

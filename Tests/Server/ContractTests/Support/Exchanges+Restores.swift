@@ -24,7 +24,6 @@ extension Exchanges {
     /// An upload of 10 bytes and 100 keys runs at the node with this position.
     static func startUpload(in cluster: StubCluster, at position: Int = 0, merges: Bool = false) {
         prepare(cluster)
-        cluster.apply(.raiseLevel(.fourth, seen: 1_000))
         cluster.follow { $0.holdsJobs = true }
         let order = ImportOrder(
             from: .upload(ImportUpload(name: "monday", byteCount: 10, keyCount: 100)),
@@ -41,7 +40,6 @@ extension Exchanges {
         _ users: [User], _ tokens: [Token] = [], wasClosed: Bool = false
     ) -> Request {
         var state = StubCluster.initialState
-        _ = state.apply(.raiseLevel(.fourth, seen: 1_000), at: 7)
         _ = state.apply(.changeAccess(.restore(users, tokens)), at: 8)
         let snapshot = SnapshotDocument(ClusterBackup(state))
         return .post(

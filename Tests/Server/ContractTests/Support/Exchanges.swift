@@ -87,7 +87,6 @@ enum Exchanges {
     /// The fourth node comes back, and is a replica of the first.
     static func replicate(_ cluster: StubCluster) {
         cluster.publish { $0.reviving(StubCluster.nodeIDs[3]) }
-        cluster.apply(.raiseLevel(.second, seen: 6))
         cluster.apply(
             .replicate(StubCluster.nodeIDs[3], StubCluster.shardIDs[0], expecting: nil))
     }
@@ -190,10 +189,8 @@ enum Exchanges {
         let path = "/v1/cluster/pauses/failover"
         let end = RFC3339.string(milliseconds: StubCluster.created + 3_600_000)
         let pause = "{\"reason\":\"a new switch\",\"expires_at\":\"\(end)\"}"
-        let second: @Sendable (StubCluster) -> Void = { $0.apply(.raiseLevel(.second, seen: 6)) }
         let rule = #"{"zone":"rack-7","promotion_rule":"must_not"}"#
         let paused: @Sendable (StubCluster) -> Void = { cluster in
-            second(cluster)
             cluster.apply(
                 .automate(
                     .pause(
@@ -205,23 +202,22 @@ enum Exchanges {
             Exchange("listPauses", 200, .get("/v1/cluster/pauses"), setUp: paused),
             Exchange("getPause", 200, .get(path), setUp: paused),
             Exchange("getPause", 304, .get(path, ["If-None-Match": "*"]), setUp: paused),
-            Exchange("getPause", 404, .get(path), setUp: second),
+            Exchange("getPause", 404, .get(path)),
             Exchange(
-                "pauseAutomation", 412, .put(path, pause, ["If-Match": "\"3\""]), setUp: second),
+                "pauseAutomation", 412, .put(path, pause, ["If-Match": "\"3\""])),
             Exchange(
-                "resumeAutomation", 412, .delete(path, ["If-Match": "\"3\""]), setUp: second),
-            Exchange("pauseAutomation", 200, .put(path, pause), setUp: second),
-            Exchange("pauseAutomation", 200, .put(path + "?dry_run", pause), setUp: second),
+                "resumeAutomation", 412, .delete(path, ["If-Match": "\"3\""])),
+            Exchange("pauseAutomation", 200, .put(path, pause)),
+            Exchange("pauseAutomation", 200, .put(path + "?dry_run", pause)),
             Exchange("pauseAutomation", 404, .put("/v1/cluster/pauses/sleep", pause)),
-            Exchange("resumeAutomation", 204, .delete(path), setUp: second),
-            Exchange("resumeAutomation", 200, .delete(path + "?dry_run"), setUp: second),
+            Exchange("resumeAutomation", 204, .delete(path)),
+            Exchange("resumeAutomation", 200, .delete(path + "?dry_run")),
             Exchange("resumeAutomation", 404, .delete("/v1/cluster/pauses/sleep")),
-            Exchange("updateNode", 200, .patch("/v1/nodes/\(node)", rule), setUp: second),
-            Exchange("updateNode", 200, .patch("/v1/nodes/\(node)?dry_run", rule), setUp: second),
-            Exchange("updateNode", 404, .patch("/v1/nodes/\(unknown)", rule), setUp: second),
+            Exchange("updateNode", 200, .patch("/v1/nodes/\(node)", rule)),
+            Exchange("updateNode", 200, .patch("/v1/nodes/\(node)?dry_run", rule)),
+            Exchange("updateNode", 404, .patch("/v1/nodes/\(unknown)", rule)),
             Exchange(
-                "updateNode", 412, .patch("/v1/nodes/\(node)", rule, ["If-Match": "\"3\""]),
-                setUp: second),
+                "updateNode", 412, .patch("/v1/nodes/\(node)", rule, ["If-Match": "\"3\""])),
         ]
     }()
 
@@ -346,27 +342,17 @@ enum Exchanges {
             .put(
                 "/v1/nodes/\(node)/voting", #"{"voting":"auto"}"#,
                 ["If-Match": "\"3\""])),
-        Exchange("setReplication", 200, .put("/v1/nodes/\(emptyNode)/replication", primary)) {
-            $0.apply(.raiseLevel(.second, seen: 6))
-        },
+        Exchange("setReplication", 200, .put("/v1/nodes/\(emptyNode)/replication", primary)),
         Exchange(
             "setReplication", 200,
             .put("/v1/nodes/\(emptyNode)/replication?dry_run=true", primary)
-        ) {
-            $0.apply(.raiseLevel(.second, seen: 6))
-        },
-        Exchange("setReplication", 404, .put("/v1/nodes/\(unknown)/replication", primary)) {
-            $0.apply(.raiseLevel(.second, seen: 6))
-        },
+        ),
+        Exchange("setReplication", 404, .put("/v1/nodes/\(unknown)/replication", primary)),
         Exchange(
             "setReplication", 412,
             .put("/v1/nodes/\(emptyNode)/replication", primary, ["If-Match": "\"3\""])
-        ) {
-            $0.apply(.raiseLevel(.second, seen: 6))
-        },
-        Exchange("setReplication", 422, .put("/v1/nodes/\(servingNode)/replication", primary)) {
-            $0.apply(.raiseLevel(.second, seen: 6))
-        },
+        ),
+        Exchange("setReplication", 422, .put("/v1/nodes/\(servingNode)/replication", primary)),
         Exchange("transferLeadership", 200, .post("/v1/raft/transfer_leadership", "{}")),
         Exchange(
             "transferLeadership", 404,
@@ -382,33 +368,29 @@ enum Exchanges {
         Exchange("getNode", 304, .get("/v1/nodes/\(node)", ["If-None-Match": "*"])),
         Exchange("getNode", 404, .get("/v1/nodes/\(unknown)")),
         Exchange("getFeatureLevel", 200, .get("/v1/cluster/feature_level")),
-        Exchange("setFeatureLevel", 200, .put("/v1/cluster/feature_level", #"{"level":2}"#)),
+        Exchange("setFeatureLevel", 200, .put("/v1/cluster/feature_level", #"{"level":7}"#)),
         Exchange(
             "setFeatureLevel", 200,
-            .put("/v1/cluster/feature_level?dry_run=true", #"{"level":2}"#)),
-        Exchange("setFeatureLevel", 422, .put("/v1/cluster/feature_level", #"{"level":2}"#)) {
+            .put("/v1/cluster/feature_level?dry_run=true", #"{"level":7}"#)),
+        Exchange("setFeatureLevel", 422, .put("/v1/cluster/feature_level", #"{"level":7}"#)) {
             $0.follow { $0.refusal = .blocked([]) }
         },
         Exchange("getConfig", 200, .get("/v1/cluster/config")),
         Exchange("getConfig", 304, .get("/v1/cluster/config", ["If-None-Match": "*"])),
-        Exchange("updateConfig", 200, .patch("/v1/cluster/config", sync)) {
-            $0.apply(.raiseLevel(.second, seen: 6))
+        Exchange("updateConfig", 200, .patch("/v1/cluster/config", sync)),
+        Exchange("updateConfig", 200, .patch("/v1/cluster/config?dry_run=true", sync)),
+        Exchange("updateConfig", 422, .patch("/v1/cluster/config", sync)) {
+            $0.follow { $0.refusal = .needs(.highest) }
         },
-        Exchange("updateConfig", 200, .patch("/v1/cluster/config?dry_run=true", sync)) {
-            $0.apply(.raiseLevel(.second, seen: 6))
-        },
-        Exchange("updateConfig", 422, .patch("/v1/cluster/config", sync)),
         Exchange(
             "updateConfig", 412,
             .patch("/v1/cluster/config", sync, ["If-Match": "\"3\""])
-        ) {
-            $0.apply(.raiseLevel(.second, seen: 6))
-        },
+        ),
         Exchange("withdrawJoin", 204, .delete("/v1/cluster/join")) { cluster in
             var state = ClusterState(id: StubCluster.initialState.id)
             let address = StubCluster.address(0)
             _ = state.apply(
-                .found(founder: StubCluster.nodeIDs[0], address: address, at: .fourth), at: 1)
+                .found(founder: StubCluster.nodeIDs[0], address: address, at: .highest), at: 1)
             let target = ClusterID(high: 9, middle: 9, low: 9)
             _ = state.apply(.seal(ClusterSeal(target: target, contact: address, nonce: 1)), at: 2)
             cluster.publish { [state] _ in StubCluster.view(state) }

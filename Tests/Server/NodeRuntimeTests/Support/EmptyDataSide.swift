@@ -37,8 +37,6 @@ final class EmptyDataSide: DataSide {
             case .pause(let pause): state.control?.report(.paused(pause.id, .empty))
             case .barrier(let number) where state.barriers != nil: state.barriers?.append(number)
             case .barrier(let number): state.control?.report(.barrier(number))
-            case .checkKeys(let nonce):
-                state.control?.report(.keysChecked(after: nonce, hasOnlyStrings: true))
             default: break
             }
         }

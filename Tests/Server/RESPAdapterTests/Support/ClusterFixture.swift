@@ -24,12 +24,9 @@ struct ClusterFixture {
     var health: [NodeID: MemberHealth] = [second: .suspect, third: .dead]
     var nodes = [first, second, third]
     var hasReplica = true
-    /// Whether the replica is in sync. Nil: the cluster has the first feature level, which has no
-    /// in-sync sets.
-    var isInSync: Bool?
+    /// Whether the replica is in sync.
+    var isInSync = false
     var tls: [NodeID: TLSPorts] = [:]
-    /// Nil: as ``isInSync`` says.
-    var level: FeatureLevel?
     var tombstones: [NodeID] = []
     var jobs: [Job] = []
     var seal: ClusterSeal?
@@ -81,15 +78,14 @@ struct ClusterFixture {
             Shard(
                 id: Self.shard(id), primary: id,
                 replicas: hasReplica && id == Self.first ? [Self.replica] : [],
-                inSync: isInSync == true && id == Self.first
+                inSync: isInSync && id == Self.first
                     ? [Self.first, Self.replica].map { InSyncMember(node: $0, boot: Self.boot) }
                     : [],
                 configEpoch: position == 0 ? primarySince ?? 11 : UInt64(11 + position),
                 revision: 20)
         }
         var state = ClusterState(
-            id: ClusterID(high: 1, middle: 2, low: 3), revision: revision,
-            featureLevel: level ?? (isInSync == nil ? .first : .second), nodes: records,
+            id: ClusterID(high: 1, middle: 2, low: 3), revision: revision, nodes: records,
             shards: shards, slots: map, quarantine: [],
             tombstones: tombstones.map { Tombstone(id: $0, revision: 5) }, jobs: jobs, seal: seal)
         state.settings.parameters = parameters

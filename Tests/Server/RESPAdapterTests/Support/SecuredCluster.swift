@@ -17,11 +17,7 @@ final class SecuredCluster: Sendable {
 
     static let password = "s3cret-word"
 
-    static var lone: ClusterFixture {
-        var fixture = ClusterFixture.alone()
-        fixture.level = .fourth
-        return fixture
-    }
+    static var lone: ClusterFixture { .alone() }
 
     private let fixture: ClusterFixture
     private let log: Mutex<Log>

@@ -28,7 +28,10 @@ final class ScriptedControlPlane: ControlPlane {
     ) async throws(ClusterError) -> EngineAnswer {
         // The published view is always the newest.
         if call == .readIndex { return .readable(0) }
-        received.withLock { $0.append(call) }
+        // Scripts and tests look at the change, not at who has asked for it.
+        var call = call
+        if case .propose(.requested(_, let change)) = call { call = .propose(change) }
+        received.withLock { [call] in $0.append(call) }
         return try await script(call)
     }
 

@@ -70,7 +70,7 @@ extension StorePartition {
     /// The cached count is a part of the value, so only a store that could take a write now stores
     /// it. Others count each time.
     private func mayCacheCount(_ call: KeyspaceCall) -> Bool {
-        takesWrites && allowsAllTypes && !isExpiryPaused && call.diskByteLimit > 0
+        takesWrites && !isExpiryPaused && call.diskByteLimit > 0
             && openSlots[call.slot] == nil
     }
 

@@ -1,8 +1,75 @@
 import RESPCodec
 
 extension Command {
-    /// The commands of strings that came with feature level 5.
-    static let moreStrings = [
+    static let strings = [
+        Command(
+            "get", 2, [.readOnly, .fast], keys: [.at(1, [.readOnly, .access])],
+            [.read, .string, .fast]
+        ) { $0.get($1, into: &$2) },
+        Command(
+            "set", -3, [.write, .denyOOM],
+            keys: [
+                .at(
+                    1, [.readWrite, .access, .update, .variableFlags],
+                    notes: "RW and ACCESS due to the optional `GET` argument"
+                ).found { frame in
+                    let reads = (3..<frame.count).contains { equalsIgnoringCase(frame[$0], "get") }
+                    return (1..<2, reads ? [.access, .update] : .update)
+                }
+            ], [.write, .string, .slow], mayTakeLong: false
+        ) { $0.set($1, into: &$2) },
+        Command(
+            "mget", -2, [.readOnly, .fast], keys: [.at(1, through: -1, [.readOnly, .access])],
+            [.read, .string, .fast], tips: [.requestMultiShard]
+        ) { $0.mget($1, into: &$2) },
+        Command(
+            "mset", -3, [.write, .denyOOM],
+            keys: [.at(1, through: -1, step: 2, [.overwrite, .update])], [.write, .string, .slow],
+            tips: [.requestMultiShard, .responseAllSucceeded], mayTakeLong: false
+        ) { $0.mset($1, into: &$2) },
+        Command(
+            "getset", 3, [.write, .denyOOM, .fast], keys: [.at(1, [.readWrite, .access, .update])],
+            [.write, .string, .fast]
+        ) { $0.getset($1, into: &$2) },
+        Command(
+            "getdel", 2, [.write, .fast], keys: [.at(1, [.readWrite, .access, .delete])],
+            [.write, .string, .fast]
+        ) { $0.getdel($1, into: &$2) },
+        Command(
+            "setnx", 3, [.write, .denyOOM, .fast], keys: [.at(1, [.overwrite, .insert])],
+            [.write, .string, .fast]
+        ) { $0.setnx($1, into: &$2) },
+        Command(
+            "setex", 4, [.write, .denyOOM], keys: [.at(1, [.overwrite, .update])],
+            [.write, .string, .slow], mayTakeLong: false
+        ) { $0.setex($1, unit: .seconds, into: &$2) },
+        Command(
+            "psetex", 4, [.write, .denyOOM], keys: [.at(1, [.overwrite, .update])],
+            [.write, .string, .slow], mayTakeLong: false
+        ) { $0.setex($1, unit: .milliseconds, into: &$2) },
+        Command(
+            "append", 3, [.write, .denyOOM, .fast], keys: [.at(1, [.readWrite, .insert])],
+            [.write, .string, .fast], mayTakeLong: true
+        ) { $0.append($1, into: &$2) },
+        Command(
+            "strlen", 2, [.readOnly, .fast], keys: [.at(1, [.readOnly])], [.read, .string, .fast]
+        ) { $0.strlen($1, into: &$2) },
+        Command(
+            "incr", 2, [.write, .denyOOM, .fast], keys: [.at(1, [.readWrite, .access, .update])],
+            [.write, .string, .fast]
+        ) { $0.increment($1, by: 1, into: &$2) },
+        Command(
+            "decr", 2, [.write, .denyOOM, .fast], keys: [.at(1, [.readWrite, .access, .update])],
+            [.write, .string, .fast]
+        ) { $0.increment($1, by: -1, into: &$2) },
+        Command(
+            "incrby", 3, [.write, .denyOOM, .fast], keys: [.at(1, [.readWrite, .access, .update])],
+            [.write, .string, .fast]
+        ) { $0.incrby($1, into: &$2) },
+        Command(
+            "decrby", 3, [.write, .denyOOM, .fast], keys: [.at(1, [.readWrite, .access, .update])],
+            [.write, .string, .fast]
+        ) { $0.decrby($1, into: &$2) },
         Command(
             "getex", -2, [.write, .fast],
             keys: [
