@@ -1,24 +1,154 @@
-"""Three nodes are upgraded one by one, rolled back, and upgraded again, with leaders of either
-version. Each step commits a change and writes a key on every node. Every change of an earlier step
-must still be there on every node, and no node may refuse what another one says."""
+"""Three shards with a replica each are upgraded node by node, rolled back, and upgraded again, while
+clients write values of every type. Each step moves slots with keys, so entries, streams and copies
+pass between the versions in both directions. No acknowledged write may be lost, every replica must
+equal its primary, and no node may refuse what another one says."""
 
 import binascii
+import itertools
 import json
 import pathlib
 import re
+import socket
 import sys
 import tempfile
+import threading
+import time
 import urllib.error
 import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "Benchmarks"))
 
-from bench import Server, Trouble, ask, free_ports, wait_until  # noqa: E402
+from bench import Server, Trouble, free_ports, pipelines, wait_until  # noqa: E402
 
 SLOTS = 16_384
-# The feature level of the data types, and the highest one of the new version.
-TYPES_LEVEL, LEVEL = 5, 6
+OLD_LEVEL, NEW_LEVEL = 6, 7
 LIBRARY = "#!lua name=greeter\nredis.register_function('greet', function() return 'hello' end)"
+# Their slots are in all three shards.
+TAGS = "abcdef"
+# By type: the command that adds the number n to a key, and the one that reads the numbers.
+TYPES = {
+    "string": ("APPEND {key} {n},", "GET {key}"),
+    "hash": ("HSET {key} {n} x", "HKEYS {key}"),
+    "expiring-fields": ("HSETEX {key} EX 86400 FIELDS 1 {n} x", "HKEYS {key}"),
+    "list": ("RPUSH {key} {n}", "LRANGE {key} 0 -1"),
+    "set": ("SADD {key} {n}", "SMEMBERS {key}"),
+    "sorted-set": ("ZADD {key} {n} {n}", "ZRANGE {key} 0 -1"),
+    "geo": ("GEOADD {key} 13 52 {n}", "ZRANGE {key} 0 -1"),
+    "stream": ("XADD {key} * n {n}", "XRANGE {key} - +"),
+    "bitmap": ("SETBIT {key} {n} 1", "GET {key}"),
+    "hyperloglog": ("PFADD {key} {n}", "PFCOUNT {key}"),
+}
+
+
+def slot_of(tag):
+    return binascii.crc_hqx(tag.encode(), 0) % SLOTS
+
+
+class Refused(Exception):
+    """A node has answered with an error."""
+
+
+class Client:
+    """A small cluster client. It follows MOVED, and repeats nothing else."""
+
+    def __init__(self, ports):
+        self.ports = itertools.cycle(ports)
+        self.owners, self.streams = {}, {}
+
+    def call(self, tag, *words):
+        """Raises OSError or Refused."""
+        for _ in range(3):
+            port = self.owners.pop(tag, None) or next(self.ports)
+            try:
+                reply = self.ask(port, words)
+            except Refused as error:
+                if not str(error).startswith("MOVED"):
+                    raise
+                self.owners[tag] = int(str(error).rpartition(":")[2])
+                continue
+            self.owners[tag] = port
+            return reply
+        raise Refused("too many redirections")
+
+    def ask(self, port, words):
+        try:
+            if port not in self.streams:
+                with socket.create_connection(("127.0.0.1", port), timeout=20) as connection:
+                    self.streams[port] = connection.makefile("rwb")
+            stream = self.streams[port]
+            stream.write(next(pipelines([[word.encode() for word in words]])))
+            stream.flush()
+            return self.read(stream)
+        except OSError:
+            self.streams.pop(port, None)
+            raise
+
+    def read(self, stream):
+        line = stream.readline()
+        if not line.endswith(b"\r\n"):
+            raise OSError("the connection is closed")
+        kind, rest = line[:1], line[1:-2]
+        if kind == b"-":
+            raise Refused(rest.decode())
+        if kind == b"*":
+            return [self.read(stream) for _ in range(int(rest))]
+        if kind == b"$":
+            return stream.read(int(rest) + 2)[:-2] if int(rest) >= 0 else b""
+        return int(rest) if kind == b":" else rest
+
+
+class Load(threading.Thread):
+    """Adds rising numbers to a key of each type and tag, and keeps those that were acknowledged."""
+
+    def __init__(self, ports):
+        super().__init__(daemon=True)
+        self.ports = ports
+        self.acknowledged = {(kind, tag): [] for kind in TYPES for tag in TAGS}
+        self.failure_count = 0
+        self.is_over = False
+
+    def run(self):
+        client = Client(self.ports)
+        for number in range(1, 100_000):
+            for (kind, tag), numbers in self.acknowledged.items():
+                if self.is_over:
+                    return
+                try:
+                    client.call(tag, *self.command(kind, tag, 0, number))
+                    numbers.append(number)
+                except (OSError, Refused):
+                    self.failure_count += 1
+                    time.sleep(0.01)
+
+    @staticmethod
+    def command(kind, tag, which, number=0):
+        return TYPES[kind][which].format(key=f"{{{tag}}}{kind}", n=number).split()
+
+    def wait_for_progress(self, what):
+        counts = {key: len(numbers) for key, numbers in self.acknowledged.items()}
+        wait_until(
+            lambda: all(len(self.acknowledged[key]) > count for key, count in counts.items()),
+            f"{what}: some keys take no writes")
+
+    def check(self, what):
+        client = Client(self.ports)
+        for (kind, tag), numbers in self.acknowledged.items():
+            expected = set(numbers[:])
+            lost = self.lost(kind, expected, client.call(tag, *self.command(kind, tag, 1)))
+            if lost:
+                raise Trouble(f"{what}: {{{tag}}}{kind} has lost {sorted(lost)[:10]}")
+
+    @staticmethod
+    def lost(kind, expected, value):
+        if kind == "hyperloglog":
+            return set() if value >= 0.95 * len(expected) else expected
+        if kind == "bitmap":
+            return {n for n in expected if n // 8 >= len(value) or not value[n // 8] << n % 8 & 128}
+        if kind == "string":
+            value = value.split(b",")[:-1]
+        if kind == "stream":
+            value = [fields[1] for _, fields in value]
+        return expected - set(map(int, value))
 
 
 class Node:
@@ -49,173 +179,158 @@ class Node:
         except urllib.error.HTTPError as error:
             return error.code, json.loads(error.read() or b"{}")
 
-    def cluster(self):
-        status, document = self.call("GET", "/v1/cluster")
+    def get(self, path):
+        status, document = self.call("GET", path)
         if status != 200:
             raise OSError(document)  # It is starting.
         return document
 
     def identity(self):
-        document = self.cluster()
-        return document.get("node_id") or document["self_id"]  # Its name before 0.4.
+        return self.get("/v1/cluster")["node_id"]
+
+    def page(self, path):
+        with urllib.request.urlopen(f"http://127.0.0.1:{self.port + 1_000}{path}") as page:
+            return page.read()
 
     def refused_count(self):
-        with urllib.request.urlopen(f"http://127.0.0.1:{self.port + 1_000}/metrics") as page:
-            return int(re.search(rb"^ember_bus_refused_total (\d+)", page.read(), re.M)[1])
+        return int(re.search(rb"^ember_bus_refused_total (\d+)", self.page("/metrics"), re.M)[1])
+
+    def log(self):
+        return self.server.log.read_text(errors="replace")
 
 
 class Upgrade:
     def __init__(self, old, new, folder):
-        self.old, self.new, self.folder = old, new, folder
-        ports = free_ports(4)
-        self.nodes = [Node(f"n{i}", port, folder) for i, port in enumerate(ports[:3])]
-        self.stranger = Node("stranger", ports[3], folder)
-        self.freed = []
+        self.old, self.new = old, new
+        *ports, spare = free_ports(7)
+        self.nodes = [Node(f"n{i}", port, folder) for i, port in enumerate(ports)]
+        self.stranger = Node("stranger", spare, folder)
+        self.load = Load(ports)
+        self.tags = itertools.cycle(TAGS)
+
+    def run(self):
+        first, second, *others = self.nodes
+        self.form()
+        self.step("all nodes are old")
+        self.lead(first)
+        self.install(self.new, second)
+        self.step("one is new, the leader is old")
+        self.lead(second)
+        self.promote(second)
+        self.step("one is new, leads, and is a primary")
+        self.install(self.old, second)
+        self.step("the new one is rolled back")
+        for node in (second, *others):
+            self.install(self.new, node)
+            self.step(f"{node.name} is new")
+        self.hold_back(second)
+        self.install(self.new, first)
+        self.step("all nodes are new")
+        self.raise_level()
+        self.step(f"the feature level has risen to {NEW_LEVEL}")
+        self.install(self.new, *self.nodes)
+        self.step("all nodes have restarted")
+        if Client([first.port]).call("", "FCALL", "greet", "0") != b"hello":
+            raise Trouble("the function is gone")
+        self.load.is_over = True
+        self.refuse_old(first)
+
+    def form(self):
+        for node in self.nodes:
+            node.start(self.old)
+        for node in self.nodes:
+            wait_until(lambda: node.get("/v1/cluster")["leader_id"], f"{node.name} does not start")
+        manifest = {
+            "nodes": [{"address": f"127.0.0.1:{node.port}"} for node in self.nodes],
+            "replicas_per_shard": 1}
+        self.operate("/v1/cluster/bootstrap", manifest)
+        self.wait_until_ready("the cluster is formed")
+        Client([self.nodes[0].port]).call("", "FUNCTION", "LOAD", LIBRARY)
+        self.load.start()
+
+    def install(self, program, *nodes):
+        for node in nodes:
+            node.start(program)
+            self.wait_until_ready(f"{node.name} has restarted")
 
     def step(self, what):
-        """Waits until all agree, then changes and writes something."""
+        """Moves a slot with keys, and then checks all keys."""
         print(f"- {what}", flush=True)
-        wait_until(self.agree, f"{what}: the nodes do not agree")
-        # Joining nodes, and nodes that have just been away, are refused some messages.
+        # Nodes that have just been away are refused some messages.
         refused = {node: node.refused_count() for node in self.nodes}
-        slot = 100 + len(self.freed)
-        owner = next(n for n in self.nodes if self.owns(n, slot))
-        reply = ask(owner.port, "CLUSTER", "DELSLOTS", str(slot))
-        if not reply.startswith(b"+OK"):
-            raise Trouble(f"{what}: {reply}")
-        self.freed.append(slot)
-        wait_until(self.agree, f"{what}: slot {slot} is not free everywhere")
-        for node in self.nodes:
-            wait_until(lambda: self.serves(node), f"{what}: {node.name} takes no writes")
+        self.load.wait_for_progress(what)
+        asked, slot = self.nodes[0], slot_of(next(self.tags))
+        shards = [shard["id"] for shard in asked.get("/v1/shards")["shards"]]
+        target = shards[shards.index(asked.get(f"/v1/slots/{slot}")["shard_id"]) - 1]
+        self.operate("/v1/migrations", {"slots": [str(slot)], "target_shard_id": target})
+        self.wait_until_ready(what)
+        self.load.wait_for_progress(what)
+        self.load.check(what)
+        for shard in shards:
+            _, comparison = asked.call("POST", f"/v1/shards/{shard}/verify")
+            if not comparison.get("is_equal"):
+                raise Trouble(f"{what}: a replica differs from its primary: {comparison}")
         for node in self.nodes:
             if count := node.refused_count() - refused[node]:
                 raise Trouble(f"{what}: {node.name} has refused {count} messages")
-            if "another topology" in node.server.log.read_text(errors="replace"):
+            if "another topology" in node.log():
                 raise Trouble(f"{what}: {node.name} and others see different topologies")
 
-    def owns(self, node, slot):
-        owner = node.call("GET", f"/v1/slots/{slot}")[1]
-        return owner.get("primary_id", owner.get("node_id")) == node.identity()
+    def operate(self, path, body):
+        _, operation = self.nodes[0].call("POST", f"{path}?wait=60s", body)
+        if operation.get("state") != "succeeded":
+            raise Trouble(f"{path} has not succeeded: {operation}")
 
-    def agree(self):
-        seen = [node.cluster() for node in self.nodes]
-        return all(
-            view["leader_id"] and view["nodes"]["alive"] == 3 and not view["is_stale"]
-            and view["slots_assigned"] == SLOTS - len(self.freed)
-            and view["revision"] == seen[0]["revision"] for view in seen)
-
-    def serves(self, node):
-        """One of a thousand keys is in a slot of this node."""
-        return any(ask(node.port, "SET", f"key{i}", "1").startswith(b"+OK") for i in range(1_000))
+    def wait_until_ready(self, what):
+        def are_ready():
+            seen = [node.get("/v1/cluster") for node in self.nodes if node.page("/readyz")]
+            return all(
+                view["nodes"]["alive"] == len(self.nodes) and view["slots_assigned"] == SLOTS
+                and view["revision"] == seen[0]["revision"] for view in seen)
+        wait_until(are_ready, f"{what}: the nodes are not ready", seconds=60)
 
     def lead(self, node):
         identity = node.identity()
         def leads():
-            status, _ = node.call(
-                "POST", "/v1/raft/transfer_leadership", {"target_node_id": identity})
-            if status == 404:  # A release before 0.4.
-                node.call("POST", "/v1/raft/leader_transfers", {"target_id": identity})
-            return node.cluster()["leader_id"] == identity
-        wait_until(leads, f"{node.name} does not lead")
+            node.call("PUT", f"/v1/nodes/{identity}/voting", {"voting": "voter"})
+            node.call("POST", "/v1/raft/transfer_leadership", {"target_node_id": identity})
+            return node.get("/v1/cluster")["leader_id"] == identity
+        wait_until(leads, f"{node.name} does not lead", seconds=60)
 
-    def run(self):
-        first, second, third = self.nodes
-        for node in self.nodes:
-            node.start(self.old)
-        targets = [{"address": f"127.0.0.1:{node.port}"} for node in self.nodes]
-        wait_until(lambda: first.cluster()["node_count"] == 1, "the first node does not start")
-        wait_until(
-            lambda: first.call("POST", "/v1/cluster/bootstrap?wait=30s", {"nodes": targets})[0]
-            < 300, "no cluster is formed")
-        self.step("all nodes are old")
-        self.lead(first)
-        second.start(self.new)
-        self.step("one is new, the leader is old")
-        self.lead(second)
-        self.step("one is new, and leads")
-        second.start(self.old)
-        self.step("the new one is rolled back")
-        for node in (second, third):
-            node.start(self.new)
-            self.step(f"{node.name} is new")
-        self.hold_back(second)
-        first.start(self.new)
-        self.step("all nodes are new")
-        if f"feature level {TYPES_LEVEL}".encode() not in (reply := self.write_hash()):
-            raise Trouble(f"a hash is not refused below its level: {reply}")
-        self.refuse_hash()
-        self.raise_level(TYPES_LEVEL)
-        wait_until(lambda: self.write_hash().startswith(b":"), "no hash is taken")
-        if f"feature level {LEVEL}".encode() not in (reply := self.load_library()):
-            raise Trouble(f"a library is not refused below its level: {reply}")
-        self.raise_level(LEVEL)
-        wait_until(lambda: b"greeter" in self.load_library(), "no library is taken")
-        first.start(self.new)
-        self.step("a node has restarted above the first level")
-        wait_until(lambda: self.write_hash() == b":0\r\n", "the hash is gone after a restart")
-        wait_until(lambda: b"hello" in ask(first.port, "FCALL", "greet", "0"),
-                   "the function is gone after a restart")
-        self.refuse_old(first)
-
-    def raise_level(self, level):
-        status, reply = self.nodes[1].call("PUT", "/v1/cluster/feature_level", {"level": level})
-        if status != 200 or reply["level"] != level:
-            raise Trouble(f"the level does not rise: {reply}")
-        self.step(f"the feature level has risen to {level}")
-
-    def load_library(self):
-        return ask(self.nodes[1].port, "FUNCTION", "LOAD", json.dumps(LIBRARY))
-
-    def write_hash(self):
-        """The reply of the first node, to a key of its slots."""
-        replies = (ask(self.nodes[0].port, "HSET", f"hash{i}", "a", "1") for i in range(1_000))
-        return next(reply for reply in replies if not reply.startswith(b"-MOVED"))
-
-    def refuse_hash(self):
-        print("- a new node with a hash is refused", flush=True)
-        node = Node("with-hash", self.stranger.port, self.folder)
-        try:
-            node.start(self.new)
-            # The first step has taken slot 100 from the cluster.
-            wait_until(
-                lambda: ask(node.port, "CLUSTER", "ADDSLOTS", "100").startswith(b"+OK"),
-                "the new node takes no slot")
-            key = next(
-                f"k{i}" for i in range(10**6) if binascii.crc_hqx(b"k%d" % i, 0) % SLOTS == 100)
-            wait_until(
-                lambda: ask(node.port, "HSET", key, "a", "1").startswith(b":"),
-                "the new node takes no hash")
-            target = {"address": f"127.0.0.1:{node.port}"}
-            _, job = self.nodes[1].call("POST", "/v1/nodes?wait=30s", target)
-            if "keys other than strings" not in json.dumps(job):
-                raise Trouble(f"a node with a hash was not refused: {job}")
-        finally:
-            node.stop()
+    def promote(self, node):
+        own = node.get("/v1/nodes/self")
+        if own["role"] != "primary":
+            self.operate("/v1/failovers", {"shard_id": own["shard_id"]})
 
     def hold_back(self, node):
         """The old node is named, and the level stays."""
-        identity = self.nodes[0].identity()
-        _, plan = node.call("PUT", "/v1/cluster/feature_level?dry_run=true", {"level": LEVEL})
-        status, _ = node.call("PUT", "/v1/cluster/feature_level", {"level": LEVEL})
+        path, body = "/v1/cluster/feature_level", {"level": NEW_LEVEL}
+        _, plan = node.call("PUT", path + "?dry_run=true", body)
+        status, _ = node.call("PUT", path, body)
         subjects = [blocker["subject"] for blocker in plan["blockers"]]
-        if subjects != [f"node:{identity}"] or status != 422:
+        if subjects != [f"node:{self.nodes[0].identity()}"] or status != 422:
             raise Trouble(f"the old node does not hold the level back: {plan}, {status}")
 
+    def raise_level(self):
+        node, path = self.nodes[1], "/v1/cluster/feature_level"
+        if (level := node.get(path)["level"]) != OLD_LEVEL:
+            raise Trouble(f"the level is {level} before it is raised")
+        status, reply = node.call("PUT", path, {"level": NEW_LEVEL})
+        if status != 200 or reply["level"] != NEW_LEVEL:
+            raise Trouble(f"the level does not rise: {reply}")
+
     def refuse_old(self, node):
-        print("- an old version is refused", flush=True)
+        print("- the old version is refused", flush=True)
         self.stranger.start(self.old)
-        wait_until(lambda: self.stranger.cluster()["node_count"] == 1, "the stranger has not started")
+        wait_until(lambda: self.stranger.get("/v1/cluster")["leader_id"], "no stranger starts")
         target = {"address": f"127.0.0.1:{self.stranger.port}"}
         _, job = self.nodes[1].call("POST", "/v1/nodes?wait=10s", target)
-        # Versions of the first level cannot read how a cluster of level 5 introduces itself.
-        if not re.search(f"feature level {LEVEL}|ends the connection", json.dumps(job)):
+        if f"feature level {NEW_LEVEL}" not in json.dumps(job):
             raise Trouble(f"an old node was not refused: {job}")
         node.start(self.old)
         node.server.process.wait(timeout=20)
-        said = node.server.log.read_text(errors="replace")
-        # Versions of the first level do not know the names of later ones.
-        if not re.search(r"start (the version that wrote it|ember-node \S+ or later)", said):
-            raise Trouble(f"the old version does not say why it cannot start: {said[-500:]}")
+        if not re.search(r"start ember-node \S+ or later", node.log()):
+            raise Trouble(f"the old version does not say why it cannot start: {node.log()[-500:]}")
 
 
 def main():
@@ -223,14 +338,15 @@ def main():
         upgrade = Upgrade(*sys.argv[1:3], pathlib.Path(folder))
         try:
             upgrade.run()
-            print("nothing was lost")
-        except Trouble as trouble:
+            count = sum(map(len, upgrade.load.acknowledged.values()))
+            print(f"none of {count} writes was lost; {upgrade.load.failure_count} had failed")
+        except (Trouble, Refused, OSError) as trouble:
             for node in upgrade.nodes:
                 if node.server:
-                    log = node.server.log.read_text(errors="replace")
-                    print(f"--- {node.name}\n{log[-1500:]}", file=sys.stderr)
+                    print(f"--- {node.name}\n{node.log()[-1500:]}", file=sys.stderr)
             sys.exit(f"upgrade: {trouble}")
         finally:
+            upgrade.load.is_over = True
             for node in [*upgrade.nodes, upgrade.stranger]:
                 node.stop()
 
