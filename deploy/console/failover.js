@@ -104,7 +104,14 @@ function timelineCard(failover) {
           ["The primary ", nodeLink(former), " fails"],
           "The leader learns of its end, or hears from it for the last time.",
         ),
-      step(0, "info", `The leader begins a failover (${failover.mode})`, CAUSES[failover.cause]),
+      step(
+        0,
+        "info",
+        failover.cause === "requested"
+          ? `The leader begins a failover (${failover.mode})`
+          : "The leader begins an automatic failover",
+        CAUSES[failover.cause],
+      ),
       failover.fence &&
         step(fencing_ms, "info", [nodeLink(former), " is fenced"], FENCES[failover.fence]),
       successor

@@ -54,8 +54,10 @@ const MOVES_LIMIT = 50;
 
 const isRunning = (operation) => operation.state === "running";
 
-const titleOf = ({ kind, request }) =>
-  capitalized(request?.key_operation ? `${request.key_operation.action} keys` : words(kind));
+function titleOf({ kind, request }) {
+  if (request?.import?.upload) return "Import (restore)";
+  return capitalized(request?.key_operation ? `${request.key_operation.action} keys` : words(kind));
+}
 
 const subjectOf = ({ subject, request }) =>
   request?.key_operation ? el("code", request.key_operation.pattern) : subjectLink(subject);

@@ -84,6 +84,7 @@ extension ClusterEngine {
         let identity = local.identity
         condition.hasLeft = identity.isFounder && identity.generation > 1 && state.nodes.count < 2
         condition.notFormed = formingObstacle
+        condition.awaitsCluster = awaitsCluster
         condition.knowsPast = recovery.isComplete
         condition.secondLeader = splitBrain.secondLeader
         condition.timingConflict = timingConflict

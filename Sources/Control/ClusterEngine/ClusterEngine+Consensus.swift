@@ -64,6 +64,8 @@ extension ClusterEngine {
         precondition(entry.index == applied.next, "applying \(entry.index) after \(applied)")
         applied = entry.index
         granter.applied(through: applied)
+        // An entry without a time of its own is as new as it seems only once this node has caught up.
+        var time = recovery.isComplete ? clock.wallTime(at: now) : nil
         switch entry.payload {
         case .noOp:
             // A new leader knows the whole log now. Shards without a primary wait for it.
@@ -71,12 +73,11 @@ extension ClusterEngine {
         case .configuration(let configuration):
             if !recovery.isReplayed(entry.index) { outbox.log(event(for: configuration)) }
         case .command(let command):
+            time = command.stamp?.time ?? time
             apply(command, of: entry, at: now)
             snapshots.applied(byteCount: entry.byteCount)
         }
-        history?.record(
-            state, at: LogPosition(index: entry.index, term: entry.term),
-            time: clock.wallTime(at: now))
+        history?.record(state, at: LogPosition(index: entry.index, term: entry.term), time: time)
         if local.isAdopting { return }
         recordLevel()
         resolveDisputeIfDue(at: now)

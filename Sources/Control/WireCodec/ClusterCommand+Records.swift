@@ -216,7 +216,7 @@ extension ClusterCommand {
             self = .changeFunctions(try FunctionChange(kind: kind, from: &reader))
         case 56:
             self = .requested(
-                try reader.value(), try reader.change(except: [13, 56], "not bare"))
+                try reader.value(), try reader.change(except: [13, 30, 56], "not bare"))
         case 59:
             let job = try reader.value(as: JobRecord.self).job
             guard job.purpose != nil else {

@@ -50,8 +50,9 @@ extension ClusterCommand: WireCodable {
             writer.value(status)
             writer.signedVarint(time)
         case .once(let stamp, let change):
-            writer.uint8(13)
+            writer.uint8(stamp.time == nil ? 13 : 30)
             writer.value(stamp)
+            if let time = stamp.time { writer.signedVarint(time) }
             writer.value(change)
         case .labelNode, .preferVoting, .readmitNode, .admitProcess:
             encodeOfMember(into: &writer)
@@ -144,14 +145,18 @@ extension ClusterCommand: WireCodable {
                 try reader.value(), try reader.value(), at: try reader.signedVarint("time"))
         case 13:
             let stamp: ProposalStamp = try reader.value()
-            self = .once(stamp, try reader.change(except: [13], "stamped twice"))
+            self = .once(stamp, try reader.change(except: [13, 30], "stamped twice"))
+        case 30 where reader.level >= FeatureLevel.seventh.number:
+            var stamp: ProposalStamp = try reader.value()
+            stamp.time = try reader.signedVarint("time")
+            self = .once(stamp, try reader.change(except: [13, 30], "stamped twice"))
         case 14: self = .labelNode(try reader.value(), zone: try reader.zone())
         case 15: self = .preferVoting(try reader.value(), try reader.value())
         case 16: self = .readmitNode(try reader.value(), nonce: try reader.uint64("nonce"))
         case 17: self = .admitProcess(try reader.value(), after: try reader.value())
         case 31:
             let condition: Precondition = try reader.value()
-            self = .guarded(condition, try reader.change(except: [13, 31, 56], "not bare"))
+            self = .guarded(condition, try reader.change(except: [13, 30, 31, 56], "not bare"))
         case 21:
             // A log can still hold such an entry before its snapshot.
             var admission: NodeAdmission = try reader.value()

@@ -38,6 +38,10 @@ public struct ProposalStamp: Hashable, Sendable {
     /// a repetition.
     public let since: Revision
 
+    /// When the leader has appended the entry, in milliseconds since 1970. Only events use it. Nil
+    /// in a proposal, and below ``FeatureLevel/seventh``.
+    package var time: Int64?
+
     /// Creates the stamp for ``ClusterCommand/once(_:_:)``. Send the same stamp with every
     /// repetition.
     public init(
@@ -62,6 +66,13 @@ extension ClusterCommand {
         case .once(_, let change), .guarded(_, let change), .requested(_, let change): change.action
         default: self
         }
+    }
+
+    /// The same change with this ``ProposalStamp/time``.
+    package func dated(_ time: Int64?) -> ClusterCommand {
+        guard case .once(var stamp, let change) = self else { return self }
+        stamp.time = time
+        return .once(stamp, change)
     }
 
     /// Nil unless this is ``once(_:_:)``.

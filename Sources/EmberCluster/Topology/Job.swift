@@ -250,3 +250,10 @@ public struct JoinTarget: Hashable, Sendable {
     /// `host:port` of the bus.
     public var bus: String { "\(host):\(busPort)" }
 }
+
+extension Job {
+    /// The ``createdBy`` of a client: `rest:10.0.0.9`, or `rest:ann@10.0.0.9` if it has logged in.
+    package static func author(port: String, user: String, at address: String) -> String {
+        user == User.defaultName ? "\(port):\(address)" : "\(port):\(user)@\(address)"
+    }
+}

@@ -8,7 +8,8 @@ extension ClusterService {
     func startKeyJob(
         _ order: KeyJobOrder, createdBy: String, idempotencyKey: String?
     ) async throws(ClusterError) -> Job {
-        try await start(.keyJob(order), createdBy: createdBy, idempotencyKey: idempotencyKey)
+        if let refusal = try await planningView().refusalOfKeys { throw refusal }
+        return try await start(.keyJob(order), createdBy: createdBy, idempotencyKey: idempotencyKey)
     }
 
     /// The plan of a key job. The primaries count the keys that match, for two seconds at most.
@@ -16,6 +17,7 @@ extension ClusterService {
         _ order: KeyJobOrder, idempotencyKey: String?, in view: ClusterView
     ) async throws(ClusterError) -> ChangePlan {
         try authorize(.admin)
+        if let refusal = view.refusalOfKeys { throw refusal }
         var plan = try Self.plan(.keyJob(order), idempotencyKey, in: view)
         let state = view.state
         plan.steps = state.shards.compactMap { shard in

@@ -51,9 +51,13 @@ extension ClusterService {
         let start = filter.start(at: cursor)
         var page = KeyPage<Key>(cursor: start, budget: budget)
         let end = deadline(Self.pageTimeout)
+        let cluster = view.state.id
         var isViewCurrent = false
         while let cursor = page.cursor, !page.budget.isSpent {
+            let view = self.view
             let state = view.state
+            if let refusal = view.refusalOfKeys { throw refusal }
+            guard state.id == cluster else { throw .notReady("it has just changed its cluster") }
             guard let node = state.primary(at: cursor) else {
                 // An old view must not make the scan skip a slot that has an owner by now.
                 if isViewCurrent {

@@ -107,6 +107,14 @@ package struct ClusterService: Sendable {
     /// Whether this node may serve its slots at this moment.
     package var holdsLease: Bool { control.published.leaseDeadline > control.now() }
 
+    /// Waits for a join that is under way, which takes a moment.
+    ///
+    /// - Throws: ``ClusterError/notReady(_:)`` if this node speaks for no cluster.
+    package func requireMembership() async throws(ClusterError) {
+        let view = await published.view(by: deadline(.seconds(2))) { $0.membership != .joining }
+        if let refusal = view.membership.refusal { throw refusal }
+    }
+
     // MARK: Steps
 
     /// Waits until this node knows its cluster, then returns the view. After a start, or during a

@@ -83,7 +83,8 @@ struct Emberctl: ParsableCommand {
             Glibc.exit(error.status.rawValue)
         } catch {
             guard exitCode(for: error) == .validationFailure else { exit(withError: error) }
-            usageError(fullMessage(for: error)).report()
+            let unknown = CommandError(unknownCommandIn: Array(CommandLine.arguments.dropFirst()))
+            (unknown ?? usageError(fullMessage(for: error))).report()
             Glibc.exit(ExitStatus.usage.rawValue)
         }
     }

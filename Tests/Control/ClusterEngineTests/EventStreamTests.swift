@@ -6,9 +6,10 @@ import Testing
 
 /// The event journals of several nodes, compared under changes.
 @Suite struct EventStreamTests {
-    /// An event without the time, which is the node's own.
+    /// What all nodes must agree on.
     private struct Seen: Equatable {
         let position: EventPosition
+        let time: Int64
         let revision: Revision
         let change: ClusterEvent.Change
     }
@@ -18,12 +19,12 @@ import Testing
         let cluster: VirtualCluster
         var published: [Int: PublishedState] = [:]
 
-        init(seed: UInt64, snapshotThreshold: UInt64 = 10_000) {
+        init(seed: UInt64, snapshotThreshold: UInt64 = 10_000, old: Set<Int> = []) {
             var settings = EngineSettings.brisk
             settings.keepsEvents = true
             settings.snapshotThreshold = snapshotThreshold
             settings.snapshotTail = 5
-            cluster = VirtualCluster.bootstrapped(9, seed: seed, settings: settings)
+            cluster = VirtualCluster.bootstrapped(9, seed: seed, settings: settings, old: old)
             #expect(cluster.convergeVoters(5, standbys: 2))
             cluster.onView = { [unowned self] view, node in
                 if let known = published[node] { return known.publish(view, at: cluster.now) }
@@ -37,7 +38,7 @@ import Testing
 
         func events(of node: Int, after number: UInt64?) -> [Seen]? {
             number.flatMap(journal(node).events(after:))?.filter(\.isOfLog).map {
-                Seen(position: $0.position, revision: $0.revision, change: $0.change)
+                Seen(position: $0.position, time: $0.time, revision: $0.revision, change: $0.change)
             }
         }
 
@@ -104,6 +105,22 @@ import Testing
                 #expect(rest == Array(all[(place + 1)...]), "node \(node) after \(place)")
             }
         }
+    }
+
+    @Test func `at level 6 a restarted node shows no event with the time of its restart`() throws {
+        let watched = Watched(seed: 3, old: Set(0..<9))
+        let node = watched.cluster.standbys[0]
+        let position = try #require(watched.journal(node).end.position)
+        try watched.change(rounds: 1)
+        watched.heal()
+        #expect(watched.events(of: node, resumingAt: position)?.count == 4)
+        watched.restart(node)
+        watched.cluster.run(for: .seconds(5))
+        #expect(watched.events(of: node, resumingAt: position) == nil)
+        let later = try #require(watched.journal(node).end.position)
+        try watched.change(rounds: 1)
+        watched.heal()
+        #expect(watched.events(of: node, resumingAt: later)?.count == 4)
     }
 
     @Test func `a node that gets a whole state has a gap, and goes on with the others`() throws {

@@ -66,6 +66,16 @@ import WireSpecimens
         #expect(try ClusterState(wireBytes: state.wireBytes).jobs[job.id]?.purpose == .drain(node))
     }
 
+    @Test func `an entry with a time is one of level 7`() throws {
+        let stamp = ProposalStamp(
+            client: ProposalClient(member: 1, process: 1), sequence: 1, answeredBelow: 1, since: 0)
+        let entry = ClusterCommand.once(stamp, .unseal(nonce: 1)).dated(1_700_000_000_000)
+        #expect(try ClusterCommand(wireBytes: entry.wireBytes) == entry)
+        let bytes = peer.greeting + frame(BusMessage.request(id: 1, .propose(entry)).wireBytes)
+        #expect(try messages(in: bytes, readAt: 6).skipped == 1)
+        #expect(try messages(in: bytes, readAt: 7).skipped == 0)
+    }
+
     @Test func `fields at the end of a record are skipped`() throws {
         let raise = ClusterCommand.raiseLevel(.seventh, seen: 1)
         var bytes = raise.wireBytes + [1, 2, 3]

@@ -25,6 +25,41 @@ import Testing
         #expect(try DataDirectory(directory("b")).start().identity != first.identity)
     }
 
+    @Test func `a directory below the oldest level is refused with the way, and stays`() throws {
+        var stored = try DataDirectory(directory("a")).start()
+        let fifth = FeatureLevel(number: 5, release: "0.5.0")
+        stored.level = fifth
+        let data = try DataDirectory(directory("a"))
+        let file = AtomicFile("identity", on: data.root, version: 2)
+        try file.write(stored)
+        let error = #expect(throws: LogError.unknownLevel(fifth)) { try data.start() }
+        #expect(error?.description.contains("run ember-node 0.6.0 on all nodes") == true)
+        #expect(try file.read() == stored)
+    }
+
+    @Test func `a log that began at the first level is refused, also after a rise`() throws {
+        let data = try DataDirectory(directory("a"))
+        let founder = try data.start().identity.node
+        var log = try data.openLog(generation: 1).log
+        let commands: [ClusterCommand] = [
+            .form(founder: founder, address: .none), .raiseLevel(.sixth, seen: 1),
+        ]
+        let entries = commands.enumerated().map { position, command in
+            RaftEntry(
+                index: LogIndex(UInt64(position + 1)), term: Term(1), payload: .command(command),
+                byteCount: 90)
+        }
+        log.append(
+            RaftWrite(
+                token: WriteToken(1), hardState: HardState(term: Term(1)), snapshot: nil,
+                truncateFrom: nil, entries: entries, messagesAfterFlush: []))
+        try log.flush()
+        let error = #expect(throws: LogError.unknownLevel(.unnamed)) {
+            _ = try data.openLog(generation: 1)
+        }
+        #expect(error?.description.contains("make a backup with ember-node 0.6.0") == true)
+    }
+
     @Test func `parents are made, and a second process is refused with a reason`() throws {
         let path = directory("some/parents/data")
         var holder: DataDirectory? = try DataDirectory(path)

@@ -11,6 +11,26 @@ import Testing
         return "*2\r\n\(bulks[0])*\(keys.count)\r\n" + bulks.dropFirst().joined()
     }
 
+    @Test func `a node that knows of no slot does not say that there are no keys`() async throws {
+        try await withNode(.alone(slots: [])) { _, client in
+            try await client.expectInline(
+                "CLUSTERSCAN 0", is: "-CLUSTERDOWN The cluster is down\r\n")
+        }
+    }
+
+    @Test func `a node on its way into a cluster lists neither functions nor users`() async throws {
+        var fixture = ClusterFixture.alone()
+        fixture.seal = ClusterSeal(
+            target: ClusterID(high: 9, middle: 9, low: 9), contact: .none, nonce: 1)
+        let refusal =
+            "-TRYAGAIN The node is not ready: it is joining a cluster, and does not know it yet\r\n"
+        try await withNode(fixture) { _, client in
+            for request in ["FUNCTION LIST", "FUNCTION DUMP", "ACL USERS", "ACL GETUSER a"] {
+                try await client.expectInline(request, is: refusal)
+            }
+        }
+    }
+
     @Test func `a page ends with the slots of its node, and the next one is redirected`()
         async throws
     {

@@ -162,8 +162,11 @@ extension ClusterEngine {
             let refusal = ClusterError.notReady("the next primary of the shard is being chosen")
             return calls.postpone(id, by: .milliseconds(50), because: refusal, at: now)
         }
+        // The first entry sets the level.
+        let level = if case .found(_, _, let level) = command.action { level } else { knownLevel }
+        let entry = command.dated(level >= .seventh ? clock.wallTime(at: now) : nil)
         do {
-            let position = try raft.propose(command, byteCount: command.wireBytes.count)
+            let position = try raft.propose(entry, byteCount: entry.wireBytes.count)
             calls.proposed(id, at: position)
             appended(command, at: position.index)
             if Mutant.answeredBeforeCommit.isPlanted {

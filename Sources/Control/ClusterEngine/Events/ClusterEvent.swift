@@ -27,7 +27,7 @@ package struct ClusterEvent: Hashable, Sendable {
 
     /// For an observation: the end of the last entry that was applied before it.
     package let position: EventPosition
-    /// When this node applied the entry or made the observation, in milliseconds since 1970.
+    /// When the leader made the entry, or this node the observation, in milliseconds since 1970.
     package let time: Int64
     /// The topology that showed the change.
     package let revision: Revision

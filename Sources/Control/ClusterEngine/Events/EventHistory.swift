@@ -41,14 +41,21 @@ package struct EventHistory: Sendable {
 
     /// The next entry has been applied.
     ///
-    /// - Parameter time: Milliseconds since 1970.
-    package mutating func record(_ state: ClusterState, at entry: LogPosition, time: Int64) {
+    /// - Parameter time: Of the entry, in milliseconds since 1970. If it is not known, the entry's
+    ///   events would mislead. They are left out, and the history begins after them.
+    package mutating func record(_ state: ClusterState, at entry: LogPosition, time: Int64?) {
         let next = EventSubjects(state)
         let changes = ClusterEvent.Change.decided(from: subjects, to: next)
         subjects = next
         end = EventPosition(in: state.id, entry)
         if terms.last?.term != entry.term { terms.append(entry) }
         if terms.count > Self.limit { terms.removeFirst() }
+        guard let time else {
+            guard !changes.isEmpty else { return }
+            start = end
+            events = []
+            return
+        }
         for (number, change) in changes.enumerated() {
             let position = EventPosition(in: state.id, entry, remaining: changes.count - 1 - number)
             events.append(ClusterEvent(change, at: position, time: time, revision: state.revision))

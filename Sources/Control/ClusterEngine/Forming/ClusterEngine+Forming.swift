@@ -71,11 +71,14 @@ extension ClusterEngine {
         }
     }
 
+    /// Whether this node has founders, and is still a cluster of its own.
+    var awaitsCluster: Bool {
+        settings.forming.isOn && (formationStage.isBlank || formationStage == .starting)
+    }
+
     /// A blank node would lose a client's change by its join, or could not join because of it.
     var refusalWhileBlank: ClusterError? {
-        guard settings.forming.isOn, formationStage.isBlank || formationStage == .starting else {
-            return nil
-        }
+        guard awaitsCluster else { return nil }
         return .notReady("the node has --founders, and takes changes when they have their cluster")
     }
 

@@ -16,6 +16,8 @@ package struct OwnCondition: Hashable, Sendable {
     package var hasLeft = false
     /// Why this node, which forms or joins its cluster by itself, does not have its role yet.
     package var notFormed: String?
+    /// This node has founders, and is not in their cluster yet.
+    package var awaitsCluster = false
     /// This process has applied all that was decided before it began.
     package var knowsPast = false
     /// This node was forced to lead, and that one leads, too, with a log of its own.

@@ -245,6 +245,13 @@ package struct FindingRules: Sendable {
                     .part(of: foundersAwaited, adding: "no slot is served until then")
             ]
         }
+        if view.membership == .removed {
+            let evidence = "this node was removed from its cluster, or reset, and is alone now"
+            let remedy = "ask a member of the cluster; stop this node, or add it to a cluster again"
+            let checks = Finding.Command.request(
+                method: "GET", path: "/readyz?verbose", to: view.selfID)
+            return [Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, [checks])]
+        }
         let sizes = servingShards.map { (id: $0.id, count: state.slots.slots(of: $0.id).count) }
         guard let smallest = sizes.min(by: { $0.count < $1.count }) else {
             let nodes = state.nodes.map { #"{"address": "\#($0.address.respAuthority)"}"# }

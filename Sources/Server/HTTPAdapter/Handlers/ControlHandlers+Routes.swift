@@ -12,6 +12,7 @@ extension ControlHandlers {
     func equip(_ route: inout Router.Definition) {
         route.handler = withTerms(route.method, route.template, route.handler)
         addForwarding(to: &route)
+        requireMembership(for: &route)
         guard route.operationID.hasPrefix("list") || route.isPrepared else { return }
         route.handler = polls.polling(route.handler)
         route.deadline = Self.waitDeadline

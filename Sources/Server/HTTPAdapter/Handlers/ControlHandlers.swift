@@ -370,7 +370,8 @@ extension ControlHandlers {
 
     /// The name of the client, for the record of a job.
     func origin(of request: HTTPRequest) -> String {
-        "rest:\(request.clientAddress.hostDescription)"
+        let user = (try? caller(of: request))?.principal.name ?? User.defaultName
+        return Job.author(port: "rest", user: user, at: request.clientAddress.hostDescription)
     }
 }
 

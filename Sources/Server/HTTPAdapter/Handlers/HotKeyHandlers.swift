@@ -25,6 +25,7 @@ extension ControlHandlers {
     }
 
     private func getHotKeys(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        if let refusal = service.view.refusalOfKeys { throw problem(refusal) }
         let measurement = try HotKeyMeasurement(request)
         let reading = localReading
         let others = reading.view.state.nodes.map(\.id).filter { $0 != reading.view.selfID }

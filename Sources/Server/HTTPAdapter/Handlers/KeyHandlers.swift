@@ -28,8 +28,10 @@ extension ControlHandlers {
         let filter = try KeyFilter(request.listQuery("pattern", "type"))
         let budget = KeyScan.Budget(
             visits: Self.visitLimit, keys: try request.pageSize, bytes: Self.pageByteLimit)
+        let view = service.view
+        if let refusal = view.refusalOfKeys { throw problem(refusal) }
         let cursor = try request.pageStart.map { key throws(Problem) in
-            try ScanCursor(key.bytes, at: "page_token")
+            try ScanCursor(key, in: view.state.id)
         }
         let page: KeyPage<KeyDocument>
         do throws(ClusterError) {
@@ -42,7 +44,7 @@ extension ControlHandlers {
         }
         let document = KeyListDocument(
             keys: page.keys, next_slot: page.cursor?.slot.index,
-            next_page_token: page.cursor.map { request.pageToken(PageKey($0.text)) })
+            next_page_token: page.cursor.map { request.pageToken($0.pageKey(in: view.state.id)) })
         return try reply(document, from: localReading)
     }
 
@@ -118,6 +120,20 @@ extension KeyFilter {
 }
 
 extension ScanCursor {
+    /// The cursor's text with the cluster's id behind the hash tag, where a cursor ignores it.
+    fileprivate func pageKey(in cluster: ClusterID) -> PageKey {
+        PageKey(text.split(separator: "}").joined(separator: "}\(cluster.short)"))
+    }
+
+    /// A token of 0.6.0 names no cluster.
+    fileprivate init(_ key: PageKey, in cluster: ClusterID) throws(Problem) {
+        try self.init(key.bytes, at: "page_token")
+        guard key.bytes == pageKey(in: cluster).bytes || key.bytes == PageKey(text).bytes else {
+            throw Problem(
+                parameter: "page_token", "is of another cluster; ask a node of that cluster")
+        }
+    }
+
     fileprivate init(_ text: [UInt8], at parameter: String) throws(Problem) {
         guard let cursor = text.withUnsafeBytes({ ScanCursor(text: $0) }) else {
             throw Problem(parameter: parameter, "must be a next_page_token of this list")

@@ -17,6 +17,10 @@ enum ClusterScanCommand {
     ) throws(CommandError) {
         let options = try Options(request)
         let cursor = try cursor(of: request, in: options.slot)
+        // An empty scan would pass for that of a cluster without keys.
+        guard request.view.refusalOfKeys == nil else {
+            throw .line("CLUSTERDOWN The cluster is down")
+        }
         var scan = KeyScan(
             KeyFilter(pattern: options.pattern, type: options.type), from: cursor,
             only: options.slot,

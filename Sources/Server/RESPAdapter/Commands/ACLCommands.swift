@@ -74,17 +74,20 @@ enum ACLCommands {
         reply.bulk(text: request.sender.details.withLock { $0.user })
     }
 
-    static func users(_ request: Request, into reply: inout ReplyWriter) {
+    static func users(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
+        try request.requireMembership()
         write(request.server.access.gate.table.users.map(\.name), into: &reply)
     }
 
-    static func list(_ request: Request, _ client: Client, into reply: inout ReplyWriter) {
+    static func list(_ request: Request, _ client: Client, into reply: inout ReplyWriter) throws(CommandError) {
+        try request.requireMembership()
         let users = request.server.access.gate.table.users
         write(users.map { visible($0, to: client).listing }, into: &reply)
     }
 
     /// `ACL GETUSER name`
-    static func getUser(_ request: Request, _ client: Client, into reply: inout ReplyWriter) {
+    static func getUser(_ request: Request, _ client: Client, into reply: inout ReplyWriter) throws(CommandError) {
+        try request.requireMembership()
         guard let known = request.server.access.gate.table.user(named: request.text(at: 2)) else {
             return reply.null()
         }

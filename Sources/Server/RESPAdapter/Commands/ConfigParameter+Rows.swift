@@ -66,7 +66,7 @@ extension ConfigParameter {
         let parse: Parser = { (text: String) throws(ParameterError) -> String in
             // Redis takes neither a plus sign nor leading zeros in an integer.
             let integer = Int(text).flatMap { "\($0)" == text ? $0 : nil }
-            guard let number = isMemory ? byteCount(of: text.lowercased()) : integer else {
+            guard let number = isMemory ? Int(byteCount: text) : integer else {
                 throw ParameterError(
                     isMemory
                         ? "argument must be a memory value"
@@ -82,19 +82,5 @@ extension ConfigParameter {
         return Self(
             names: names, kind: .variable(parse: parse, set: { set($0, Int($1)!) }),
             value: { "\(read($0))" })
-    }
-
-    /// Reads a number with one of Redis' units: `1k` is 1,000 bytes, and `1kb` is 1,024.
-    static func byteCount(of text: String) -> Int? {
-        let units = [
-            "": 1, "b": 1, "k": 1_000, "kb": 1 << 10, "m": 1_000_000, "mb": 1 << 20,
-            "g": 1_000_000_000, "gb": 1 << 30,
-        ]
-        let digits = text.prefix { $0.isASCII && $0.isNumber }
-        guard let number = Int(digits), let unit = units[String(text[digits.endIndex...])] else {
-            return nil
-        }
-        let (count, overflows) = number.multipliedReportingOverflow(by: unit)
-        return overflows ? nil : count
     }
 }

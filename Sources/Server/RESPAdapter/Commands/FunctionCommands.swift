@@ -136,6 +136,7 @@ enum FunctionCommands {
     private static func table(of request: Request) throws(CommandError) -> FunctionTable {
         let index = request.server.serving.functions
         guard index.isKnown else { throw .line(FunctionIndex.loadingError) }
+        try request.requireMembership()
         return index.table
     }
 

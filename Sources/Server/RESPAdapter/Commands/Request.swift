@@ -19,9 +19,19 @@ struct Request {
     var name: String { ServerCommand.table[id].fullName }
     var view: ClusterView { server.published.view }
     /// The sender as jobs record it.
-    var author: String { "resp:\(sender.address)" }
+    var author: String {
+        Job.author(port: "resp", user: sender.details.withLock { $0.user }, at: "\(sender.address)")
+    }
 
     var arityError: CommandError { .line("ERR wrong number of arguments for '\(name)' command") }
+
+    /// For a read of what the log holds. A node that was reset answers for itself, as in Redis:
+    /// `redis-cli` asks it before it adds it to a cluster.
+    func requireMembership() throws(CommandError) {
+        let membership = view.membership
+        guard membership != .removed, let refusal = membership.refusal else { return }
+        throw .line(RESPErrorTable.line(for: refusal))
+    }
 
     /// Whether the argument is this lower-case keyword, in either case.
     func has(_ keyword: StaticString, at position: Int) -> Bool {

@@ -87,8 +87,8 @@ extension ConfigParameter {
                 throw ParameterError(
                     "Invalid client class specified in buffer limit configuration.")
             }
-            guard let hard = byteCount(of: words[start + 1]),
-                let soft = byteCount(of: words[start + 2]), let seconds = Int(words[start + 3]),
+            guard let hard = Int(byteCount: words[start + 1]),
+                let soft = Int(byteCount: words[start + 2]), let seconds = Int(words[start + 3]),
                 seconds >= 0
             else {
                 throw ParameterError(

@@ -30,10 +30,11 @@ final class ClusterParameters: Sendable {
                 guard case .variable = row.kind else { return nil }
                 return "\(row.names[0])"
             }
+            let advice =
+                names.closest(to: name).map { "did you mean '\($0)'?" }
+                ?? "it takes \(names.joined(separator: ", "))"
             throw .invalidArgument(
-                pointer: pointer,
-                message: "cannot have '\(name.prefix(64))'; it takes "
-                    + names.joined(separator: ", "))
+                pointer: pointer, message: "cannot have '\(name.prefix(64))'; \(advice)")
         }
         let canonical = "\(found.names[0])"
         guard let value else { return (canonical, nil) }

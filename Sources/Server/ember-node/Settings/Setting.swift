@@ -128,9 +128,10 @@ extension SettingType<Int> {
 extension SettingType<Int?> {
     /// 0 means no limit, which the field holds as nil.
     static func byteLimit(_ range: ClosedRange<Int>) -> Self {
-        let limits = "0, or \(range.lowerBound) to \(range.upperBound)"
+        let limits = "0, or \(range.lowerBound) to \(range.upperBound); also as 512mb or 4gb"
         return Self(unit: "BYTES", limits: limits, show: { $0.map { "\($0)" } }) { text, problems in
-            let limit = SettingType<Int>.number(0...range.upperBound).parse(text, &problems) ?? 0
+            let digits = Int(byteCount: text).map { "\($0)" } ?? text
+            let limit = SettingType<Int>.number(0...range.upperBound).parse(digits, &problems) ?? 0
             if limit > 0, limit < range.lowerBound {
                 problems.append(
                     "\(limit) bytes are too few for any key; give at least \(range.lowerBound), "

@@ -1,6 +1,7 @@
 // Collects the texts of settings from the command line, the environment and a file. It checks the
 // syntax and the names; `SettingsReader` checks the values.
 
+import EmberCluster
 import Glibc
 
 /// Texts by the name of their setting, with where each came from. The command line beats the
@@ -69,7 +70,8 @@ struct SettingSources {
             separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
         let name = String(parts[0])
         guard name == "config" || table.contains(where: { $0.name == name }) else {
-            problems.append("unknown option --\(name); ember-node --help lists all")
+            let guess = table.map(\.name).closest(to: name).map { "did you mean --\($0)?" }
+            problems.append("unknown option --\(name); \(guess ?? "ember-node --help lists all")")
             // Its value, if it has one, is not another problem.
             if parts.count == 1, rest.first?.hasPrefix("--") == false { rest.removeFirst() }
             return nil
@@ -168,7 +170,8 @@ struct SettingSources {
         var rest = content.dropFirst(name.count).drop(while: Self.isBlank)
         if name.isEmpty, rest.isEmpty || rest.first == "#" { return }
         guard table.contains(where: { $0.name == name }) else {
-            problems.append("\(origin): unknown setting '\(name)'")
+            let guess = table.map(\.name).closest(to: String(name)).map { "; did you mean '\($0)'?" }
+            problems.append("\(origin): unknown setting '\(name)'\(guess ?? "")")
             return
         }
         if rest.first == "=" { rest = rest.dropFirst().drop(while: Self.isBlank) }

@@ -52,10 +52,7 @@ final class ScanClient: @unchecked Sendable {
 
     /// Nil if the node does not answer, or answers with an error.
     private func page(at cursor: ScanCursor?, from node: SimNode) async -> KeyPage<[UInt8]>? {
-        // A node that has not joined yet is a cluster of its own, without keys.
-        guard let process = node.process, let service = service(of: node),
-            service.view.state.id == world.reference?.state.id
-        else { return nil }
+        guard let process = node.process, let service = service(of: node) else { return nil }
         let budget = KeyScan.Budget(visits: .max, keys: 1 + random.below(6))
         return try? await service.scanKeys(Self.filter, from: cursor, budget: budget) {
             id, cursor, budget throws(ClusterError) in

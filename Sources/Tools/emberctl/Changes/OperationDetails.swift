@@ -15,6 +15,9 @@ extension OperationDocument {
         return request?.key_operation?.pattern.map { "'\($0)': \(text)" } ?? text
     }
 
+    /// Its kind. The keys of a restore come by an import of uploaded files.
+    var title: String { request?.import?.upload == nil ? kind : "import (restore)" }
+
     /// What it has done, as a clause. Nil if its kind says it all.
     func result(in topology: TopologyDocument?) -> String? {
         if let migration {
@@ -32,7 +35,7 @@ extension OperationDocument {
 
     func lines(in topology: TopologyDocument) -> [StyledText] {
         var fields: [(name: String, value: StyledText)] = [
-            ("Id", "\(id)"), ("Kind", "\(kind)"), ("State", styledState),
+            ("Id", "\(id)"), ("Kind", "\(title)"), ("State", styledState),
             ("Subject", "\(topology.name(ofSubject: subject))"),
             ("Started", "\(created_at) by \(created_by)"),
         ]
@@ -108,7 +111,7 @@ extension FailoverDocument {
         }
         var fields: [(name: String, value: StyledText)] = [
             ("Replaced", "\(topology.name(ofNode: former_primary_id))"),
-            ("Cause", "\(Format.words(cause)), \(mode)"),
+            ("Cause", "\(Format.words(cause)), \(cause == "requested" ? mode : "automatic")"),
             ("Steps", "\(steps.joined(separator: ", "))"),
         ]
         if let skip_reason { fields.append(("Skipped", "\(Format.words(skip_reason))")) }

@@ -13,7 +13,7 @@ final class APIClient: Sendable {
     private struct State {
         /// The one that answered last is the first.
         var endpoints: [Endpoint]
-        /// Set by ``topology()``. Nodes of another cluster are skipped from then on.
+        /// Nodes of another cluster are skipped.
         var clusterID: String?
         /// The endpoint that is known to be of that cluster.
         var verified: Endpoint?
@@ -36,6 +36,11 @@ final class APIClient: Sendable {
 
     /// The node that gets the next request.
     var endpoint: Endpoint { state.withLock { $0.endpoints[0] } }
+
+    var endpoints: [Endpoint] { state.withLock { $0.endpoints } }
+
+    /// From now on only nodes of this cluster get requests.
+    func require(clusterID: String) { state.withLock { $0.clusterID = clusterID } }
 
     /// A client with the same credentials that talks to one node only.
     func pinned(to endpoint: Endpoint, retryTimeout: Duration? = nil) -> APIClient {
@@ -171,7 +176,7 @@ final class APIClient: Sendable {
     ) throws -> APIResponse {
         let connection = state.withLock { $0.idle.popLast() } ?? HTTPConnection()
         defer { state.withLock { $0.idle.append(connection) } }
-        try verify(endpoint, on: connection)
+        if let refusal = try verify(endpoint, on: connection) { return refusal }
         let response = try connection.perform(
             request, at: endpoint, as: credentials, download: download)
         state.withLock { state in
@@ -182,21 +187,31 @@ final class APIClient: Sendable {
     }
 
     /// A removed node still answers at its address, but for a cluster of its own.
-    private func verify(_ endpoint: Endpoint, on connection: HTTPConnection) throws {
+    ///
+    /// - Returns: The node's refusal, if it does not say which cluster it is of.
+    private func verify(_ endpoint: Endpoint, on connection: HTTPConnection) throws -> APIResponse? {
         guard let expected = state.withLock({ $0.verified == endpoint ? nil : $0.clusterID })
-        else { return }
-        var reason = "It is not a member of the cluster"
+        else { return nil }
+        let response: APIResponse
         do {
-            let response = try connection.perform(
+            response = try connection.perform(
                 APIRequest("GET", "/v1/cluster"), at: endpoint, as: credentials, download: nil)
-            if (try? response.decode(ClusterDocument.self))?.id == expected {
-                return state.withLock { $0.verified = endpoint }
-            }
-            if !response.isSuccess { reason = "It answers with status \(response.status)" }
-        } catch let error as TransportError {
-            reason = error.reason
+        } catch var error as TransportError {
+            // The request itself has not left.
+            error.wasSent = false
+            throw error
         }
-        throw TransportError(reason: reason, wasSent: false, isAboutTLS: false)
+        // A user without a role can only ask who it is.
+        if response.status == 403 { return nil }
+        guard response.isSuccess else { return response }
+        let found = try response.decode(ClusterDocument.self).id
+        guard found == expected else {
+            throw TransportError(
+                reason: "It is of cluster \(Format.id(found)), not of \(Format.id(expected))",
+                wasSent: false, isAboutTLS: false, isOfOtherCluster: true)
+        }
+        state.withLock { $0.verified = endpoint }
+        return nil
     }
 
     /// Makes the endpoint the last one to be tried.

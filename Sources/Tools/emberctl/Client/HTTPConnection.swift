@@ -19,6 +19,8 @@ struct TransportError: Error {
     var isAboutTLS: Bool
     /// The time was over before the host name had an address.
     var isAboutLookup = false
+    /// The node has not got the request, because it is no member of the cluster.
+    var isOfOtherCluster = false
 }
 
 /// Receives the body of a successful reply piece by piece.

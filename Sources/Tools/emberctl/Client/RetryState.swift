@@ -79,14 +79,21 @@ struct RetryState {
         return max(pause, asked)
     }
 
+    private var hasMetOtherCluster: Bool { failures.contains(where: \.error.isOfOtherCluster) }
+
     private var noAnswer: CommandError {
         CommandError(
-            "no node answers", details: failures.map { "\($0.endpoint): \($0.error.reason)" },
+            hasMetOtherCluster ? "no node of the cluster answers" : "no node answers",
+            details: failures.map { "\($0.endpoint): \($0.error.reason)" },
             hint: hint, status: .unavailable)
     }
 
     private var hint: String? {
         if mayBeApplied { return ProblemCode.outcomeUnknown.hint }
+        if hasMetOtherCluster {
+            return "the node was removed, or has lost its disk: name a member with --endpoints. If "
+                + "the cluster was replaced, 'emberctl context set NAME' saves the new one's id"
+        }
         if failures.contains(where: \.error.isAboutTLS) {
             return "check that the port speaks TLS, that --ca-file has signed the node's "
                 + "certificate, and that the certificate names this host"

@@ -1,4 +1,5 @@
 import ArgumentParser
+import EmberCluster
 
 /// The nodes know the names and the limits of the settings. So this also shows and changes those of
 /// a later release.
@@ -95,7 +96,7 @@ struct ConfigCommand: ParsableCommand {
         var steps: [StyledText] = []
         for (name, text) in wanted.sorted(by: { $0.key < $1.key }) {
             // The names of Redis have no underscore. The nodes refuse those that they do not know.
-            if present[name] != nil || name.contains("_") {
+            if present.keys.closest(to: name) != nil || name.contains("_") {
                 _ = try present.flattened.value(of: name)
                 guard let text else {
                     throw CommandError(
@@ -184,6 +185,7 @@ extension [String: SettingValue] {
             : "Each node has its own value of a parameter that is not set; CONFIG GET shows it."
         throw CommandError(
             "the cluster has no setting '\(name)'", details: [remark],
-            hint: "there are: \(keys.sorted().joined(separator: ", "))", status: .usage)
+            hint: keys.sorted().closest(to: name).map { "did you mean '\($0)'?" }
+                ?? "there are: \(keys.sorted().joined(separator: ", "))", status: .usage)
     }
 }

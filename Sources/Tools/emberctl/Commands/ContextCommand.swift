@@ -39,6 +39,9 @@ struct ContextCommand: ParsableCommand {
                 It saves the paths of files. With '--token-file -' it saves the token itself. An \
                 empty value removes a setting. The first context becomes the current one.
 
+                It also saves the id of the cluster, or the first command that reaches the \
+                cluster does. Run it again when the cluster was replaced.
+
                   emberctl context set prod -e db1:7379,db2:7379 --ca-file ca.crt --token-file token
                 """)
 
@@ -63,7 +66,7 @@ struct ContextCommand: ParsableCommand {
                 guard context.endpoints?.isEmpty == false else {
                     throw CommandError("a context needs --endpoints", status: .usage)
                 }
-                _ = try context.client(retryTimeout: .zero)
+                context.cluster_id = try context.client(retryTimeout: .zero).identifyCluster()
                 if file.contexts.isEmpty { file.current = name }
                 file.contexts[name] = context
             }

@@ -48,7 +48,7 @@ struct OperationCommand: ParsableCommand {
                         Format.duration(from: operation.created_at, to: $0)
                     }
                     table.add([
-                        StyledText(operation.id), StyledText(operation.kind), operation.styledState,
+                        StyledText(operation.id), StyledText(operation.title), operation.styledState,
                         StyledText(Format.duration(from: operation.created_at)),
                         StyledText(took ?? "-"), StyledText(operation.detail(in: topology)),
                     ])
@@ -152,7 +152,7 @@ struct OperationCommand: ParsableCommand {
         @Option(
             help: ArgumentHelp(
                 "For a key operation: keys that each primary visits.", valueName: "count"))
-        var keysPerSecond: UInt64?
+        var keysPerSecond: KeyRate?
 
         @OptionGroup var options: GlobalOptions
 
@@ -169,7 +169,7 @@ struct OperationCommand: ParsableCommand {
         func run() throws {
             let updated = try steering.apply(options.client(), options.output) {
                 if let rate = keysPerSecond {
-                    let body = KeyOperationChangeDocument(keys_per_second: rate)
+                    let body = KeyOperationChangeDocument(keys_per_second: rate.count)
                     let limit = rate == 0 ? "no limit" : "at most \(Format.count(rate)) keys/s"
                     return (
                         try APIRequest("PATCH", "/v1/key_operations/\($0.id)", json: body),

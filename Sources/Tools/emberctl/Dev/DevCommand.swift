@@ -176,8 +176,9 @@ struct DevCommand: ParsableCommand {
         /// No other context becomes the current one: the next command could be meant for this one.
         private func forget(_ cluster: DevCluster) throws {
             let name = place.contextName(for: cluster)
-            guard (try? ContextFile.load())?.contexts[name] == cluster.context(for: cluster.nodes)
-            else { return }
+            var saved = (try? ContextFile.load())?.contexts[name]
+            saved?.cluster_id = nil
+            guard saved == cluster.context(for: cluster.nodes) else { return }
             try ContextFile.update { file in
                 file.contexts[name] = nil
                 if file.current == name { file.current = nil }

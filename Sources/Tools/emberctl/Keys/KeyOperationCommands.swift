@@ -11,14 +11,14 @@ struct KeySelection: ParsableArguments {
         help: ArgumentHelp(
             "Keys that each primary visits; 0 lifts the limit. (default: 100000)",
             valueName: "count"))
-    var keysPerSecond: UInt64?
+    var keysPerSecond: KeyRate?
 
     func request(
         _ action: KeyOperationRequestDocument.Action, pattern: String?
     ) -> KeyOperationRequestDocument {
         var body = KeyOperationRequestDocument(
             action: action.rawValue, pattern: pattern, type: type)
-        body.keys_per_second = keysPerSecond
+        body.keys_per_second = keysPerSecond?.count
         return body
     }
 }

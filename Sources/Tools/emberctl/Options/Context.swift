@@ -12,6 +12,8 @@ struct Context: Codable, Hashable, Sendable {
     var ca_file: String?
     var cert_file: String?
     var key_file: String?
+    /// Saved when a node of the cluster first answers. No node of another cluster gets a request.
+    var cluster_id: String?
 
     static func split(_ list: String) -> [String] {
         list.split { $0 == "," || $0.isWhitespace }.map(String.init)
@@ -49,7 +51,8 @@ struct Context: Codable, Hashable, Sendable {
             endpoints: own ?? other.endpoints, token: tokenSource.token,
             token_file: tokenSource.token_file, ca_file: ca_file ?? other.ca_file,
             cert_file: cert_file ?? other.cert_file,
-            key_file: key_file ?? (cert_file == nil ? other.key_file : nil))
+            key_file: key_file ?? (cert_file == nil ? other.key_file : nil),
+            cluster_id: cluster_id ?? other.cluster_id)
     }
 
     /// Checks the addresses and reads the token. It does not connect.

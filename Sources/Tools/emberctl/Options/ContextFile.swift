@@ -47,6 +47,15 @@ struct ContextFile: Codable, Hashable, Sendable {
         try TextFile.replace(path, with: JSONText.indented(JSONWriter.write(file).array) + "\n")
     }
 
+    /// Saves the cluster's id in the contexts that are equal to this one.
+    static func pin(_ context: Context, to clusterID: String) throws {
+        try update { file in
+            for (name, saved) in file.contexts where saved == context {
+                file.contexts[name]?.cluster_id = clusterID
+            }
+        }
+    }
+
     func context(named name: String) throws -> Context {
         guard let context = contexts[name] else {
             let names = contexts.keys.sorted().joined(separator: ", ")

@@ -57,7 +57,21 @@ struct GlobalOptions: ParsableArguments {
         var resolved = try Context.resolve(
             given, named: context, variables: Environment.variable, file: ContextFile.load)
         resolved.endpoints = resolved.endpoints ?? fallback.map { [$0] }
-        return try resolved.client(retryTimeout: retryTimeout.duration)
+        let client = try resolved.client(retryTimeout: retryTimeout.duration)
+        if let id = try resolved.cluster_id ?? identifyCluster(of: resolved, with: client) {
+            client.require(clusterID: id)
+        }
+        return client
+    }
+
+    /// Finds the cluster if there is a choice of endpoints, or a context that can keep its id.
+    private func identifyCluster(of resolved: Context, with client: APIClient) throws -> String? {
+        let isSaved = (try? ContextFile.load())?.contexts.values.contains(resolved) == true
+        guard isSaved || resolved.endpoints?.count ?? 0 > 1 else { return nil }
+        guard let id = try client.identifyCluster() else { return nil }
+        // A file that cannot be written does not stop the command.
+        if isSaved { try? ContextFile.pin(resolved, to: id) }
+        return id
     }
 }
 

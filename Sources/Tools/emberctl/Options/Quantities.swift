@@ -31,6 +31,16 @@ struct ByteCount: ExpressibleByArgument, Hashable, Sendable {
     }
 }
 
+/// Keys per second on the command line.
+struct KeyRate: ExpressibleByArgument, Hashable, Sendable {
+    var count: UInt64
+
+    init?(argument: String) {
+        guard let count = scaled(argument, by: ["": 1]) else { return nil }
+        self.count = UInt64(count)
+    }
+}
+
 /// A whole number times its unit. Nil beyond 2^50, so that sums of such values cannot overflow.
 private func scaled(_ text: String, by units: [String: Int]) -> Int? {
     let digits = text.prefix { $0.isASCII && $0.isNumber }

@@ -65,7 +65,7 @@ extension ClusterStatus {
     private var activity: [StyledText] {
         let hidden = cluster.active_operations.count - operations.count
         let lines: [StyledText] = operations.filter(\.isRunning).map {
-            "\($0.kind, .cyan) \($0.id): \($0.progress.summary)"
+            "\($0.title, .cyan) \($0.id): \($0.progress.summary)"
         }
         return hidden > 0 ? lines + ["and \(Format.count(hidden, "more operation"))"] : lines
     }
