@@ -2,26 +2,26 @@ import Foundation
 import Testing
 
 extension RealProcesses {
-    /// Data directories as earlier versions wrote them (DESIGN D14). `Fixtures/COMMIT.tar.xz` holds
+    /// Data directories as the last release wrote them (DESIGN D14). `Fixtures/VERSION.tar.xz` holds
     ///
-    ///     alone/6          a founder with slots 0-99 and 200-16383, stopped cleanly
-    ///     cluster/1 to 3   three of four members, killed; slot 16001 had just lost its owner
-    ///     cluster/5        a node that was removed from it
-    ///     sealed/7         a node with slots 0-5000, on its way into a cluster it cannot reach
-    ///     sealed/8         the node that invited it
+    ///     alone/6          a founder with slots 0-99 and 200-16383 and keys of six types, stopped
+    ///     cluster/1 to 3   three members, killed; slot 16001 had just lost its owner
     ///
     /// Node N listened on 127.0.0.1:746N.
     @Suite struct OldData {
-        private static let versions = ["589b700"]
+        private static let versions = ["0.6.0"]
 
         @Test(arguments: versions)
-        func `a founder finds its slots`(version: String) async throws {
+        func `a founder finds its slots and keys`(version: String) async throws {
             try await withOldNodes(version, "alone", [6]) { nodes in
                 let cluster = try await nodes[0].client.get("/v1/cluster").json
                 #expect(cluster["slots_assigned"].int == 16_284)
                 try await eventually(
                     "it serves them",
                     holds: { try await nodes[0].client.redis("set", "foo", "bar") == "OK" })
+                #expect(cluster["feature_level"].int == 6)
+                #expect(try await nodes[0].client.redis("dbsize") == "7")
+                #expect(try await nodes[0].client.redis("hget", "h", "f") == "v")
             }
         }
 
@@ -41,22 +41,9 @@ extension RealProcesses {
                     "they serve their slots",
                     holds: { try await nodes[0].client.redisCluster("set", "foo", "bar") == "OK" })
                 #expect(try await nodes[1].client.redisCluster("get", "foo") == "bar")
+                #expect(try await nodes[1].client.redisCluster("get", "kept") == "1")
                 // Entries of this version follow the old ones.
                 #expect(try await nodes[1].client.redis("cluster", "addslots", "16001") == "OK")
-            }
-        }
-
-        @Test(arguments: versions)
-        func `a node on its way to a cluster that is gone becomes free again`(
-            version: String
-        ) async throws {
-            try await withOldNodes(version, "sealed", [7]) { nodes in
-                let client = nodes[0].client
-                let reply = try await client.send("DELETE", "/v1/cluster/join")
-                #expect(reply.status == 204, "\(reply.text)")
-                #expect(try await client.get("/v1/cluster").json["slots_assigned"].int == 5_001)
-                // In slot 3300.
-                #expect(try await client.redis("set", "b", "1") == "OK")
             }
         }
 

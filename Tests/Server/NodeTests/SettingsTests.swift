@@ -161,6 +161,16 @@ import Testing
         }
     }
 
+    @Test func `a mistyped option gets a guess, and a limit of memory may have a unit`() {
+        func problems(_ arguments: String...) -> [String] {
+            SettingSources(arguments: ["--data-dir", "/tmp/d"] + arguments, environment: [:])
+                .problems
+        }
+        #expect(problems("--maxmemory", "1") == ["unknown option --maxmemory; did you mean --max-memory?"])
+        var faults: [String] = []
+        #expect(SettingType<Int?>.byteLimit(1...1 << 50).parse("4gb", &faults) == 4 << 30)
+    }
+
     @Test func `an unknown variable is worth a warning and stops nothing`() {
         let sources = SettingSources(
             arguments: ["--data-dir", "/tmp/d"],
