@@ -25,7 +25,7 @@ import Testing
         }
         var journal = Journal(
             state: ClusterState(
-                id: ClusterID(high: 1, middle: 0, low: 0), revision: 9, 
+                id: ClusterID(high: 1, middle: 0, low: 0), revision: 9,
                 nodes: members,
                 shards: [
                     Shard(

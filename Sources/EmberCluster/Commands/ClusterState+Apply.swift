@@ -106,7 +106,9 @@ extension ClusterState {
     /// which is always higher.
     public static let founderRaftID: UInt64 = 1
 
-    mutating func add(_ admission: NodeAdmission, as shard: ShardID, _ index: Revision) -> ApplyOutcome {
+    mutating func add(_ admission: NodeAdmission, as shard: ShardID, _ index: Revision)
+        -> ApplyOutcome
+    {
         if let known = nodes[admission.id] {
             return known.joinNonce == admission.nonce
                 ? .unchanged : .refused(.joinRefused(.duplicateNode(admission.id)))

@@ -64,10 +64,10 @@ extension ClusterState {
             return .refused(.notReady("the members of its shard choose their primary"))
         }
         processes[process.id] = process
-            shards.update(node.shard) { shard in
-                if shard.primary == node.id { shard.setPrimary(boot: process.boot, at: index) }
-            }
-            if shards[node.shard]?.primary == node.id { repeatKeyJobs(in: node.shard) }
+        shards.update(node.shard) { shard in
+            if shard.primary == node.id { shard.setPrimary(boot: process.boot, at: index) }
+        }
+        if shards[node.shard]?.primary == node.id { repeatKeyJobs(in: node.shard) }
         return .changed
     }
 

@@ -60,7 +60,8 @@ extension ClusterService {
     ) throws(ClusterError) -> FeatureLevel {
         guard let level = survey.levels.first(where: { $0.number == number }) else {
             let known = survey.levels.map { "\($0.number)" }.joined(separator: ", ")
-            throw .invalidArgument(pointer: "/level", message: "this node knows the levels \(known)")
+            throw .invalidArgument(
+                pointer: "/level", message: "this node knows the levels \(known)")
         }
         guard level > present else {
             throw .unsupported("the cluster has level \(present.number), and a level never falls")

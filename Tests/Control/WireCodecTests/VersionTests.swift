@@ -109,7 +109,8 @@ import WireSpecimens
     }
 
     /// The log began below the oldest level.
-    @Test func `a log that was raised leads to one state, wherever its snapshot was taken`() throws {
+    @Test func `a log that was raised leads to one state, wherever its snapshot was taken`() throws
+    {
         let nodes = (1...3).map { NodeID(high: $0, middle: 0, low: 7) }
         func address(_ port: UInt16) -> NodeAddress {
             NodeAddress(host: "h", respPort: port, httpPort: port, busPort: port)
@@ -122,7 +123,8 @@ import WireSpecimens
         let shard = ShardID(madeAt: 1, in: cluster)
         let fourth = FeatureLevel(number: 4, release: "0.4.0")
         let entries: [ClusterCommand] = [
-            .found(founder: nodes[0], address: address(9), at: fourth), .admitNode(admission(1, nonce: 1)),
+            .found(founder: nodes[0], address: address(9), at: fourth),
+            .admitNode(admission(1, nonce: 1)),
             .admitProcess(NodeProcess(id: nodes[0], boot: 3, place: .unknown), after: .none),
             .arriveNode(nodes[1], nonce: 1), .bumpEpoch(shard),
             .assignSlots([SlotAssignment(shard: shard, slots: .all)]),
@@ -131,8 +133,7 @@ import WireSpecimens
             .admitProcess(NodeProcess(id: nodes[0], boot: 4, place: .unknown), after: 3),
             .withdrawNode(nodes[2], nonce: 5),
         ]
-        func state(withSnapshotAfter count: Int) throws -> ClusterState
-        {
+        func state(withSnapshotAfter count: Int) throws -> ClusterState {
             var state = ClusterState(id: cluster)
             for (position, entry) in entries.enumerated() {
                 if position == count { state = try ClusterState(wireBytes: state.wireBytes) }

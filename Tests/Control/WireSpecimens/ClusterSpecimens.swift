@@ -432,12 +432,12 @@ extension Draw {
                 sessions: OrderedTable(list(0...2) { $0.session() })),
             generations: generations,
             failovers: list(0...2) { draw in
-                    var record = FailoverRecord(
-                        id: draw.counter(), shard: draw.shardID(), formerPrimary: draw.node(),
-                        primary: draw.node(), account: draw.account())
-                    record.isAcknowledged = draw.bool()
-                    return record
-                })
+                var record = FailoverRecord(
+                    id: draw.counter(), shard: draw.shardID(), formerPrimary: draw.node(),
+                    primary: draw.node(), account: draw.account())
+                record.isAcknowledged = draw.bool()
+                return record
+            })
         if bool() { state.settings = settings() }
         if bool() {
             state.pauses = OrderedTable([pause()])

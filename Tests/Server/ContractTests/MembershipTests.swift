@@ -73,7 +73,8 @@ import Testing
             let deletion = #"{"action":"delete","pattern":"k*"}"#
             for request in [
                 Request.get("/v1/keys"), .get("/v1/keys/hot"),
-                .post("/v1/key_operations", deletion), .post("/v1/key_operations?dry_run", deletion),
+                .post("/v1/key_operations", deletion),
+                .post("/v1/key_operations?dry_run", deletion),
             ] {
                 let reply = try await api.send(request)
                 #expect(reply.status == 503 && reply.text.contains("no slot"), "\(request.target)")

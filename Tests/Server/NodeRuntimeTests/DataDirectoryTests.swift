@@ -141,7 +141,8 @@ import Testing
         let address = NodeAddress(host: "::1", respPort: 7_001, httpPort: 8_001, busPort: 17_001)
         let formed = RaftEntry<ClusterCommand>(
             index: LogIndex(1), term: Term(2),
-            payload: .command(.found(founder: stored.identity.node, address: address, at: .highest)),
+            payload: .command(
+                .found(founder: stored.identity.node, address: address, at: .highest)),
             byteCount: 90
         )
         log.append(

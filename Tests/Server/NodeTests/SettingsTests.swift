@@ -166,7 +166,10 @@ import Testing
             SettingSources(arguments: ["--data-dir", "/tmp/d"] + arguments, environment: [:])
                 .problems
         }
-        #expect(problems("--maxmemory", "1") == ["unknown option --maxmemory; did you mean --max-memory?"])
+        #expect(
+            problems("--maxmemory", "1") == [
+                "unknown option --maxmemory; did you mean --max-memory?"
+            ])
         var faults: [String] = []
         #expect(SettingType<Int?>.byteLimit(1...1 << 50).parse("4gb", &faults) == 4 << 30)
     }

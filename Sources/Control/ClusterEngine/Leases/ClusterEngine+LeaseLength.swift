@@ -49,7 +49,7 @@ extension ClusterEngine {
     mutating func noteTiming(of peer: PeerIdentity) {
         if Mutant.peerLeaseLengthIgnored.isPlanted { return }
         timings.heard(peer, among: state.nodes)
-        if levels.recorded < .seventh { granter.inherit(timings.longestLease) }
+        if levels.recorded ?? .oldest < .seventh { granter.inherit(timings.longestLease) }
     }
 
     /// Takes the former length out of the log when its leases have ended.

@@ -34,7 +34,8 @@ struct Command: Sendable {
         diskUse: DiskUse? = nil, in container: StaticString? = nil, _ execute: @escaping OnKeys
     ) {
         var spec = CommandSpec(
-            name, arity, flags, keys: keys, categories, tips: tips, mayTakeLong: mayTakeLong ?? categories.contains(.slow),
+            name, arity, flags, keys: keys, categories, tips: tips,
+            mayTakeLong: mayTakeLong ?? categories.contains(.slow),
             in: container)
         if let diskUse { spec.diskUse = diskUse }
         self.spec = spec
@@ -49,7 +50,8 @@ struct Command: Sendable {
         in container: StaticString? = nil, onKeyspace execute: @escaping OnKeyspace
     ) {
         spec = CommandSpec(
-            name, arity, flags, categories, tips: tips, mayTakeLong: categories.contains(.slow), touchesAllKeys: touchesKeys, in: container)
+            name, arity, flags, categories, tips: tips, mayTakeLong: categories.contains(.slow),
+            touchesAllKeys: touchesKeys, in: container)
         onKeys = .none
         onKeyspace = execute
     }

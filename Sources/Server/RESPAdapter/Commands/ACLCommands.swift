@@ -79,14 +79,18 @@ enum ACLCommands {
         write(request.server.access.gate.table.users.map(\.name), into: &reply)
     }
 
-    static func list(_ request: Request, _ client: Client, into reply: inout ReplyWriter) throws(CommandError) {
+    static func list(_ request: Request, _ client: Client, into reply: inout ReplyWriter)
+        throws(CommandError)
+    {
         try request.requireMembership()
         let users = request.server.access.gate.table.users
         write(users.map { visible($0, to: client).listing }, into: &reply)
     }
 
     /// `ACL GETUSER name`
-    static func getUser(_ request: Request, _ client: Client, into reply: inout ReplyWriter) throws(CommandError) {
+    static func getUser(_ request: Request, _ client: Client, into reply: inout ReplyWriter)
+        throws(CommandError)
+    {
         try request.requireMembership()
         guard let known = request.server.access.gate.table.user(named: request.text(at: 2)) else {
             return reply.null()

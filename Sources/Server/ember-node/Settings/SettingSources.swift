@@ -170,7 +170,9 @@ struct SettingSources {
         var rest = content.dropFirst(name.count).drop(while: Self.isBlank)
         if name.isEmpty, rest.isEmpty || rest.first == "#" { return }
         guard table.contains(where: { $0.name == name }) else {
-            let guess = table.map(\.name).closest(to: String(name)).map { "; did you mean '\($0)'?" }
+            let guess = table.map(\.name).closest(to: String(name)).map {
+                "; did you mean '\($0)'?"
+            }
             problems.append("\(origin): unknown setting '\(name)'\(guess ?? "")")
             return
         }

@@ -189,7 +189,8 @@ final class APIClient: Sendable {
     /// A removed node still answers at its address, but for a cluster of its own.
     ///
     /// - Returns: The node's refusal, if it does not say which cluster it is of.
-    private func verify(_ endpoint: Endpoint, on connection: HTTPConnection) throws -> APIResponse? {
+    private func verify(_ endpoint: Endpoint, on connection: HTTPConnection) throws -> APIResponse?
+    {
         guard let expected = state.withLock({ $0.verified == endpoint ? nil : $0.clusterID })
         else { return nil }
         let response: APIResponse

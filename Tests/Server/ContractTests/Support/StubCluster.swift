@@ -98,7 +98,9 @@ final class StubCluster: ControlPlane {
         case .surveyLevels:
             return .levels(
                 LevelSurvey(
-                    members: Self.nodeIDs.map { .init(node: $0, level: FeatureLevel.highest.number) },
+                    members: Self.nodeIDs.map {
+                        .init(node: $0, level: FeatureLevel.highest.number)
+                    },
                     levels: FeatureLevel.all,
                     seen: state.withLock { $0.view.raft.applied.rawValue }))
         case .query(.moves, _): return .primaries(.moves(Self.moveStatuses))

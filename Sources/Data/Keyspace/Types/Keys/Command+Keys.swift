@@ -51,7 +51,8 @@ extension Command {
             [.keyspace, .read, .slow], tips: [.nondeterministicOutput], mayTakeLong: false
         ) { $0.dump($1, into: &$2) },
         Command(
-            "usage", -3, [.readOnly], keys: [.at(2, [.readOnly])], [.read, .slow], mayTakeLong: false, in: "memory"
+            "usage", -3, [.readOnly], keys: [.at(2, [.readOnly])], [.read, .slow],
+            mayTakeLong: false, in: "memory"
         ) { $0.memoryUsage($1, into: &$2) },
         Command(
             "restore", -4, [.write, .denyOOM], keys: [.at(1, [.overwrite, .update])],
