@@ -156,6 +156,7 @@ package final class LuaState {
             case EMBER_LUA_OK: .value
             case EMBER_LUA_ERROR: .error
             case EMBER_LUA_COMMAND_ERROR: .commandError
+            case EMBER_LUA_STOPPED: .stopped
             default: .aborted
             }
         return ScriptOutcome(status: status, reply: result.bytes.buffer)

@@ -47,6 +47,8 @@ package struct ScriptOutcome {
         case error
         /// The reply is an error that ``ScriptHost/call(_:reply:)`` gave. Redis counts it once.
         case commandError
+        /// A verdict or a limit has ended the script, and the reply is the error for that.
+        case stopped
         /// The verdict was ``ScriptVerdict/abort``, and the reply is empty.
         case aborted
     }

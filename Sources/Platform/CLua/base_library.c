@@ -175,6 +175,7 @@ static int to_number(lua_State *L) {
     if (lua_gettop(L) != 1 || lua_type(L, 1) != LUA_TSTRING) return call_original(L);
     size_t count;
     const char *digits = lua_tolstring(L, 1, &count);
+    charge(sandbox_of(L), count / 4);
     if (count == 0 || count > 15) return call_original(L);
     int64_t value = 0;
     for (size_t index = 0; index < count; index++) {

@@ -8,9 +8,20 @@
 // So a small block is granted beyond the limit. The script is stopped all the same.
 enum { SMALL_BLOCK = 128 };
 
-// One instruction can copy or scan a whole string or table. So each 4 MiB of large blocks add a
-// step to every instruction, and the work between two polls has a bound.
-enum { LARGE_BLOCK = 256 << 10, BYTES_PER_WEIGHT = 4 << 20 };
+// One instruction can copy or scan a whole string or table, or all strings with one hash. So each
+// MiB of large blocks adds a step to every instruction, and the work between two polls has a bound.
+enum { LARGE_BLOCK = 4 << 10, BYTES_PER_WEIGHT = 1 << 20 };
+
+_Thread_local ember_lua *thread_sandbox;
+
+// Lua compares two strings by one call of `strcoll` for each part between zero bytes, and offers no
+// hook there. So this function takes the place of the C library's, and charges for each call. The
+// order is that of the locale "C", which the process never leaves.
+__attribute__((visibility("default"))) int strcoll(const char *left, const char *right) {
+    ember_lua *sandbox = thread_sandbox;
+    if (sandbox && sandbox->enforces_limit) charge(sandbox, 2 + strlen(left) / 32);
+    return strcmp(left, right);
+}
 
 static long current_weight(const ember_lua *sandbox) {
     size_t weight = 1 + sandbox->used_by_large_blocks / BYTES_PER_WEIGHT;

@@ -341,8 +341,7 @@ static void write_value(lua_State *L, ember_lua *sandbox) {
     }
     lua_pop(L, 1);
     if (sandbox->output.count > (size_t)sandbox->invocation->reply_limit) {
-        ember_lua_stop(
-            sandbox, "ERR The script was executed, but its reply exceeds the limit for a request");
+        ember_lua_stop(sandbox, "ERR the script was stopped: its reply exceeds the limit");
         raise_stop(sandbox);
     }
 }

@@ -83,7 +83,9 @@ static int perform(ember_lua *sandbox, lua_CFunction operation) {
     arm_hook(sandbox, sandbox->main);
     lua_pushvalue(sandbox->main, DISPATCHER);
     sandbox->enforces_limit = true;
+    thread_sandbox = sandbox;
     int failure = lua_pcall(sandbox->main, 0, 0, ERROR_HANDLER);
+    thread_sandbox = NULL;
     sandbox->enforces_limit = false;
     return sandbox->stop ? LUA_ERRRUN : failure;
 }
@@ -100,7 +102,9 @@ static void write_failure(ember_lua *sandbox, int failure, const char *prefix) {
 }
 
 static ember_lua_result finish(ember_lua *sandbox) {
-    if (sandbox->stop == STOPPED_SILENTLY) sandbox->status = EMBER_LUA_ABORTED;
+    if (sandbox->stop) {
+        sandbox->status = sandbox->stop == STOPPED_SILENTLY ? EMBER_LUA_ABORTED : EMBER_LUA_STOPPED;
+    }
     tidy_up(sandbox);
     return (ember_lua_result){
         sandbox->status, {sandbox->output.base, (long)sandbox->output.count}, sandbox->function};

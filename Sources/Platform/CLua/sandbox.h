@@ -127,6 +127,8 @@ static inline ember_lua *sandbox_of(lua_State *L) {
 
 // limits.c
 
+// The sandbox whose operation this thread runs; null between operations.
+extern _Thread_local ember_lua *thread_sandbox;
 void *allocate(void *sandbox, void *block, size_t old_size, size_t new_size);
 // Starts the count of instructions in a thread that is about to run.
 void arm_hook(ember_lua *sandbox, lua_State *thread);

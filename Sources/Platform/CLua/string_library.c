@@ -42,6 +42,8 @@ static int search(lua_State *L, bool wants_range) {
 
     if (wants_range && (lua_toboolean(L, 4) || !strpbrk(pattern, "^$*+?.([%-"))) {
         const char *start = memmem(subject + offset, count - offset, pattern, pattern_count);
+        size_t end = start ? (size_t)(start - subject) : count;
+        charge_bytes(m.sandbox, pattern_count + end - offset);
         if (start) return push_range(&m, start, start + pattern_count);
     } else {
         bool is_anchored = *pattern == '^';
@@ -202,4 +204,7 @@ void guard_string(lua_State *L) {
     luaL_register(L, NULL, replacements);
     meter_arguments(L, "char");
     meter_arguments(L, "format");
+    meter_arguments(L, "lower");
+    meter_arguments(L, "reverse");
+    meter_arguments(L, "upper");
 }

@@ -150,7 +150,7 @@ import Testing
 
     @Test func `a reply above its limit becomes an error`() {
         let reply = TestHost().eval("return {('x'):rep(600), ('y'):rep(600)}", limit: 1_000)
-        #expect(reply.hasPrefix("-ERR The script was executed, but its reply exceeds"))
+        #expect(reply.hasPrefix("-ERR the script was stopped: its reply exceeds"))
     }
 
     @Test(arguments: [

@@ -2,6 +2,9 @@ import RESPCodec
 
 /// Gathers the arguments of an effect, whose number is not known beforehand.
 struct CommandWriter: ~Copyable {
+    /// An effect that is split has at most so many arguments, well below the limit of a request.
+    static let argumentLimit = 3 << 18
+
     private var arguments = ReplyWriter(capacity: 128)
     /// The number of arguments so far.
     private(set) var count = 0

@@ -47,6 +47,8 @@ final class SlotSnapshot: @unchecked Sendable {
 
     fileprivate struct LargeValue {
         let key: [UInt8]
+        /// See ``CopyAlias``. Only commands have one.
+        let alias: [UInt8]?
         let expiry: Int64?
         var source: Source
         var hasBegun = false
@@ -225,12 +227,15 @@ extension StorePartition {
 
     private mutating func save(_ entry: Entry, in snapshot: SlotSnapshot) {
         let expiry = contents.expiries.when(entry)
-        if let source = share(entry, expiry: expiry, with: snapshot) {
+        if Self.isLarge(entry, for: snapshot) {
+            let alias = snapshot.form == .commands ? CopyAlias.of(entry, seed: context.seed) : nil
+            let source = share(entry, as: alias, expiry: expiry, with: snapshot)
             var expiry = expiry
             if Mutant.piecesLoseExpiry.isPlanted, !entry.isObject { expiry = nil }
             if Mutant.collectionLosesExpiry.isPlanted, entry.isObject { expiry = nil }
             return snapshot.large.append(
-                SlotSnapshot.LargeValue(key: Array(entry.key), expiry: expiry, source: source))
+                SlotSnapshot.LargeValue(
+                    key: Array(entry.key), alias: alias, expiry: expiry, source: source))
         }
         switch snapshot.form {
         case .digest: snapshot.digest += SlotDigest(of: entry, expiry: expiry)
@@ -246,17 +251,20 @@ extension StorePartition {
         }
     }
 
-    /// Nil for a value that is small enough to be saved at once.
+    /// Whether the value is too large to be saved at once.
+    private static func isLarge(_ entry: Entry, for snapshot: SlotSnapshot) -> Bool {
+        guard entry.type != .string else { return entry.valueCount / 64 > snapshot.byteLimit }
+        return entry.isObject && entry.byteCount > snapshot.byteLimit
+    }
+
     private mutating func share(
-        _ entry: Entry, expiry: Int64?, with snapshot: SlotSnapshot
-    ) -> SlotSnapshot.Source? {
-        let isLargeString = entry.type == .string && entry.valueCount / 64 > snapshot.byteLimit
-        guard isLargeString || entry.isObject && entry.byteCount > snapshot.byteLimit else {
-            return nil
-        }
+        _ entry: Entry, as alias: [UInt8]?, expiry: Int64?, with snapshot: SlotSnapshot
+    ) -> SlotSnapshot.Source {
         let seed = SlotDigest.seed(of: entry, expiry: expiry)
-        guard isLargeString else {
-            let output = ValueOutput(snapshot.form, key: entry.key, seed: seed)
+        guard !entry.isObject else {
+            let output = (alias ?? Array(entry.key)).withUnsafeBytes {
+                ValueOutput(snapshot.form, key: $0, seed: seed)
+            }
             // The pieces replace what the receiver has, as `RESTORE` does for a small value.
             if snapshot.form == .commands { output.command("DEL") { _ in } }
             return .object(entry.object().snapshot(for: output), output)
@@ -333,6 +341,7 @@ extension StorePartition {
             }
             value.source = .string(pin, part.upperBound..<range.upperBound, hash)
             if !hasMore { contents.pins.remove(pin) }
+            if !hasMore { value.appendRename(to: &bytes) }
             return hasMore
         case .object(var source, let output):
             // The source must be the only reference, or its first write would copy it.
@@ -345,8 +354,9 @@ extension StorePartition {
             if snapshot.form == .rdb, !value.hasBegun {
                 value.appendHead(output.rdbType, to: &bytes)
             }
-            if snapshot.form == .commands, !hasMore, let expiry = value.expiry {
-                output.command("PEXPIREAT") { $0.add(expiry) }
+            if snapshot.form == .commands, !hasMore {
+                let key = value.alias == nil ? nil : value.key
+                output.finishKey(expiry: value.expiry, renamingTo: key)
             }
             if snapshot.form == .digest, !hasMore {
                 snapshot.digest += SlotDigest(keyCount: 1, sum: output.digest)
@@ -369,7 +379,7 @@ extension StorePartition {
             return bytes += piece
         }
         scratch.removeAll()
-        value.key.withUnsafeBytes { key in
+        (value.alias ?? value.key).withUnsafeBytes { key in
             guard !value.hasBegun else { return scratch.append(piece, to: key) }
             scratch.set(key, to: piece, expiry: value.expiry)
         }
@@ -398,6 +408,15 @@ extension EmbeddedKeyspace {
 }
 
 extension SlotSnapshot.LargeValue {
+    /// Appends the command that gives a string its key, if it has an alias.
+    func appendRename(to bytes: inout [UInt8]) {
+        guard let output = alias?.withUnsafeBytes({ ValueOutput(.commands, key: $0) }) else {
+            return
+        }
+        output.finishKey(expiry: nil, renamingTo: key)
+        bytes += output.take()
+    }
+
     /// Appends what stands before the value in an RDB file.
     func appendHead(_ type: RDBType, to bytes: inout [UInt8]) {
         RDBFile.appendHead(type, expiry: expiry, to: &bytes)

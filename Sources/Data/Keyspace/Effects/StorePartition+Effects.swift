@@ -145,14 +145,18 @@ extension StorePartition {
     }
 
     /// Propagates a command on the key for all names of a ``Pack``. It is repeated as often as the
-    /// limits of a request demand.
+    /// limits of a request demand, and has at least as many bytes of names as of the key.
     func propagate(_ command: StaticString, _ key: UnsafeRawBufferPointer, names: [UInt8]) {
         guard effects != nil else { return }
         names.withUnsafeBytes { names in
             var pack = Pack(names)
             while !pack.isAtEnd {
                 var part = pack
-                while !pack.isAtEnd, pack.position - part.position < 256 << 10 { _ = pack.next() }
+                let end = pack.position + max(256 << 10, key.count)
+                for _ in 0..<CommandWriter.argumentLimit {
+                    guard !pack.isAtEnd, pack.position < end else { break }
+                    _ = pack.next()
+                }
                 propagate(command, key) {
                     while part.position < pack.position { $0.add(part.next()) }
                 }

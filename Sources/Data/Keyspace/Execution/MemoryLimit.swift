@@ -93,16 +93,19 @@ extension StorePartition {
 
     /// Whether memory and disk have room for so many more bytes. Otherwise writes the error, and
     /// the command must end without a change. It may then run again with a larger share.
+    ///
+    /// - Parameter copyOverhead: The bytes that a copy of the store grows by beyond `byteCount`.
     mutating func admitGrowth(
-        _ byteCount: Int, _ call: KeyspaceCall, into reply: inout ReplyWriter
+        _ byteCount: Int, copyOverhead: Int = 0, _ call: KeyspaceCall,
+        into reply: inout ReplyWriter
     ) -> Bool {
-        guard !call.isEffect, byteCount > 0 else { return true }
+        guard !call.isEffect, byteCount + copyOverhead > 0 else { return true }
         let limit = memory.isStrict ? memory.byteCount : memory.ceiling
-        if byteCount >= call.diskByteLimit {
-            reply.refuseForFullDisk()
-        } else if byteCount > limit - countedByteCount {
+        if byteCount + copyOverhead >= budget(of: call).diskRoom {
+            refuse(for: .disk, into: &reply)
+        } else if byteCount > max(0, limit - countedByteCount) {
             memory.isExceeded = true
-            reply.refuseForFullMemory()
+            refuse(for: .memory, into: &reply)
         } else {
             return true
         }
@@ -122,8 +125,14 @@ extension StorePartition {
             return true
         }
         memory.isExceeded = true
-        reply.refuseForFullMemory()
+        refuse(for: .memory, into: &reply)
         return false
+    }
+
+    /// The bytes that a command adds by moving data to a new key with a long name. A few do not
+    /// count, so that a full store can still rename its keys, as Redis can.
+    func nameGrowth(to key: UnsafeRawBufferPointer, freeing byteCount: Int = 0) -> Int {
+        key.count - byteCount > 1 << 10 ? key.count - byteCount : 0
     }
 }
 

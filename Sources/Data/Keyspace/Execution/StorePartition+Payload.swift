@@ -71,8 +71,7 @@ extension StorePartition {
             if let entry = place.entry { delete(entry) }
             return reply.ok()
         }
-        // Elements can take much more memory than their encoding.
-        guard admitGrowth(value.byteCount, call, into: &reply) else { return }
+        guard admitRestore(of: value, call, into: &reply) else { return }
         let entry = put(value, of: call.arguments[1], in: call.slot)
         if place.entry != nil { notify(.newKey, "new", entry.key) }
         notify(.generic, "restore", entry.key)
@@ -86,6 +85,25 @@ extension StorePartition {
         effects?.add(
             payload: call.arguments[3], of: entry.key, expiry: contents.expiries.when(entry))
         reply.ok()
+    }
+
+    /// Elements can take much more memory than their encoding, and much more again in a copy.
+    private mutating func admitRestore(
+        of value: StoredValue, _ call: KeyspaceCall, into reply: inout ReplyWriter
+    ) -> Bool {
+        let overhead = value.copyOverhead(under: call.arguments[1])
+        if !call.isEffect, case .object(let stream as StreamObject) = value {
+            guard !stream.value.hasLongNames else {
+                reply.refuseLongStreamName()
+                return false
+            }
+            // No stream that `XADD` makes with the default settings comes near this.
+            guard overhead <= 256 * value.byteCount else {
+                reply.error("ERR the stream has too many entries that share long field names")
+                return false
+            }
+        }
+        return admitGrowth(value.byteCount, copyOverhead: overhead, call, into: &reply)
     }
 
     private func refuse(_ error: ValuePayloadError, into reply: inout ReplyWriter) {

@@ -18,7 +18,10 @@ extension StorePartition {
             reply.integer(0)
             return nil
         }
-        guard admitGrowth(value.byteCount, call, into: &reply) else { return nil }
+        let overhead = value.copyOverhead(under: call.arguments[position])
+        guard admitGrowth(value.byteCount, copyOverhead: overhead, call, into: &reply) else {
+            return nil
+        }
         reply.integer(count)
         defer { notify(event.0, event.1, call.arguments[position]) }
         return put(value, of: call.arguments[position], in: call.slot)

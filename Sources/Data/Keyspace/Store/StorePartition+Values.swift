@@ -106,7 +106,7 @@ extension StorePartition {
     mutating func countMemory(of entry: Entry) {
         guard entry.isObject else { return }
         let (byteCount, overhead) = entry.reference._withUnsafeGuaranteedRef {
-            ($0.byteCount, $0.copyOverhead(keyByteCount: entry.keyCount))
+            ($0.byteCount, $0.copyOverhead(under: entry.key))
         }
         contents.copyOverhead &+= overhead &- entry.countedCopyOverhead
         contents.entryGrew(at: place(of: entry), by: byteCount &- entry.countedByteCount)

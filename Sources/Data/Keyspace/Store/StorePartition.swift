@@ -39,7 +39,9 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     /// Slots that are being read in pieces. Almost always empty.
     var snapshots: [SlotSnapshot] = [] { didSet { savesKeys = mustSaveKeys } }
     var usualCatchUpByteCount = CatchUpLimits.usualByteCount
-    /// Set while a script that has written holds the partition.
+    /// Set while a command of a transaction or a script is executed, if that can be undone.
+    var unitBudget: UnitBudget?
+    /// Set while such a unit holds the partition and has written.
     var undoLog: UndoLog? { didSet { savesKeys = mustSaveKeys } }
     private var mustSaveKeys: Bool { !snapshots.isEmpty || undoLog != nil }
     /// Whether a key is saved before it changes.

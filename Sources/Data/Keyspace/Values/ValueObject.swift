@@ -32,6 +32,13 @@ class ValueObject {
     }
 }
 
+extension ValueObject {
+    /// A copy repeats a short name in place of a long one.
+    func copyOverhead(under key: UnsafeRawBufferPointer) -> Int {
+        copyOverhead(keyByteCount: min(key.count, CopyAlias.keyByteLimit))
+    }
+}
+
 /// A value at one moment, which is written in pieces while clients change the original.
 protocol ValueSnapshot {
     /// Writes about one chunk, and releases it.
@@ -58,6 +65,12 @@ enum StoredValue {
         case .packed(_, let bytes): bytes.count
         case .object(let object): object.byteCount
         }
+    }
+
+    /// See ``ValueObject/copyOverhead(keyByteCount:)``.
+    func copyOverhead(under key: UnsafeRawBufferPointer) -> Int {
+        guard case .object(let object) = self else { return 0 }
+        return object.copyOverhead(under: key)
     }
 }
 

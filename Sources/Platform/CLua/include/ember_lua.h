@@ -47,6 +47,8 @@ enum {
     EMBER_LUA_ERROR,
     // The error is the answer to a command of the script, so the host has seen it before.
     EMBER_LUA_COMMAND_ERROR,
+    // The host or a limit has stopped the script with this error.
+    EMBER_LUA_STOPPED,
     // The host has stopped the script without a message.
     EMBER_LUA_ABORTED,
 };

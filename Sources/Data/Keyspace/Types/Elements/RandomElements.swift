@@ -54,9 +54,15 @@ extension ElementSource {
 
 /// The arguments `[count [WITHVALUES]]` behind the key of a request for random elements.
 struct RandomRequest {
+    /// The strings of a reply with repetitions. So many take up to half a second.
+    private static let repeatedStringLimit = 1 << 20
+
     /// Nil for one element without an array around it. A negative count allows repetitions.
     private var count: Int?
     private var includesValues = false
+
+    /// The number of elements that the client asks for.
+    var drawCount: Int { abs(count ?? 1) }
 
     /// Writes the error and is nil when the arguments are wrong.
     ///
@@ -104,6 +110,10 @@ struct RandomRequest {
     ) {
         guard let count else { return name(source.random(using: &generator).name, &reply) }
         let total = count < 0 ? -count : min(count, source.count)
+        let limit = Self.repeatedStringLimit / (includesValues ? 2 : 1)
+        guard count >= -limit else {
+            return reply.error(text: "ERR value is out of range; ask for at most \(limit) at a time")
+        }
         let isNested = includesValues && reply.version == .three
         reply.array(includesValues && !isNested ? 2 * total : total)
         func write(_ pair: ElementPair, into reply: inout ReplyWriter) {

@@ -1,7 +1,8 @@
 import RESPCodec
 
 extension StorePartition {
-    /// An effect that carries the result of a search ends at about this many bytes.
+    /// An effect that carries the result of a search ends at about this many bytes, or at as
+    /// many as its key has.
     private static let geoEffectByteLimit = 64 << 10
 
     /// A score takes only basic arithmetic, which is the same everywhere. So the request is its
@@ -66,6 +67,8 @@ extension StorePartition {
             for match in matches { reply.match(match, of: search) }
             return
         }
+        let effectByteCount = matches.reduce(0) { $0 + $1.member.name.count + 48 }
+        guard admitEffects(effectByteCount, call, into: &reply) else { return }
         var builder = SortedSetBuilder(context)
         for match in matches {
             let score = search.storesDistance ? match.distance : match.member.score
@@ -89,7 +92,8 @@ extension StorePartition {
             set.visit(rank..<set.count) { member in
                 batch.append(member)
                 byteCount += member.name.count + 32
-                return byteCount < Self.geoEffectByteLimit
+                return byteCount < max(Self.geoEffectByteLimit, entry.keyCount)
+                    && 2 * batch.count < CommandWriter.argumentLimit
             }
             propagate("ZADD", entry.key) { effect in
                 for member in batch {

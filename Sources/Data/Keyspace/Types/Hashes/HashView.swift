@@ -24,6 +24,14 @@ struct HashView {
     /// The earliest time of all fields, expired or not.
     var firstExpiry: Int64? { entry.isObject ? object.expiries?.first?.when : packed.firstExpiry }
 
+    /// The time at which so many fields have expired, or all that have a time; nil if none has.
+    func expiry(ofFirst count: Int) -> Int64? {
+        guard !entry.isObject else { return object.expiries.map { $0[min(count, $0.count) - 1].when } }
+        var times: [Int64] = []
+        packed.forEach { if let expiry = $0.expiry { times.append(expiry) } }
+        return times.sorted().prefix(count).last
+    }
+
     /// Whether all fields have expired. Such a key counts as absent.
     var isExpired: Bool {
         guard mayHaveExpiries else { return false }
@@ -98,8 +106,12 @@ struct HashView {
 }
 
 extension HashView: ElementSource {
-    /// Whether ``random(using:)`` takes few steps: the hash is large, and enough of it is live.
-    var hasQuickRandomAccess: Bool { entry.isObject && count >= object.count / 64 }
+    /// Whether so many calls of ``random(using:)`` take fewer steps than listing the hash does.
+    func hasQuickRandomAccess(for drawCount: Int) -> Bool {
+        guard entry.isObject else { return false }
+        let live = count
+        return live == object.count || live >= object.count / 64 && drawCount <= live
+    }
 
     func random(using generator: inout some RandomNumberGenerator) -> ElementPair {
         precondition(entry.isObject, "a packed hash is listed first")

@@ -90,7 +90,13 @@ extension StorePartition {
             endCommand(in: slot)
             return 0
         }
-        let expired = HashView(hash, now: now).expiredNames(limit: limit)
+        // Each `HDEL` repeats the key, so a long one waits for a field for each of its KiB.
+        let batch = hash.keyCount >> 10
+        if batch > 1, let due = HashView(hash, now: now).expiry(ofFirst: batch), due >= now {
+            schedule(name, at: due)
+            return 0
+        }
+        let expired = HashView(hash, now: now).expiredNames(limit: max(limit, batch))
         let removed = removeExpiredFields(expired, of: &hash)
         if removed > 0 { endCommand(in: slot) }
         schedule(name, at: HashView(hash, now: now).firstExpiry)

@@ -174,7 +174,7 @@ extension StorePartition {
         else { return }
         guard let entry = place.entry else { return request.writeNothing(into: &reply) }
         let hash = HashView(entry, now: call.time)
-        guard !hash.hasQuickRandomAccess else {
+        guard !hash.hasQuickRandomAccess(for: request.drawCount) else {
             return request.write(from: hash, using: &generator, into: &reply)
         }
         var listed = ListedElements()

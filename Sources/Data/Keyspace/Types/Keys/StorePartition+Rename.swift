@@ -7,6 +7,8 @@ extension StorePartition {
         let place = find(call, 2)
         let isMoved = place.entry == nil || replaces && place.entry != source
         if isMoved {
+            let growth = nameGrowth(to: call.arguments[2], freeing: source.keyCount)
+            guard admitGrowth(growth, call, into: &reply) else { return }
             let object: ValueObject? = source.isObject ? source.object() : nil
             transfer(source, object: object, to: place, call).clock = source.clock
             discard(source)
@@ -27,8 +29,11 @@ extension StorePartition {
         let place = find(call, 2)
         guard place.entry == nil || options.replaces else { return reply.integer(0) }
         // The copy shares its chunks at first, but counts in full.
-        guard admitGrowth(source.byteCount, call, into: &reply) else { return }
         let object = source.isObject ? source.object(as: ValueObject.self).copy() : nil
+        let overhead = object?.copyOverhead(under: call.arguments[2]) ?? 0
+        guard admitGrowth(source.byteCount, copyOverhead: overhead, call, into: &reply) else {
+            return
+        }
         transfer(source, object: object, to: place, call)
         notify(.generic, "copy_to", call.arguments[2])
         propagate(call)

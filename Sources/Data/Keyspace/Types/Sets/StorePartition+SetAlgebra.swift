@@ -123,8 +123,8 @@ private func subtract(_ sets: [Entry?], seed: HashSeed, _ body: (UnsafeRawBuffer
     var others = distinct(sets.dropFirst())
     guard let first = sets[0], !others.contains(first) else { return }
     // Sets that are much smaller than the first one are merged, so that one search serves them all.
-    let smallCount = setCount(first) / 4
-    let firstSmall = others.partition { setCount($0) < smallCount }
+    // Bytes decide, because each search hashes a whole name.
+    let firstSmall = others.partition { $0.byteCount < first.byteCount / 4 }
     var merged = ElementTable(seed: seed)
     if others.count - firstSmall > 1 {
         for set in others[firstSmall...] { forEachMember(ofSet: set) { merged.insert($0) } }

@@ -40,6 +40,8 @@ extension StorePartition {
         guard let other = find(call, 2, as: .set, into: &reply) else { return }
         let (existing, name) = (other.entry, call.arguments[3])
         guard existing != source else { return reply.integer(setContains(source, name) ? 1 : 0) }
+        let growth = existing == nil ? nameGrowth(to: call.arguments[2]) : 0
+        guard admitGrowth(growth, call, into: &reply) else { return }
         guard removeMember(name, fromSet: &source) else { return reply.integer(0) }
         didRemoveMembers(fromSet: source, by: "srem")
         var destination = existing ?? createSet(call.arguments[2], in: call.slot, for: name)

@@ -12,6 +12,8 @@ private struct Operand {
     let count: Int
     var weight = 1.0
 
+    var byteCount: Int { entry?.byteCount ?? 0 }
+
     init(_ entry: Entry?) {
         self.entry = entry
         count = if let entry, entry.type == .set { setCount(entry) } else { SortedSet(entry).count }
@@ -139,9 +141,9 @@ private struct Combination {
         withExtendedLifetime(scores) { body(members) }
     }
 
-    /// Walks the smaller of the two.
+    /// Walks the smaller of the two. Bytes decide, because each lookup hashes a whole name.
     private func subtract(_ operand: Operand, from scores: inout ElementTable) {
-        guard operand.count > scores.count else {
+        guard operand.byteCount > scores.byteCount else {
             return operand.visit { member in
                 scores.remove(member.name)
                 return true
@@ -217,8 +219,7 @@ extension StorePartition {
             return nil
         }
         var request = Combination(operation: operation, operands: [])
-        var seen: Set<UnsafeMutableRawPointer> = []
-        var repeatedCount = 0
+        var repeats = RepeatedKeys()
         for position in first..<first + Int(keyCount) {
             let entry = findSource(call, position).entry
             guard entry == nil || entry?.type == .sortedSet || entry?.type == .set else {
@@ -227,12 +228,10 @@ extension StorePartition {
             }
             let operand = Operand(entry)
             request.operands.append(operand)
-            if keyCount > 2, let entry, !seen.insert(entry.base).inserted {
-                repeatedCount += operand.count
-            }
+            if keyCount > 2, let entry { repeats.add(entry, elementCount: operand.count) }
         }
         // Each mention of a key has its own weight, so a short request could take minutes.
-        guard repeatedCount <= 1 << 20 else {
+        guard !repeats.isExcessive else {
             reply.error("ERR the repeated keys have too many members; name each once, with WEIGHTS")
             return nil
         }

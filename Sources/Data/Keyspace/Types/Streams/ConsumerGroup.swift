@@ -37,9 +37,13 @@ struct StreamConsumer: StreamNamed {
 /// Invariant: each pending entry is in the list of its consumer, and in that of no other.
 struct ConsumerGroup: StreamNamed {
     typealias ConsumerIndex = PagedList<StreamConsumer>.Index
+    typealias Size = (byteCount: Int, consumerCount: Int, nameByteCount: Int)
 
     /// The value of ``entriesRead`` when deletions or `XGROUP SETID` have made it unknown.
     static let unknownCount: Int64 = -1
+    /// The longest name that a client may give a group or a consumer. Effects, copies and replies
+    /// repeat these names, and each pending entry is found by one.
+    static let nameByteLimit = 1 << 10
 
     let name: [UInt8]
     var lastDeliveredID: StreamID
@@ -59,6 +63,8 @@ struct ConsumerGroup: StreamNamed {
     var byteCount: Int {
         48 + name.count + pending.byteCount + consumers.byteCount + consumerByteCount
     }
+
+    var size: Size { (byteCount, consumers.count, name.count) }
 
     func pendingEntry(_ id: StreamID) -> PendingEntry? {
         let index = pending.lowerBound { $0.id >= id }

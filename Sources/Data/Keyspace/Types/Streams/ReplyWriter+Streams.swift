@@ -12,6 +12,13 @@ extension ReplyWriter {
         entry.forEachString { bulk($0) }
     }
 
+    /// An entry that a group hands out. One of any size fits, because it would be lost otherwise.
+    mutating func deliveredEntry(_ entry: StreamEntry) {
+        let limit = exchange(&byteLimit, with: .max)
+        streamEntry(entry)
+        byteLimit = limit
+    }
+
     /// An array of up to `limit` entries.
     mutating func streamEntries(
         _ entries: StreamEntries, from start: StreamID, through end: StreamID = .max, limit: Int
@@ -35,6 +42,11 @@ extension ReplyWriter {
     }
 
     // MARK: Errors
+
+    mutating func refuseLongStreamName() {
+        let limit = ConsumerGroup.nameByteLimit
+        error(text: "ERR the name of a group or a consumer may have at most \(limit) bytes")
+    }
 
     mutating func invalidStreamID() {
         error("ERR Invalid stream ID specified as stream command argument")

@@ -130,6 +130,7 @@ private struct Claim {
         while index != group.pending.endIndex {
             let id = group.pending[index].id
             guard attempts > 0, claimed.count + dropped.count < count else { return id }
+            guard claimed.isEmpty || reply.count < reply.byteLimit / 2 else { return id }
             attempts -= 1
             attempt(id, entries, &group, into: &reply)
             index = group.pending.lowerBound { $0.id > id }
@@ -145,7 +146,7 @@ extension StorePartition {
         guard let place = existingGroup(call, into: &reply),
             var claim = Claim(call, name: "XCLAIM", into: &reply),
             claim.readOptions(frame, from: ids.upperBound, into: &reply),
-            admitDelivery(call, into: &reply)
+            admitClaim(of: ids.count, in: place, call, into: &reply)
         else { return }
         let movesGroup = claim.lastDeliveredID > place.group.lastDeliveredID
         deliver(in: place) { group, entries in
@@ -163,9 +164,13 @@ extension StorePartition {
     mutating func xautoclaim(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard var claim = Claim(call, name: "XAUTOCLAIM", into: &reply),
             let start = StreamID.start(call.arguments[5], into: &reply),
-            let count = claim.readScanOptions(call.arguments, into: &reply),
-            let place = existingGroup(call, into: &reply), admitDelivery(call, into: &reply)
+            let wanted = claim.readScanOptions(call.arguments, into: &reply),
+            let place = existingGroup(call, into: &reply),
+            admitClaim(of: 1, in: place, call, into: &reply)
         else { return }
+        // The cursor leads to the entries that the budget has no room for.
+        let cost = DeliveryCost(place, consumer: claim.consumer)
+        let count = min(wanted, cost.entryCount(within: budget(of: call).effectRoom))
         reply.array(3)
         let mark = reply.count
         let next = deliver(in: place) { group, entries in
@@ -180,6 +185,16 @@ extension StorePartition {
         finish(claim, of: call, in: place, movesGroup: false)
     }
 
+    private mutating func admitClaim(
+        of entryCount: Int, in place: GroupPlace, _ call: KeyspaceCall,
+        into reply: inout ReplyWriter
+    ) -> Bool {
+        let cost = DeliveryCost(place, consumer: call.arguments[3])
+        return admitNames(call.arguments[2], call.arguments[3], call, into: &reply)
+            && admitDelivery(call, into: &reply)
+            && admitEffects(cost.byteCount(of: entryCount), call, into: &reply)
+    }
+
     /// Counts and propagates what the claim has changed.
     private mutating func finish(
         _ claim: Claim, of call: KeyspaceCall, in place: GroupPlace, movesGroup: Bool
@@ -191,7 +206,7 @@ extension StorePartition {
         } else if movesGroup {
             propagate("XSETID", place.entry.key) { $0.addState(of: place.group) }
         }
-        let batchSize = CommandWriter.pendingEntryLimit
+        let batchSize = CommandWriter.pendingEntryLimit(for: place.entry.key)
         for first in stride(from: 0, to: claim.dropped.count, by: batchSize) {
             propagate("XACK", place.entry.key) { effect in
                 effect.add(call.arguments[2])

@@ -35,6 +35,7 @@ extension StorePartition {
     mutating func xgroupCreate(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let frame = call.arguments
         guard let options = GroupOptions(frame, isCreate: true, into: &reply),
+            admitNames(frame[3], nil, call, into: &reply),
             let place = find(call, 2, as: .stream, into: &reply)
         else { return }
         guard place.entry != nil || options.createsStream else { return refuseMissingKey(&reply) }
@@ -89,6 +90,7 @@ extension StorePartition {
     mutating func xgroupCreateConsumer(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let place = groupOfSubcommand(call, into: &reply) else { return }
         let name = call.arguments[4]
+        guard admitNames(call.arguments[3], name, call, into: &reply) else { return }
         guard place.group.consumers.index(named: name) == nil else { return reply.integer(0) }
         place.change { group, _ in _ = group.touchConsumer(name, at: call.time) }
         didChangeGroups(of: place.entry)

@@ -75,11 +75,6 @@ struct StreamReadOptions {
                 return nil
             }
         }
-        // The effect on each stream repeats both names.
-        if let group, (frame[group].count + frame[group + 1].count) * (keys.count - 1) > 16 << 20 {
-            reply.error("ERR the names of group and consumer are too long for so many streams")
-            return nil
-        }
         limit = count > 0 ? Int(count) : call.isRetry ? Self.waiterLimit : .max
     }
 
@@ -103,6 +98,7 @@ extension StorePartition {
             else { return }
             sources.append((position, source.entry, source.after))
         }
+        guard admitRepeats(of: sources.lazy.compactMap(\.entry), into: &reply) else { return }
         var streams = StreamsReply(reply)
         for (position, entry, after) in sources {
             guard let entries = entry?.stream.value.entries, let start = after.successor,
@@ -121,6 +117,17 @@ extension StorePartition {
             after.withText { request?[position + keys.count] = Array($0) }
         }
         block(call, on: keys, for: .stream, until: deadline, retrying: request, into: &reply)
+    }
+
+    /// A stream is read each time that it is named. Writes an error if that would take too long.
+    private func admitRepeats(
+        of streams: some Collection<Entry>, into reply: inout ReplyWriter
+    ) -> Bool {
+        guard streams.count > 2 else { return true }
+        var repeats = RepeatedKeys()
+        for entry in streams { repeats.add(entry, elementCount: entry.stream.count) }
+        if repeats.isExcessive { reply.error("ERR the repeated streams are too large; name each once") }
+        return !repeats.isExcessive
     }
 
     /// Looks up one key of `XREAD`, and reads its id. Writes an error and returns nil if one of
@@ -161,30 +168,48 @@ extension StorePartition {
             else { return }
             sources.append((place, after))
         }
-        guard admitDelivery(call, into: &reply) else { return }
+        let name = frame[group + 1]
+        // Each stream gets at least one entry. The rest of the budget goes to the first ones.
+        let least = sources.reduce(0) { $0 + DeliveryCost($1.place, consumer: name).byteCount(of: 1) }
+        guard admitNames(frame[group], name, call, into: &reply),
+            admitRepeats(of: sources.lazy.map(\.place.entry), into: &reply),
+            admitDelivery(call, into: &reply), admitEffects(least, call, into: &reply),
+            reply.admitsRemoval(adding: 0)
+        else { return }
+        var room = budget(of: call).effectRoom - least
         var streams = StreamsReply(reply)
         for (place, after) in sources {
             guard after != .max || place.hasUndeliveredEntries else { continue }
+            // A reply that overflows would lose its entries. The next read gets the rest.
+            guard streams.isEmpty || reply.count < reply.byteLimit / 2 else { break }
             streams.add(place.entry.key, to: &reply)
-            var delivery = Delivery(options: options, time: call.time)
-            let progress = place.entry.stream.value.progress
-            let name = frame[group + 1]
-            deliver(in: place) { group, entries in
-                let consumer = group.touchConsumer(name, at: call.time)
-                reply.countedArray { reply in
-                    if let start = after.successor {
-                        delivery.repeatPending(entries, from: start, &group, consumer, into: &reply)
-                    } else {
-                        delivery.deliverNew(entries, progress, &group, consumer, into: &reply)
-                    }
-                }
-            }
-            didChangeGroups(of: place.entry)
-            propagateDelivery(delivery.pending, to: name, at: call.time, in: place)
+            let cost = DeliveryCost(place, consumer: name)
+            var delivery = Delivery(options, affording: 1 + room / cost.perEntry, at: call.time)
+            deliver(&delivery, behind: after, to: name, in: place, into: &reply)
+            room -= max(0, delivery.pending.count - 1) * cost.perEntry
         }
         guard !streams.finish(&reply) else { return }
         guard let deadline = options.deadline else { return reply.nullArray() }
         block(call, on: keys, for: .stream, until: deadline, into: &reply)
+    }
+
+    private mutating func deliver(
+        _ delivery: inout Delivery, behind after: StreamID, to name: UnsafeRawBufferPointer,
+        in place: GroupPlace, into reply: inout ReplyWriter
+    ) {
+        let progress = place.entry.stream.value.progress
+        deliver(in: place) { group, entries in
+            let consumer = group.touchConsumer(name, at: delivery.time)
+            reply.countedArray { reply in
+                if let start = after.successor {
+                    delivery.repeatPending(entries, from: start, &group, consumer, into: &reply)
+                } else {
+                    delivery.deliverNew(entries, progress, &group, consumer, into: &reply)
+                }
+            }
+        }
+        didChangeGroups(of: place.entry)
+        propagateDelivery(delivery.pending, to: name, at: delivery.time, in: place)
     }
 
     private mutating func groupToRead(
@@ -233,8 +258,20 @@ extension GroupPlace {
 private struct Delivery {
     let options: StreamReadOptions
     let time: Int64
+    /// The budget has room for the effects of so many pending entries.
+    let pendingLimit: Int
     /// The pending entries that were added or changed.
     var pending: [PendingEntry] = []
+
+    init(_ options: StreamReadOptions, affording pendingLimit: Int, at time: Int64) {
+        self.options = options
+        self.time = time
+        self.pendingLimit = pendingLimit
+    }
+
+    private func takesMore(_ reply: borrowing ReplyWriter) -> Bool {
+        pending.count < pendingLimit && reply.count < reply.byteLimit / 2
+    }
 
     /// The group must have undelivered entries.
     mutating func deliverNew(
@@ -248,9 +285,8 @@ private struct Delivery {
                 group.assign(delivered, to: consumer)
                 pending.append(delivered)
             }
-            reply.streamEntry(entry)
-            // A reply that overflows would lose its entries. The next read gets the rest.
-            return reply.count < reply.byteLimit / 2
+            reply.deliveredEntry(entry)
+            return takesMore(reply)
         }
     }
 
@@ -263,8 +299,8 @@ private struct Delivery {
         let first = ids.lowerBound { $0 >= start }
         var count = 0
         for id in ids[first...] {
-            guard count < options.limit, !reply.hasOverflowed else { break }
-            if entries.withEntry(id, { reply.streamEntry($0) }) {
+            guard count < options.limit, count == 0 || takesMore(reply) else { break }
+            if entries.withEntry(id, { reply.deliveredEntry($0) }) {
                 let repeated = PendingEntry(
                     id: id, deliveryTime: time,
                     deliveryCount: group.pendingEntry(id)!.deliveryCount &+ 1)
@@ -287,6 +323,8 @@ private struct StreamsReply {
     private var count = 0
 
     init(_ reply: borrowing ReplyWriter) { mark = reply.count }
+
+    var isEmpty: Bool { count == 0 }
 
     /// The entries of the stream must follow.
     mutating func add(_ key: UnsafeRawBufferPointer, to reply: inout ReplyWriter) {

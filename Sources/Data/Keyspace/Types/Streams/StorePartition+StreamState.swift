@@ -11,8 +11,11 @@
 import RESPCodec
 
 extension CommandWriter {
-    /// The largest number of pending entries in one command. A request has a limit for arguments.
-    static let pendingEntryLimit = 4_096
+    /// The number of pending entries in one effect on this key. It grows with the key, which each
+    /// effect repeats.
+    static func pendingEntryLimit(for key: UnsafeRawBufferPointer) -> Int {
+        min(max(4_096, key.count / 32), argumentLimit / 3)
+    }
 
     /// The arguments of the form `STATE`.
     mutating func addState(of stream: StreamValue) {
@@ -66,7 +69,35 @@ struct GroupPlace {
     }
 }
 
+/// The bytes that the effects of a delivery have at most.
+struct DeliveryCost {
+    /// For the names of key, group and consumer.
+    let fixed: Int
+    let perEntry: Int
+
+    init(_ place: GroupPlace, consumer: UnsafeRawBufferPointer) {
+        fixed = place.entry.keyCount + place.group.name.count + consumer.count + 192
+        perEntry = 104 + fixed / CommandWriter.pendingEntryLimit(for: place.entry.key)
+    }
+
+    func byteCount(of entryCount: Int) -> Int { fixed + entryCount * perEntry }
+
+    /// The number of entries whose effects fit so many bytes; at least 1.
+    func entryCount(within byteCount: Int) -> Int { max(1, (byteCount - fixed) / perEntry) }
+}
+
 extension StorePartition {
+    /// Whether a client may give a group or a consumer these names. Otherwise writes the error.
+    func admitNames(
+        _ first: UnsafeRawBufferPointer, _ second: UnsafeRawBufferPointer?,
+        _ call: KeyspaceCall, into reply: inout ReplyWriter
+    ) -> Bool {
+        let byteCount = max(first.count, second?.count ?? 0)
+        if call.isEffect || byteCount <= ConsumerGroup.nameByteLimit { return true }
+        reply.refuseLongStreamName()
+        return false
+    }
+
     /// Propagates the position of a group, and that a consumer was seen and got these entries.
     func propagateDelivery(
         _ pending: [PendingEntry], to consumer: UnsafeRawBufferPointer, at time: Int64,
@@ -74,7 +105,7 @@ extension StorePartition {
     ) {
         var rest = pending[...]
         repeat {
-            let batch = rest.prefix(CommandWriter.pendingEntryLimit)
+            let batch = rest.prefix(CommandWriter.pendingEntryLimit(for: place.entry.key))
             rest = rest.dropFirst(batch.count)
             propagate("XSETID", place.entry.key) { effect in
                 effect.addState(of: place.group)
@@ -174,7 +205,9 @@ extension StorePartition {
             reply.error("ERR syntax error")
             return nil
         }
-        guard let entry = existingStream(call, 1, into: &reply) else { return nil }
+        guard admitNames(frame[4], frame.count > 6 ? frame[6] : nil, call, into: &reply),
+            let entry = existingStream(call, 1, into: &reply)
+        else { return nil }
         if GroupPlace(entry, frame[4]) == nil {
             _ = entry.stream.value.add(
                 ConsumerGroup(name: Array(frame[4]), lastDeliveredID: .zero, entriesRead: 0))

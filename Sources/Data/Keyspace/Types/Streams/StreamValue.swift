@@ -14,8 +14,20 @@ struct StreamValue {
     var entriesAdded: UInt64 = 0
     private(set) var groups = PagedList<ConsumerGroup>()
     private(set) var groupByteCount = 0
+    /// The number of groups and consumers.
+    private(set) var groupHeadCount = 0
+    /// The bytes of the names of groups, once for each of their consumers.
+    private(set) var repeatedNameByteCount = 0
 
     var byteCount: Int { entries.byteCount + groups.byteCount + groupByteCount }
+
+    /// Whether a name exceeds ``ConsumerGroup/nameByteLimit``. O(groups + consumers).
+    var hasLongNames: Bool {
+        let limit = ConsumerGroup.nameByteLimit
+        return groups.contains { group in
+            group.name.count > limit || group.consumers.contains { $0.name.count > limit }
+        }
+    }
 
     var progress: StreamProgress {
         StreamProgress(
@@ -47,7 +59,7 @@ struct StreamValue {
         group.name.withUnsafeBytes { name in
             guard groups.index(named: name) == nil else { return false }
             groups.insert(group, at: groups.lowerBound(named: name))
-            groupByteCount += group.byteCount
+            account(for: group.size, sign: 1)
             return true
         }
     }
@@ -59,17 +71,23 @@ struct StreamValue {
     }
 
     mutating func removeGroup(at index: GroupIndex) {
-        groupByteCount -= groups.remove(at: index).byteCount
+        account(for: groups.remove(at: index).size, sign: -1)
     }
 
     @inline(__always)
     mutating func changeGroup<Result>(
         at index: GroupIndex, _ change: (inout ConsumerGroup, StreamEntries) -> Result
     ) -> Result {
-        groupByteCount -= groups[index].byteCount
+        account(for: groups[index].size, sign: -1)
         let result = change(&groups[index], entries)
-        groupByteCount += groups[index].byteCount
+        account(for: groups[index].size, sign: 1)
         return result
+    }
+
+    private mutating func account(for size: ConsumerGroup.Size, sign: Int) {
+        groupByteCount += sign * size.byteCount
+        groupHeadCount += sign * (1 + size.consumerCount)
+        repeatedNameByteCount += sign * size.consumerCount * size.nameByteCount
     }
 }
 
@@ -128,9 +146,11 @@ final class StreamObject: ValueObject {
     override var byteCount: Int { 32 + MemoryLayout<StreamValue>.size + value.byteCount }
     override var encoding: StaticString { "stream" }
 
-    /// Each entry has an `XADD` of its own. A pending entry takes about twice its memory.
+    /// Each entry has an `XADD` of its own. A pending entry takes about twice its memory. Each
+    /// group and each consumer has an `XSETID`.
     override func copyOverhead(keyByteCount: Int) -> Int {
         count * (56 + keyByteCount + Int(value.entries.meanNamesByteCount)) + value.groupByteCount
+            + value.groupHeadCount * (64 + keyByteCount) + value.repeatedNameByteCount
     }
 
     override func copy() -> ValueObject { StreamObject(value) }
