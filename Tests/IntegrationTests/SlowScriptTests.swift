@@ -14,24 +14,6 @@ extension RealProcesses {
             }
         }
 
-        @Test func `a node starts again after a script that it cannot undo`() async throws {
-            try await withPrimary(["--script-time-limit-ms", "20"]) { node in
-                let client = node.client
-                let script = "redis.call('FLUSHALL') redis.call('SET', 'new', 1) while true do end"
-                // The connection closes without a reply.
-                await #expect(throws: Loopback.Failure.self) {
-                    try await Loopback.resp(
-                        "EVAL \"\(script)\" 0", port: client.port, within: timeout)
-                }
-                try await eventually(
-                    "it has read its files", holds: { try await client.redis("GET", "k") == "old" })
-                #expect(try await client.redis("DBSIZE") == "1")
-                #expect(node.logText.contains("the node starts again"))
-                #expect(node.ending == nil && node.children.count == 1)
-                #expect(try await node.terminate() == .exited(0))
-            }
-        }
-
         @Test func `requests for keys that wait for a script hold up no others`() async throws {
             let options = ["--busy-reply-threshold-ms", "0", "--script-time-limit-ms", "600000"]
             try await withPrimary(options) { node in

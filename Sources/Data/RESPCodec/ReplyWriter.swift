@@ -98,9 +98,12 @@ public struct ReplyWriter: ~Copyable {
     @inline(never)
     private mutating func admitsLargeRemoval(_ byteCount: Int) -> Bool {
         if !hasOverflowed, byteCount <= spareByteCount?() ?? .max { return true }
-        (hasOverflowed, isRefused) = (true, true)
+        refuseForSize()
         return false
     }
+
+    /// The command leaves no change, because of the size of its reply. The reply has overflowed.
+    package mutating func refuseForSize() { (hasOverflowed, isRefused) = (true, true) }
 
     /// Whether another string may be written.
     @inline(__always)

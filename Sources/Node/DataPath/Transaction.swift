@@ -36,6 +36,9 @@ package struct Transaction {
     /// Whether a command may add to what the store keeps.
     package private(set) var mayNeedMemory = false
     private(set) var mayOutgrowRequest = false
+    private var mayExceedBudget = false
+    /// Whether a write may be refused while the transaction runs, so that the others must be undone.
+    var needsSavepoint: Bool { mayExceedBudget && count > 1 }
     /// Bytes of the compressed values that the commands restore.
     private(set) var uncompressedByteCount = 0
 
@@ -136,6 +139,7 @@ package struct Transaction {
         }
         mayNeedMemory = mayNeedMemory || id.mayNeedMemory
         mayOutgrowRequest = mayOutgrowRequest || id.mayOutgrowRequest
+        mayExceedBudget = mayExceedBudget || spec.mayExceedBudget(frame)
         uncompressedByteCount += frame.uncompressedByteCount
         spansSlots = spansSlots || id.isExecutedByKeyspace && !id.isKeyed
     }
@@ -143,6 +147,7 @@ package struct Transaction {
     /// The last command runs a script.
     mutating func noteScript(_ traits: ScriptTraits) {
         hasScripts = true
+        if traits.mayWrite { mayExceedBudget = true }
         if traits.has(.allowCrossSlotKeys) { hasCrossSlotScripts = true }
         guard traits.mayWrite else { return }
         writeCount += 1

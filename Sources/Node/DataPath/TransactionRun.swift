@@ -9,8 +9,8 @@ import RESPCodec
 
 /// One execution of a transaction.
 ///
-/// Reads and pops get an error when the replies have become too large, and slow reads also when the
-/// time is over. Every other permitted write is executed.
+/// A read gets an error when the replies have become too large, and a slow one also when the time is
+/// over. The writes are executed all or none: if the budget refuses one, the others are undone.
 struct TransactionRun {
     private let transaction: Transaction
     /// Of the writer before the transaction.
@@ -20,6 +20,10 @@ struct TransactionRun {
     private var gaps: [Int] = []
     /// For each gap, the end of the messages that scripts have published before it.
     private var messageEnds: [Int] = []
+    /// Nil if no write can be refused.
+    private var savepoint: Savepoint?
+    /// All commands see this time, in Unix milliseconds.
+    private var now: Int64 = 0
     private var scriptsLackMemory = false
 
     init(_ transaction: Transaction, _ reply: borrowing ReplyWriter) {
@@ -44,34 +48,101 @@ struct TransactionRun {
         into reply: inout ReplyWriter
     ) {
         defer { reply.byteLimit = byteLimit }
-        let (now, routing) = (thread.wallMilliseconds, transaction.routing)
+        let runner = thread.scriptThread?.scriptRunner
+        if transaction.needsSavepoint {
+            let limit = runner?.effectByteLimit ?? UnitBudget.effectByteLimit
+            savepoint = Savepoint(
+                UnitBudget(requestByteCount: transaction.byteCount, effectByteLimit: limit))
+        }
+        runner?.beginTransaction(
+            in: unit, savepoint: savepoint, of: transaction, lacksMemory: scriptsLackMemory)
+        let (start, transaction) = (reply.count, transaction)
+        now = thread.wallMilliseconds
         let gate = thread.gate
-        var (gaps, messageEnds) = ([Int](), [Int]())
-        thread.scriptThread?.scriptRunner.beginTransaction(
-            in: unit, of: transaction, lacksMemory: scriptsLackMemory)
+        var failure: [UInt8]?
         reply.array(transaction.count)
         transaction.forEach { id, frame in
-            guard Self.isInUnit(id, thread) else {
-                if let new = thread.protocolVersion(setBy: id, frame) { reply.version = new }
-                thread.didSkip(id, frame)
-                messageEnds.append(thread.scriptThread?.scriptRunner.messageEnd ?? 0)
-                return gaps.append(reply.count)
-            }
+            guard failure == nil else { return }
+            guard Self.isInUnit(id, thread) else { return skip(id, frame, thread, into: &reply) }
             let mark = reply.count
-            defer { thread.didExecute(id, frame, reply: .init(rebasing: reply.bytes[mark...])) }
-            guard Self.admits(id, frame, thread, isOverdue, into: &reply) else { return }
-            defer { Self.checkSize(of: id, since: mark, &reply) }
-            guard id.isExecutedByKeyspace else {
-                return thread.executeOther(id, frame, into: &reply)
-            }
+            let isWhole = execute(id, frame, in: unit, gate, thread, isOverdue, into: &reply)
+            thread.didExecute(id, frame, reply: .init(rebasing: reply.bytes[mark...]))
+            if !isWhole, savepoint?.canUndo == true { failure = Array(reply.bytes[mark...]) }
+        }
+        guard let savepoint else { return }
+        if failure == nil, savepoint.canUndo { failure = Self.refusalOfReplies(&reply) }
+        guard let failure else { return savepoint.commit(in: unit) }
+        savepoint.undo(in: unit)
+        runner?.discardMessages()
+        abort(because: failure, since: start, into: &reply)
+    }
+
+    /// Leaves a gap for a command of the server.
+    private mutating func skip(
+        _ id: CommandID, _ frame: CommandFrame, _ thread: some CommandThread,
+        into reply: inout ReplyWriter
+    ) {
+        if let new = thread.protocolVersion(setBy: id, frame) { reply.version = new }
+        thread.didSkip(id, frame)
+        messageEnds.append(thread.scriptThread?.scriptRunner.messageEnd ?? 0)
+        gaps.append(reply.count)
+    }
+
+    /// - Returns: False if the transaction cannot afford this write. Its reply is the error then.
+    private func execute(
+        _ id: CommandID, _ frame: CommandFrame, in unit: borrowing KeyspaceUnit,
+        _ gate: ServingGate, _ thread: some CommandThread, _ isOverdue: () -> Bool,
+        into reply: inout ReplyWriter
+    ) -> Bool {
+        let mark = reply.count
+        guard Self.admits(id, frame, thread, isOverdue, into: &reply) else { return true }
+        if savepoint != nil, id.isKeyspaceWrite, id.mayTakeLong, isOverdue() {
+            reply.error("ERR the transaction has taken too long; split it into smaller ones")
+            return false
+        }
+        if id.isExecutedByKeyspace {
             var slot = HashSlot(0)!
-            if case .slot(let own) = routing, id.isKeyed { slot = own }
+            if case .slot(let own) = transaction.routing, id.isKeyed { slot = own }
             var call = KeyspaceCall(
                 id, frame, slot: slot, now: now, diskByteLimit: gate.diskByteLimit(for: id))
             call.tracker = thread.tracker
-            unit.execute(call, into: &reply)
+            if let savepoint {
+                savepoint.execute(call, in: unit, into: &reply)
+            } else {
+                unit.execute(call, into: &reply)
+            }
+        } else {
+            thread.executeOther(id, frame, into: &reply)
         }
-        (self.gaps, self.messageEnds) = (gaps, messageEnds)
+        let isReplyLost = reply.hasOverflowed && id.isWrite
+        if isReplyLost, savepoint?.canUndo == true { reply.refuseForSize() }
+        Self.checkSize(of: id, since: mark, &reply)
+        guard let savepoint, savepoint.canUndo else { return true }
+        guard let shortage = savepoint.budget.shortage else {
+            return !isReplyLost && !savepoint.isAbandoned
+        }
+        reply.truncate(to: mark)
+        reply.refuse(for: shortage)
+        return false
+    }
+
+    /// Returns the error if the client would not get the replies, and with them what was removed.
+    private static func refusalOfReplies(_ reply: inout ReplyWriter) -> [UInt8]? {
+        guard !reply.admitsRemoval() else { return nil }
+        let mark = reply.count
+        reply.replaceOverflow(since: mark, isOfWrite: true)
+        return Array(reply.bytes[mark...])
+    }
+
+    /// Replaces all replies by one error. The commands of the server are not executed.
+    private mutating func abort(
+        because error: [UInt8], since start: Int, into reply: inout ReplyWriter
+    ) {
+        gaps = []
+        reply.version = version
+        reply.truncate(to: start)
+        reply.raw("-EXECABORT Transaction discarded because of: ")
+        error.dropFirst().withUnsafeBytes { reply.raw($0) }
     }
 
     /// Fills the gaps that the first pass has left, and sends the messages of scripts in between.

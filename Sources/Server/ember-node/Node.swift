@@ -275,12 +275,6 @@ struct Node {
         resp.leaseLength = settings.engine.leaseLength
         resp.version = Self.version
         resp.stopNode = { _ = kill(getpid(), SIGTERM) }
-        resp.restart = { [witness, logQueue] in
-            // The process keeps its id, so the witness would never see its end.
-            witness?.dismiss()
-            logQueue.drain()
-            ProcessImage.restart()
-        }
         return resp
     }
 }

@@ -64,7 +64,6 @@ struct RandomWriter {
         let now = store.now
         var reply = ReplyWriter(capacity: 256)
         unit.hold(below(4) == 0 ? .allSlots : .slot(slot))
-        unit.saveLargeValues()
         for request in (0...below(6)).map({ _ in next() })
         where Self.routing(request) == .slot(slot) {
             withCommandFrame(request) { frame in

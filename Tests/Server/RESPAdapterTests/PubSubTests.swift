@@ -172,7 +172,7 @@ import Testing
         try await withNode(configure: { $0.scriptEffectByteLimit = 5_000 }) { _, client in
             let line = "EVAL \"return redis.call('PUBLISH', 'a', string.rep('x', 3000))\" 0"
             try await client.run("MULTI", line, line)
-            try await client.expectInline("EXEC", begins: "*2\r\n:0\r\n-ERR the script was stopped")
+            try await client.expectInline("EXEC", begins: "-EXECABORT")
             try await client.expectInline(line, is: ":0\r\n")
         }
     }

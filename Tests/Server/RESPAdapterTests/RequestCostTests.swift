@@ -196,14 +196,15 @@ import Testing
     {
         try await withNode(configure: smallReplies) { _, client in
             try await client.expect("SET", "k", value, is: "+OK\r\n")
-            let commands = ["GET k", "GET k", "DUMP k", "INCR {k}n", "GETDEL k"]
+            let commands = ["GET k", "GET k", "DUMP k", "INCR {k}n"]
             let lines = try await exec(commands, on: client).split(separator: "\r\n")
-            try #require(lines.count == 7)
+            try #require(lines.count == 6)
             #expect(lines[2] == value)
             #expect(lines[3].hasPrefix(Self.tooLarge) && lines[4].hasPrefix(Self.tooLarge))
             #expect(lines[5] == ":1")
-            #expect(lines[6].hasPrefix("-ERR the command was not executed"))
-            try await client.expect("EXISTS", "k", "{k}n", is: ":2\r\n")
+            #expect(try await exec(commands + ["GETDEL k"], on: client).hasPrefix("-EXECABORT"))
+            try await client.expect("EXISTS", "k", is: ":1\r\n")
+            try await client.expect("GET", "{k}n", is: "$1\r\n1\r\n")
         }
     }
 

@@ -5,7 +5,6 @@ import EmberCluster
 import Keyspace
 import LuaSandbox
 import NIOCore
-import Synchronization
 import TestCertificates
 import Testing
 import TransportSecurity
@@ -234,7 +233,7 @@ import TransportSecurity
         }
     }
 
-    @Test func `a stopped script leaves the rest of its transaction`() async throws {
+    @Test func `a stopped script takes its transaction with it`() async throws {
         try await withNode(configure: { $0.scripts.limitMilliseconds = 10 }) { _, client in
             let requests = [
                 ["MULTI"], ["INCR", "k"], ["EVAL", "redis.call('INCR', 'k') " + loop, "0"],
@@ -244,21 +243,14 @@ import TransportSecurity
                 try await client.send(words: words)
                 _ = try await client.reply()
             }
-            let lines = try await client.ask("EXEC").split(separator: "\r\n")
-            #expect(
-                lines.map { $0.prefix(12) } == ["*4", ":1", "-ERR the scr", ":2", "-ERR an earl"])
+            try await client.expect("EXEC", begins: "-EXECABORT")
+            try await client.expect("EXISTS", "k", is: ":0\r\n")
             try await client.expect("EVAL", "return 1", "0", is: ":1\r\n")
         }
     }
 
-    @Test func `too many effects stop a script, and a node that cannot undo it restarts`()
-        async throws
-    {
-        let restarts = Counter()
-        try await withNode(configure: {
-            $0.scriptEffectByteLimit = 1_000
-            $0.restart = { restarts.value.add(1, ordering: .relaxed) }
-        }) { _, client in
+    @Test func `too many effects stop a script, and only FLUSHALL cannot be undone`() async throws {
+        try await withNode(configure: { $0.scriptEffectByteLimit = 1_000 }) { _, client in
             let script = "while true do redis.pcall('APPEND', KEYS[1], 'x') end"
             try await client.expect("WATCH", "new", is: ok)
             try await client.expect("EVAL", script, "1", "new", begins: stopped)
@@ -269,10 +261,12 @@ import TransportSecurity
             try await client.expect("XADD", "s", "1-1", "a", "1", begins: "$3")
             try await client.expect("EVAL", append, "0", begins: stopped)
             try await client.expect("XLEN", "s", is: ":1\r\n")
-            #expect(restarts.count == 0)
             try await client.expect("SETRANGE", "large", "99999", "x", is: ":100000\r\n")
             try await client.expect("EVAL", script, "1", "large", begins: stopped)
-            #expect(restarts.count == 1)
+            try await client.expect("STRLEN", "large", is: ":100000\r\n")
+            let flush = "redis.call('FLUSHALL') while true do redis.call('SET', 'k', 1) end"
+            try await client.expect("EVAL", flush, "0", begins: "\(stopped) after FLUSHALL")
+            try await client.expect("KEYS", "*", is: "*1\r\n$1\r\nk\r\n")
         }
     }
 
@@ -288,10 +282,4 @@ import TransportSecurity
         #expect((digests.prefix(10) + digests.suffix(1)).allSatisfy { cache[$0] != nil })
         #expect(cache[digests[10]] == nil)
     }
-}
-
-private final class Counter: Sendable {
-    let value = Atomic<Int>(0)
-
-    var count: Int { value.load(ordering: .relaxed) }
 }

@@ -50,7 +50,7 @@ extension EmbeddedKeyspace {
     /// than its memory, large collections know their own surplus, and a slot's generation has 16.
     package var copyByteCount: Int {
         var count = 16 * HashSlot.count
-        forEachPartition { count += $0.bytesUsed + 96 * $0.keyCount + $0.contents.copyOverhead }
+        forEachPartition { count += $0.copyByteCount }
         return count
     }
 
@@ -100,6 +100,9 @@ extension EmbeddedKeyspace {
 }
 
 extension StorePartition {
+    /// This partition's part of ``EmbeddedKeyspace/copyByteCount``.
+    var copyByteCount: Int { bytesUsed + 96 * keyCount + contents.copyOverhead }
+
     fileprivate mutating func copy(
         _ slot: HashSlot, _ cursor: inout SlotCursor, _ byteLimit: Int, withGeneration: Bool,
         into stream: inout [UInt8]

@@ -200,7 +200,8 @@ extension StorePartition {
 
     @inline(never)
     mutating func preserve(_ entry: Entry, isNew: Bool) {
-        undoLog?.save(entry, isNew: isNew, expiry: contents.expiries.when(entry))
+        let expiry = contents.expiries.when(entry)
+        undoLog?.save(entry, isNew: isNew, expiry: expiry, pins: &contents.pins)
         if Mutant.newKeysCopied.isPlanted, isNew { return }
         if Mutant.keysNotSaved.isPlanted, !isNew { return }
         sweepSnapshots()

@@ -101,7 +101,7 @@ extension StorePartition {
     ) -> Bool {
         guard !call.isEffect, byteCount + copyOverhead > 0 else { return true }
         let limit = memory.isStrict ? memory.byteCount : memory.ceiling
-        if byteCount + copyOverhead >= budget(of: call).diskRoom {
+        if byteCount + copyOverhead >= budget(of: call).growthRoom {
             refuse(for: .disk, into: &reply)
         } else if byteCount > max(0, limit - countedByteCount) {
             memory.isExceeded = true

@@ -1,11 +1,11 @@
-// What one unit may cost (DESIGN D27). A unit is a command, a transaction or a script.
+// What one unit may cost (DESIGN D12). A unit is a command, a transaction or a script.
 //
 // Most commands cost about the size of their request, which is checked before they run. The others
 // ask the budget when they know their need, and before they change anything. A transaction or a
 // script shares one budget among its commands, and is undone when one of them is refused. The limit
 // of the reply is in the `ReplyWriter` that the commands of the unit share.
 
-import RESPCodec
+package import RESPCodec
 
 /// The bytes that a unit may still add to the stream of effects, and to the disk.
 package struct UnitBudget: Sendable {
@@ -21,52 +21,69 @@ package struct UnitBudget: Sendable {
     package static let effectByteLimit = 256 << 20
     /// Effects wait in memory several times over, so they follow the memory limit down to this.
     private static let smallStoreByteCount = 32 << 20
-    /// Effects that the reserve of a full disk takes, so that consumers can drain their queues.
-    private static let drainByteCount = 256 << 10
+    /// The effects of a small request may be so much larger than the request.
+    private static let marginByteCount = 4 << 10
+
+    private let requestByteCount: Int
+    private var diskByteLimit = Int.max
+    private var memoryByteLimit: Int
+    private(set) var effectByteCount = 0
+    private var messageByteCount = 0
+    private var growth = 0
+    /// Set when a command was refused, or the unit has passed a limit.
+    package internal(set) var shortage: Shortage?
+
+    /// - Parameter requestByteCount: The request is admitted, so its own effects always fit.
+    package init(requestByteCount: Int = 0, effectByteLimit: Int = UnitBudget.effectByteLimit) {
+        self.requestByteCount = requestByteCount
+        memoryByteLimit = effectByteLimit
+    }
 
     /// Bytes of effects that are left. Negative if the unit has made too many.
-    private(set) var effectRoom: Int
-    /// The next base of the key log may grow by fewer bytes than this.
-    private(set) var diskRoom: Int
-    /// Whether the disk has set ``effectRoom``.
-    private let isBoundByDisk: Bool
-    /// Set when a command was refused, or the effects have passed their limit.
-    package fileprivate(set) var shortage: Shortage?
+    var effectRoom: Int { min(effectRoomInMemory, effectRoomOnDisk) }
 
-    /// - Parameters:
-    ///   - requestByteCount: The request is admitted, so its own effects always fit.
-    ///   - diskByteLimit: See ``KeyspaceCall/diskByteLimit``.
-    ///   - memoryLimit: Of the store, in bytes; `Int.max` for none.
-    init(
-        requestByteCount: Int, diskByteLimit: Int, memoryLimit: Int,
-        effectByteLimit: Int = Self.effectByteLimit
-    ) {
-        let limit = min(effectByteLimit, max(memoryLimit, Self.smallStoreByteCount))
-        let onDisk = max(diskByteLimit, Self.drainByteCount)
-        effectRoom = max(min(limit, onDisk), 2 * requestByteCount + min(limit, Self.drainByteCount))
-        diskRoom = diskByteLimit
-        isBoundByDisk = onDisk < limit
+    /// The next base of the key log may grow by fewer bytes than this.
+    var growthRoom: Int { diskByteLimit == .max ? .max : diskByteLimit - growth }
+
+    private var effectRoomInMemory: Int {
+        memoryByteLimit + 2 * requestByteCount - effectByteCount - messageByteCount
     }
 
-    /// Counts what a command has done.
+    private var effectRoomOnDisk: Int {
+        max(diskByteLimit, Self.marginByteCount + 2 * requestByteCount) - effectByteCount
+    }
+
+    fileprivate var effectShortage: Shortage {
+        effectRoomOnDisk < effectRoomInMemory ? .disk : .effects
+    }
+
+    /// Takes the limits that hold for the next command. A full disk has more room for one that
+    /// drains keys.
     ///
-    /// - Parameter growth: Of a copy of the store, in bytes; negative if it has shrunk.
-    mutating func spend(effects byteCount: Int, growth: Int = 0) {
-        effectRoom -= byteCount
-        if diskRoom != .max { diskRoom -= growth }
+    /// - Parameter memoryLimit: Of the store, in bytes; `Int.max` for none.
+    mutating func prepare(for call: KeyspaceCall, memoryLimit: Int) {
+        diskByteLimit = call.diskByteLimit
+        memoryByteLimit = min(memoryByteLimit, max(memoryLimit, Self.smallStoreByteCount))
+    }
+
+    /// Counts what a command has done, in bytes.
+    ///
+    /// - Parameter growth: Of a copy of the store; negative if it has shrunk.
+    mutating func spend(effects: Int = 0, messages: Int = 0, growth: Int = 0) {
+        effectByteCount += effects
+        messageByteCount += messages
+        self.growth += growth
         if effectRoom < 0, shortage == nil { shortage = effectShortage }
     }
-
-    fileprivate var effectShortage: Shortage { isBoundByDisk ? .disk : .effects }
 }
 
 extension StorePartition {
     /// The budget of the present unit. A command that runs alone has a whole one.
     func budget(of call: KeyspaceCall) -> UnitBudget {
-        unitBudget
-            ?? UnitBudget(
-                requestByteCount: call.arguments.byteCount, diskByteLimit: call.diskByteLimit,
-                memoryLimit: memory.limitOfStore)
+        if let unitBudget { return unitBudget }
+        var budget = UnitBudget(requestByteCount: call.arguments.byteCount)
+        budget.prepare(for: call, memoryLimit: memory.limitOfStore)
+        return budget
     }
 
     /// Whether the unit can afford so many bytes of effects. Otherwise writes the error, and the
@@ -84,6 +101,21 @@ extension StorePartition {
     mutating func refuse(for shortage: UnitBudget.Shortage, into reply: inout ReplyWriter) {
         unitBudget?.shortage = shortage
         reply.refuse(for: shortage)
+    }
+}
+
+extension CommandSpec {
+    /// Whether the request is a write that may be refused while it runs: its cost does not follow
+    /// from its size, or its reply has data that it removes.
+    package func mayExceedBudget(_ frame: CommandFrame) -> Bool {
+        guard id.isKeyspaceWrite else { return false }
+        return id.mayTakeLong
+            || keys.contains { key in
+                let access = key.finder?(frame).access ?? key.access
+                // That leaves out `HINCRBY` and its kin, which answer with a number.
+                return access.contains(.access)
+                    && (access.contains(.delete) || categories.contains(.string) || !id.mayNeedMemory)
+            }
     }
 }
 

@@ -19,12 +19,9 @@ package final class ScriptUnit {
     /// Nil while the unit is idle.
     package private(set) var scope: UnitScope?
 
-    private let log = UndoLog()
-    private var isLogging = false
-    /// The bytes of effects from before the script: in the unit, and in each running copy.
-    private var effectMark = 0
-    private var eventMark: KeyEvents.Mark?
-    private var copyMarks: [(snapshot: SlotSnapshot, byteCount: Int)] = []
+    private let ownSavepoint = Savepoint()
+    /// ``ownSavepoint``, or that of a transaction, which is undone together with its scripts.
+    private var savepoint: Savepoint
 
     package init(_ partitions: any LockablePartitions) {
         self.partitions = partitions
@@ -32,6 +29,7 @@ package final class ScriptUnit {
         ownHeld = .allocate(capacity: layout.partitionCount)
         ownHeld.initialize(repeating: HeldPartition(isWanted: false))
         held = ownHeld
+        savepoint = ownSavepoint
     }
 
     deinit {
@@ -61,12 +59,18 @@ package final class ScriptUnit {
     }
 
     /// The following scripts are part of this unit, which must last until ``leave()``.
-    package func join(_ unit: borrowing KeyspaceUnit) {
+    ///
+    /// - Parameter savepoint: Of the transaction; nil if each script is undone by itself.
+    package func join(_ unit: borrowing KeyspaceUnit, savepoint: Savepoint?) {
+        self.savepoint = savepoint ?? ownSavepoint
         precondition(scope == nil, "a script joins a transaction while it holds a scope")
         (scope, held) = (unit.scope, unit.keyspace.partitions.held)
     }
 
-    package func leave() { scope = nil }
+    package func leave() {
+        scope = nil
+        savepoint = ownSavepoint
+    }
 
     /// The unit must not be idle.
     package func withUnit<Result>(_ body: (borrowing KeyspaceUnit) -> Result) -> Result {
@@ -80,24 +84,16 @@ package final class ScriptUnit {
         return index..<index + 1
     }
 
-    private var effects: EffectOutput? { indices.first.flatMap { partition($0).pointee.effects } }
-
-    private var events: KeyEventOutput? { indices.first.flatMap { partition($0).pointee.events } }
-
-    private func partition(_ index: Int) -> UnsafeMutablePointer<StorePartition> {
-        held[index].partition!
-    }
-
     // MARK: Commands
 
     /// Executes a command on keys of a slot within the scope.
     package func execute(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        if call.command.isKeyspaceWrite, !isLogging { beginLogging() }
-        partition(layout.partition(of: call.slot)).pointee.execute(call, into: &reply)
+        withUnit { savepoint.execute(call, in: $0, into: &reply) }
         if Mutant.scriptSplitsUnit.isPlanted, case .slot(let slot) = scope {
+            let effects = held[layout.partition(of: slot)].partition!.pointee.effects
             effects?.endUnit(slot: slot)
             effects?.beginUnit()
-            effectMark = 0
+            savepoint.effectMark = 0
         }
     }
 
@@ -105,12 +101,7 @@ package final class ScriptUnit {
     package func executeWithoutKeys(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         switch scope {
         case nil: EmbeddedKeyspace(AnyPartitions(base: partitions)).execute(call, into: &reply)
-        case .allSlots:
-            if call.command.isWrite, !call.command.isKeyed {
-                if !isLogging { beginLogging() }
-                log.isComplete = false
-            }
-            withUnit { $0.execute(call, into: &reply) }
+        case .allSlots: execute(call, into: &reply)
         case .slot(let slot) where call.command.isKeyed:
             // The request has a wrong number of keys, and gets the error of its command.
             execute(
@@ -121,60 +112,46 @@ package final class ScriptUnit {
         }
     }
 
-    /// The size of all effects of the unit so far; 0 if the store has no sink.
-    package var effectByteCount: Int { effects?.composedByteCount ?? 0 }
+    // MARK: The budget
+
+    private var isShared: Bool { savepoint !== ownSavepoint }
+
+    /// Call this before each script. One that is part of a transaction goes on with its budget.
+    package func begin(with budget: UnitBudget) {
+        if !isShared { savepoint.budget = budget }
+    }
+
+    /// The size of the unit's effects so far.
+    package var effectByteCount: Int { savepoint.budget.effectByteCount }
+
+    /// Why the script must end; nil while it is within its budget.
+    package var shortage: UnitBudget.Shortage? { savepoint.budget.shortage }
+
+    /// The script goes on, because the refusal has met no earlier write.
+    package func forgiveShortage() {
+        if !isShared { savepoint.budget.shortage = nil }
+    }
+
+    /// Counts a message that waits for the end of the unit.
+    package func countMessage(of byteCount: Int) { savepoint.budget.spend(messages: byteCount) }
 
     // MARK: Undoing
 
-    /// Whether ``undo()`` can restore all keys that the script has changed.
-    package var canUndo: Bool { log.isComplete }
-
-    /// From now on large values are saved too, until the script ends.
-    package func saveLargeValues() { log.savesLargeValues = true }
+    /// See ``Savepoint/canUndo``.
+    package var canUndo: Bool { savepoint.canUndo }
 
     /// The changes of the script stay. Call this or ``undo()`` at the end of every script.
     package func commit() {
-        if isLogging {
-            endLogging()
-            for index in indices { partition(index).pointee.watches.endJournal(undoing: false) }
-        }
-        log.removeAll()
+        guard !isShared, scope != nil else { return }
+        withUnit { savepoint.commit(in: $0) }
     }
 
-    /// Drops the effects and events of the script's writes, and restores their keys if ``canUndo``
-    /// holds. Otherwise the store is ahead of its effects, and nobody may see it again.
+    /// Takes the changes of the script back, or leaves that to its transaction. Needs ``canUndo``.
     package func undo() {
-        defer { log.removeAll() }
-        guard isLogging else { return }
-        for (snapshot, byteCount) in copyMarks { snapshot.catchUp?.truncate(to: byteCount) }
-        endLogging()
-        if Mutant.stoppedScriptNotUndone.isPlanted { log.removeAll() }
-        log.forEach { slot, key, value, expiry in
-            partition(layout.partition(of: slot)).pointee
-                .reinstate(key, in: slot, value: value, expiry: expiry)
+        if isShared {
+            savepoint.isAbandoned = true
+        } else if scope != nil {
+            withUnit { savepoint.undo(in: $0) }
         }
-        for index in indices { partition(index).pointee.watches.endJournal(undoing: true) }
-        if let eventMark { events?.pending.truncate(to: eventMark) }
-        if Mutant.stoppedScriptPropagated.isPlanted { return }
-        effects?.truncate(to: effectMark)
-    }
-
-    /// Reads before the first write may have removed expired keys. Those effects stay.
-    private func beginLogging() {
-        isLogging = true
-        (effectMark, eventMark) = (effectByteCount, events?.pending.mark)
-        for index in indices {
-            partition(index).pointee.undoLog = log
-            partition(index).pointee.watches.beginJournal()
-            for snapshot in partition(index).pointee.snapshots {
-                copyMarks.append((snapshot, snapshot.catchUp?.byteCount ?? 0))
-            }
-        }
-    }
-
-    private func endLogging() {
-        isLogging = false
-        if !copyMarks.isEmpty { copyMarks = [] }
-        for index in indices { partition(index).pointee.undoLog = nil }
     }
 }

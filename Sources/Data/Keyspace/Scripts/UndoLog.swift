@@ -1,18 +1,15 @@
-// A script that is stopped must leave no trace (DESIGN D21). So the store saves each key before
-// the script changes it for the first time.
-//
-// A copy of a large value would cost far more than the command that changes it. Such a value is
-// saved only on request. Otherwise the log becomes incomplete, and the script cannot be undone.
+// The store saves each key before a unit with a `Savepoint` changes it for the first time. That
+// costs about as much as a write does. A small value is copied. A large collection shares its chunks
+// with its copy. A large string is pinned, and only the bytes that are overwritten are kept.
 
-import EmberCluster
-
-/// The keys that one script has changed, as they were before.
+/// The keys that one unit has changed, as they were before.
 ///
-/// Owner: the script's unit. The partitions that it holds refer to the log meanwhile.
+/// Owner: the unit's savepoint. The partitions that it holds refer to the log meanwhile.
 final class UndoLog {
     private enum Value {
         case absent
         case packed(ValueType, Range<Int>)
+        case pinned(Entry, byteCount: Int)
         case object(ValueObject)
     }
 
@@ -26,24 +23,34 @@ final class UndoLog {
         let previous: Int?
     }
 
-    /// Strings, packed values and streams up to this size are always saved, because that is cheap.
-    private static let smallByteLimit = 16 << 10
-    /// The copies count toward no memory limit. Beyond this size the log is incomplete.
+    /// Longer strings are pinned.
+    private static let copiedStringByteLimit = 1 << 10
+    /// The copies count toward no memory limit, so a unit ends beyond this size.
     private static let byteLimit = 256 << 20
+    /// Freeing so many bytes of collections takes about a millisecond.
+    private static let freedByteLimit = 4 << 20
     /// A log with more records or bytes frees its memory when it is emptied.
     private static let retainedLimit = (records: 64, bytes: 64 << 10)
 
-    /// Whether values of any size are saved.
-    var savesLargeValues = false
-    /// False if a key has changed that is not saved.
+    /// False if keys have changed that are not saved.
     var isComplete = true
+    private var objectByteCount = 0
     private var records: [Record] = []
     private var lastRecords: [UInt32: Int] = [:]
     private var bytes: [UInt8] = []
 
-    func removeAll() {
-        (savesLargeValues, isComplete) = (false, true)
+    var isFull: Bool { bytes.count > Self.byteLimit }
+
+    /// - Parameter lazyFree: Frees large collections, of which the log may have the last copy.
+    func removeAll(freeing lazyFree: @autoclosure () -> LazyFree?) {
+        isComplete = true
         guard !records.isEmpty else { return }
+        if exchange(&objectByteCount, with: 0) > Self.freedByteLimit, let lazyFree = lazyFree() {
+            // Nothing else reaches these records.
+            nonisolated(unsafe) let rest = UndoLog()
+            swap(&rest.records, &records)
+            lazyFree(0) { rest.records = [] }
+        }
         let keepsMemory =
             records.count <= Self.retainedLimit.records && bytes.count <= Self.retainedLimit.bytes
         records.removeAll(keepingCapacity: keepsMemory)
@@ -54,7 +61,7 @@ final class UndoLog {
     /// Does nothing for a key that is saved already.
     ///
     /// - Parameter isNew: Whether the key is being created.
-    func save(_ entry: Entry, isNew: Bool, expiry: Int64?) {
+    func save(_ entry: Entry, isNew: Bool, expiry: Int64?, pins: inout EntryPins) {
         guard isComplete else { return }
         let previous = lastRecords[entry.hash]
         var next = previous
@@ -62,16 +69,11 @@ final class UndoLog {
             if bytes[records[position].key].elementsEqual(entry.key) { return }
             next = records[position].previous
         }
-        // A stream is never packed.
-        let size = entry.isObject ? entry.byteCount : entry.valueCount
-        let isSmall = (!entry.isObject || entry.type == .stream) && size <= Self.smallByteLimit
-        let fits = isNew || entry.isObject || bytes.count + size <= Self.byteLimit
-        guard isNew || isSmall || savesLargeValues, fits else { return isComplete = false }
         lastRecords[entry.hash] = records.count
         records.append(
             Record(
                 slot: HashSlot(Int(entry.slot))!, key: keep(entry.key),
-                value: isNew ? .absent : value(of: entry), expiry: expiry, previous: previous))
+                value: isNew ? .absent : value(of: entry, &pins), expiry: expiry, previous: previous))
     }
 
     /// Calls `body` with each key, its value if it had one, and its expiry time.
@@ -81,15 +83,23 @@ final class UndoLog {
                 switch record.value {
                 case .absent: nil
                 case .packed(let type, let range): .packed(type, Array(bytes[range]))
+                case .pinned(let entry, let count): .packed(.string, Array(entry.value[..<count]))
                 case .object(let object): .object(object)
                 }
             bytes[record.key].withUnsafeBytes { body(record.slot, $0, value, record.expiry) }
         }
     }
 
-    private func value(of entry: Entry) -> Value {
-        guard entry.isObject else { return .packed(entry.type, keep(entry.value)) }
-        return .object(entry.object(as: ValueObject.self).copy())
+    private func value(of entry: Entry, _ pins: inout EntryPins) -> Value {
+        if entry.isObject {
+            objectByteCount += entry.byteCount
+            return .object(entry.object(as: ValueObject.self).copy())
+        }
+        guard entry.type == .string, entry.valueCount > Self.copiedStringByteLimit else {
+            return .packed(entry.type, keep(entry.value))
+        }
+        pins.addUndoPin(entry)
+        return .pinned(entry, byteCount: entry.valueCount)
     }
 
     private func keep(_ content: UnsafeRawBufferPointer) -> Range<Int> {

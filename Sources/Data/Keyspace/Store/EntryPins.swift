@@ -1,7 +1,9 @@
-/// Entries that a reader copies in pieces, while clients go on.
+/// Strings that must stay as they are: a reader copies them in pieces while clients go on, or a
+/// unit may be undone.
 ///
-/// The bytes of a pinned entry stay as they are. A write puts the new value into another block, and
-/// the old block is freed when its last pin is removed. `APPEND` may still use the slack.
+/// A write puts the new value into another block, and the old block is freed when its last pin is
+/// removed. `APPEND` may still use the slack. Under an undo pin alone a few bytes are overwritten in
+/// place, and the old ones are kept here.
 struct EntryPins {
     typealias ID = UInt64
 
@@ -12,24 +14,47 @@ struct EntryPins {
         var isRemoved = false
     }
 
-    /// Almost always empty, and never long.
-    private var pins: [Pin] = []
+    /// Those of readers. Almost always empty, and never long.
+    private var pins: [Pin] = [] { didSet { isEmpty = pins.isEmpty && undoPins.isEmpty } }
+    private var undoPins: Set<UnsafeMutableRawPointer> = []
+    private var isEmpty = true
+    /// Entries with an undo pin that have left their table.
+    private var removed: [Entry] = []
+    /// Where bytes were overwritten, and how many. The old bytes lie in `patchedBytes`.
+    private var patches: [UnsafeMutableRawBufferPointer] = []
+    private var patchedBytes: [UInt8] = []
+
+    @inline(__always)
+    func holds(_ entry: Entry) -> Bool { !isEmpty && (isRead(entry) || undoPins.contains(entry.base)) }
+
+    private func isRead(_ entry: Entry) -> Bool { pins.contains { $0.entry == entry } }
+
+    /// Frees an entry that has left its table, now or with its last pin.
+    @inline(__always)
+    mutating func free(_ entry: Entry) {
+        if holds(entry) { keep(removed: entry) } else { entry.free() }
+    }
+
+    @inline(never)
+    private mutating func keep(removed entry: Entry) {
+        guard !undoPins.contains(entry.base) else { return removed.append(entry) }
+        for index in pins.indices where pins[index].entry == entry { pins[index].isRemoved = true }
+    }
+
+    /// Frees the entries that only pins have kept.
+    func freeRemoved() {
+        var rest = self
+        rest.removeUndoPins()
+        for pin in pins { rest.remove(pin.id) }
+    }
+
+    // MARK: Readers
 
     /// The entry must be in a table.
     mutating func add(_ entry: Entry, as id: ID) { pins.append(Pin(id: id, entry: entry)) }
 
     /// Nil for an unknown pin. Pins end with the contents of their partition.
     func entry(of id: ID) -> Entry? { pins.first { $0.id == id }?.entry }
-
-    @inline(__always)
-    func holds(_ entry: Entry) -> Bool { !pins.isEmpty && pins.contains { $0.entry == entry } }
-
-    /// Frees an entry that has left its table, now or with its last pin.
-    @inline(__always)
-    mutating func free(_ entry: Entry) {
-        guard holds(entry) else { return entry.free() }
-        for index in pins.indices where pins[index].entry == entry { pins[index].isRemoved = true }
-    }
 
     /// Does nothing for an unknown pin.
     mutating func remove(_ id: ID) {
@@ -38,9 +63,35 @@ struct EntryPins {
         if pin.isRemoved, !holds(pin.entry) { pin.entry.free() }
     }
 
-    /// Frees the entries that only pins have kept.
-    func freeRemoved() {
-        var rest = self
-        for pin in pins { rest.remove(pin.id) }
+    // MARK: Undoing
+
+    /// The entry must be in a table.
+    mutating func addUndoPin(_ entry: Entry) {
+        undoPins.insert(entry.base)
+        isEmpty = false
+    }
+
+    /// Whether these bytes of a pinned entry may be overwritten in place. They are kept then.
+    @inline(never)
+    mutating func admitPatch(of entry: Entry, _ range: Range<Int>) -> Bool {
+        guard !isRead(entry) else { return false }
+        patches.append(.init(start: entry.valueBase + range.lowerBound, count: range.count))
+        patchedBytes += entry.value[range]
+        return true
+    }
+
+    /// Gives the entries with an undo pin their first bytes back.
+    mutating func revertPatches() {
+        while let place = patches.popLast() {
+            place.copyBytes(from: patchedBytes.suffix(place.count))
+            patchedBytes.removeLast(place.count)
+        }
+    }
+
+    mutating func removeUndoPins() {
+        guard !undoPins.isEmpty else { return }
+        (undoPins, patches, patchedBytes) = ([], [], [])
+        isEmpty = pins.isEmpty
+        for entry in exchange(&removed, with: []) { free(entry) }
     }
 }

@@ -59,7 +59,10 @@ extension StorePartition {
         let needed = range.lowerBound + count + rest
         let isAppended = range.lowerBound == old.valueCount
         let wastes = needed < old.valueCount && capacity > 128 && needed < capacity / 2
-        let moves = needed > capacity || wastes || !isAppended && contents.pins.holds(old)
+        var moves = needed > capacity || wastes
+        if !moves, !isAppended, contents.pins.holds(old) {
+            moves = count != range.count || !contents.pins.admitPatch(of: old, range)
+        }
         if moves {
             // Smaller blocks grow by the size classes of the allocator.
             let slack = needed > capacity && needed > 64 << 10 ? needed / 8 : 0

@@ -163,9 +163,7 @@ extension ScriptRun {
         switch verdict {
         case .wait(let reason): return wait(for: reason, into: &reply)
         case .refuse(let refusal): return refuse(refusal, into: &reply)
-        // Any further key may be on the other side, and the script is undone then.
-        case .openSlot: unit.saveLargeValues()
-        case .serve, .readCopy, .serveWithoutLease: break
+        case .serve, .openSlot, .readCopy, .serveWithoutLease: break
         }
         if verdict.dependsOnKeys { thread.dependOnKeys() }
         if unit.scope == nil {

@@ -25,8 +25,7 @@ final class ScriptRun: ScriptHost {
         var byteCount: Int { words.reduce(ScriptRun.messageByteCount) { $0 + $1.count } }
     }
 
-    /// Memory of a write or a message beside its arguments, in bytes.
-    private static let writeByteCount = 16
+    /// Memory of a message beside its arguments, in bytes.
     private static let messageByteCount = 192
 
     let traits: ScriptTraits
@@ -42,7 +41,6 @@ final class ScriptRun: ScriptHost {
     private let commands: CommandTable
     private let watch: ScriptWatch
     private let tracker: Tracker
-    private let effectByteLimit: Int
 
     /// Whether memory was short at the start.
     var lacksMemory = false
@@ -53,20 +51,18 @@ final class ScriptRun: ScriptHost {
     /// The keys of open slots that the script may use.
     var admittedKeys: Set<[UInt8]> = []
     var interruption: Interruption?
+    /// Whether a limit of Lua or of the reply has ended the script after a write.
+    var isStopped = false
     private(set) var hasWritten = false
     private var hasRead = false
     private(set) var messages: [Message] = []
-    /// The size of the writes and messages. It stands for the effects in a store without a sink.
-    /// The messages of earlier scripts of the transaction count too.
-    private var byteCount: Int
 
     init(_ traits: ScriptTraits, _ runner: ScriptRunner, _ thread: any ScriptThread) {
         (self.traits, self.thread) = (traits, thread)
         (usesAllSlots, mayRepeat) = (traits.has(.allowCrossSlotKeys), runner.mayRepeat)
         (gate, now, commands) = (thread.gate, thread.wallMilliseconds, thread.commands)
         (unit, watch, tracker) = (runner.unit, runner.watch, thread.tracker)
-        (isInTransaction, effectByteLimit) = (runner.isInTransaction, runner.effectByteLimit)
-        byteCount = runner.messageByteCount
+        isInTransaction = runner.isInTransaction
     }
 
     // MARK: Lua's host
@@ -89,7 +85,7 @@ final class ScriptRun: ScriptHost {
         thread.willCall()
         execute(id, frame, at: routing, isMessage: isMessage, into: &reply)
         thread.didCall(id, frame, reply: reply.bytes)
-        if id.isWrite || isMessage, !count(frame, isMessage: isMessage, into: &reply) {
+        if id.isWrite || isMessage, !count(isMessage: isMessage, into: &reply) {
             return .abort
         }
         // Lua polls only after several commands, however long they take.
@@ -104,8 +100,6 @@ final class ScriptRun: ScriptHost {
     }
 
     func poll() -> ScriptVerdict {
-        // A slow script can afford to save large values, and is the one that may be stopped.
-        if watch.isSlow { unit.saveLargeValues() }
         let verdict = watch.poll(mayGiveWay: !isInTransaction && unit.canUndo)
         if verdict == .abort { interruption = .waits(.links) }
         return verdict
@@ -167,11 +161,10 @@ final class ScriptRun: ScriptHost {
     private func admitToDisk(_ write: WriteSize, into reply: inout ReplyWriter) -> Bool {
         let isDiskFull = gate.writeByteLimit == 0
         guard isDiskFull || !hasWritten else { return true }
-        if isDiskFull { unit.saveLargeValues() }
         // A script that cannot be undone must reach its end.
         guard unit.canUndo else { return true }
         var total = write
-        if hasWritten { total.byteCount += byteCount }
+        if hasWritten { total.byteCount += unit.effectByteCount }
         switch gate.room(for: total) {
         case .enough: return true
         case .afterRewrite: return wait(for: .service, into: &reply)
@@ -183,18 +176,20 @@ final class ScriptRun: ScriptHost {
 
     /// Counts a write or a message that has its reply.
     ///
-    /// - Returns: False if the script has made too many effects, and is interrupted.
-    private func count(
-        _ frame: CommandFrame, isMessage: Bool, into reply: inout ReplyWriter
-    ) -> Bool {
-        guard reply.bytes.first != UInt8(ascii: "-") else { return true }
-        hasWritten = hasWritten || !isMessage
-        byteCount += frame.byteCount + (isMessage ? Self.messageByteCount : Self.writeByteCount)
-        guard max(byteCount, unit.effectByteCount) > effectByteLimit else { return true }
+    /// - Returns: False if the script has run out of its budget, and is interrupted.
+    private func count(isMessage: Bool, into reply: inout ReplyWriter) -> Bool {
+        if isMessage, let message = messages.last { unit.countMessage(of: message.byteCount) }
+        let isRefused = reply.bytes.first == UInt8(ascii: "-")
+        if !isRefused, !isMessage { hasWritten = true }
+        // A script can handle the refusal of its first write, as in Redis.
+        if isRefused, !hasWritten { unit.forgiveShortage() }
+        guard let shortage = unit.shortage else { return true }
         reply.removeAll()
-        reply.error(
-            text: "ERR the script was stopped after writing \(effectByteLimit) bytes, "
-                + "and is undone")
+        if shortage == .effects {
+            reply.error("ERR the script was stopped, and is undone: it writes too much at once")
+        } else {
+            reply.refuse(for: shortage)
+        }
         interruption = .refused(Array(reply.bytes))
         return false
     }

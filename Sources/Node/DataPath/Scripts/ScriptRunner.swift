@@ -11,8 +11,8 @@ package import RESPCodec
 ///
 /// Owner: that thread.
 package final class ScriptRunner {
-    /// A script whose effects and messages have more bytes is stopped and undone.
-    package var effectByteLimit = Int.max
+    /// A unit whose effects and messages have more bytes is stopped and undone.
+    package var effectByteLimit = UnitBudget.effectByteLimit
 
     let unit: ScriptUnit
     let watch: ScriptWatch
@@ -26,7 +26,6 @@ package final class ScriptRunner {
     private(set) var mayRepeat = true
     /// The messages of scripts that have ended. They leave after their unit.
     private var messages: ArraySlice<ScriptRun.Message> = []
-    private(set) var messageByteCount = 0
 
     /// - Parameter seed: For `math.random`.
     package init(_ serving: ServingState, _ partitions: any LockablePartitions, seed: UInt64) {
@@ -60,6 +59,8 @@ package final class ScriptRunner {
             flags: target.flags, isReadOnlyCommand: commands.flags(of: id).contains(.readOnly))
         let run = ScriptRun(traits, self, thread)
         let routing = commands.routing(of: frame, for: id)
+        let mark = reply.count
+        unit.begin(with: UnitBudget(requestByteCount: frame.byteCount, effectByteLimit: effectByteLimit))
         watch.begin(frame, isFunction: naming == .function, on: thread)
         if run.admitRequest(at: routing, into: &reply),
             let keyCount = Self.keyCount(of: frame, naming, target, into: &reply),
@@ -67,7 +68,7 @@ package final class ScriptRunner {
         {
             start(target, as: run, id, frame, keyCount: keyCount, at: routing, into: &reply)
         }
-        finish(run, into: &reply)
+        finish(run, since: mark, into: &reply)
     }
 
     /// `SCRIPT LOAD script`
@@ -105,11 +106,12 @@ package final class ScriptRunner {
 
     /// The following scripts are part of this unit, until ``endTransaction()``.
     func beginTransaction(
-        in held: borrowing KeyspaceUnit, of transaction: Transaction, lacksMemory: Bool
+        in held: borrowing KeyspaceUnit, savepoint: Savepoint?, of transaction: Transaction,
+        lacksMemory: Bool
     ) {
         (transactionMayWrite, transactionLacksMemory) = (transaction.hasWrites, lacksMemory)
         mayRepeat = transaction.count == 1
-        unit.join(held)
+        unit.join(held, savepoint: savepoint)
     }
 
     /// Call it after the unit of the transaction has ended. Its messages still wait then.
@@ -127,8 +129,11 @@ package final class ScriptRunner {
             let message = messages.removeFirst()
             withCommandFrame(message.words) { thread.publish(message.id, $0) }
         }
-        if messages.isEmpty { (messages, messageByteCount) = ([], 0) }
+        if messages.isEmpty { discardMessages() }
     }
+
+    /// Drops the messages that wait, as a transaction does that is undone.
+    func discardMessages() { messages = [] }
 
     // MARK: Steps
 
@@ -216,21 +221,31 @@ package final class ScriptRunner {
         }
         if let slot = routing.slot { run.trackKeys(of: frame, count: keyCount, in: slot) }
         if outcome.status == .commandError { run.thread.repeatError() }
-        reply.raw(outcome.reply)
+        let mark = reply.count
+        if run.hasWritten, unit.canUndo, !reply.admitsRemoval(adding: outcome.reply.count) {
+            // The client would never hear what the script has done.
+            reply.replaceOverflow(since: mark, isOfWrite: true)
+            run.isStopped = true
+        } else {
+            reply.raw(outcome.reply)
+            run.isStopped = run.hasWritten && outcome.status == .stopped
+        }
     }
 
     /// Keeps or undoes the writes of the script, and ends its unit.
-    private func finish(_ run: ScriptRun, into reply: inout ReplyWriter) {
+    private func finish(_ run: ScriptRun, since mark: Int, into reply: inout ReplyWriter) {
         let thread = run.thread
-        if run.interruption != nil || watch.isOverdue {
-            if !unit.canUndo { thread.discardMemory() }
+        let isStopped = run.interruption != nil || run.isStopped || watch.isOverdue
+        if isStopped, unit.canUndo {
             unit.undo()
         } else {
             unit.commit()
             if run.hasWritten { thread.acknowledgeWrite() }
-            for message in run.messages {
-                messages.append(message)
-                messageByteCount += message.byteCount
+            messages += run.messages
+            if isStopped {
+                run.interruption = nil
+                reply.truncate(to: mark)
+                reply.error("ERR the script was stopped after FLUSHALL, so its writes stay")
             }
         }
         if !isInTransaction { unit.release() }

@@ -60,10 +60,6 @@ package protocol ScriptThread: CommandThread {
 
     /// Is called again and again while the script runs. The thread can answer other clients here.
     func attend(during script: SlowScript, at now: Instant)
-
-    /// A script was stopped, and cannot be undone. The node must lose its memory as in a crash,
-    /// before anybody sees the store again.
-    func discardMemory()
 }
 
 extension ScriptThread {

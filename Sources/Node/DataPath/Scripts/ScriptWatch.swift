@@ -24,8 +24,6 @@ final class ScriptWatch: ScriptSupervisor {
 
     init(_ registry: ScriptRegistry) { self.registry = registry }
 
-    var isSlow: Bool { slow != nil }
-
     /// The frame must stay valid until ``end(keepingTime:)``.
     func begin(_ frame: CommandFrame, isFunction: Bool, on thread: any ScriptThread) {
         request = (thread, frame, isFunction)

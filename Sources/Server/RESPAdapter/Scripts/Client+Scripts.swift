@@ -112,11 +112,4 @@ extension Client: ScriptThread {
     func attend(during script: SlowScript, at now: Instant) {
         thread.busy.attend(during: script, at: now, on: thread)
     }
-
-    func discardMemory() {
-        server.logger.critical(
-            "a script was stopped after it had changed large values; the node starts again",
-            metadata: ["client": "\(connection.info.address)", "user": "\(userName)"])
-        server.settings.restart()
-    }
 }

@@ -49,8 +49,8 @@ package struct RESPServerSettings: Sendable {
     /// `AUTH` in time. Higher: strangers keep their memory and their descriptors for longer.
     package var authenticationTimeout = Duration.seconds(10)
     /// How long `EXEC` goes on with commands that read many keys, such as `KEYS`. Later ones get
-    /// an error; writes are always executed. Lower: fewer of them fit into one transaction. Higher:
-    /// all clients wait longer.
+    /// an error, and a later slow write undoes the transaction. Lower: fewer of them fit into one
+    /// transaction. Higher: all clients wait longer.
     package var transactionTimeLimit = Duration.seconds(2)
     /// Steps of matching patterns for the messages of one request. Lower: the patterns miss
     /// messages of long scripts sooner. Higher: other clients wait longer.
@@ -81,12 +81,8 @@ package struct RESPServerSettings: Sendable {
     /// command two system calls.
     package var measuresPartitionHolds = false
     package var scripts = ScriptSettings()
-    /// A script whose effects and messages have more bytes is stopped and undone. Lower: scripts
-    /// that fill a store must be split. Higher: more memory, and longer holds on replicas.
-    package var scriptEffectByteLimit = 256 << 20
-    /// Ends the process as a crash does, and starts it again. It follows a script that was stopped
-    /// and cannot be undone.
-    package var restart: @Sendable () -> Void = { fatalError("a stopped script cannot be undone") }
+    /// A script or a transaction whose effects and messages have more bytes is undone.
+    package var scriptEffectByteLimit = UnitBudget.effectByteLimit
     /// The product's version, for `INFO`.
     package var version = "dev"
     /// Connections that wait to be accepted; Redis' `tcp-backlog`.

@@ -175,8 +175,6 @@ package final class SimProcess {
     var isPostponed = false
     /// Most runs have no scripts.
     lazy var scriptRunner = ScriptRunner(published.serving, keyspace.partitions, seed: 0)
-    /// Set by a script that was stopped and cannot be undone.
-    var hasLostMemory = false
     /// The last node that got slots of this one, and how many slots have gone in all.
     var lastTarget: NodeID?
     var movedSlotCount = 0

@@ -115,10 +115,6 @@ extension World {
         let store = process.replicator.store
         let offset = store.offset
         let slot = execute(request, at: node, process, into: &writer)
-        if process.hasLostMemory {
-            answer(request, .closed)
-            return restartAfterScript(node)
-        }
         if process.isPostponed {
             process.isPostponed = false
             return postpone(request, at: node)

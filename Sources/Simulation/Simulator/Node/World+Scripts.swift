@@ -15,7 +15,7 @@ struct SimScript {
         case ends
         /// It loops after its commands.
         case loops
-        /// It is slow before its commands too, so the store saves large values for it.
+        /// It is slow before its commands too.
         case dawdles
     }
 
@@ -85,7 +85,7 @@ extension World {
         _ process: SimProcess, into reply: inout ReplyWriter
     ) -> Bool {
         var script = script
-        // A script that cannot be undone is a fault.
+        // A script that never ends is a fault.
         if isHealed { script.course = .ends }
         let thread = SimScriptThread(
             of: process, wallMilliseconds: node.clock.wallMilliseconds(at: time),
@@ -98,12 +98,6 @@ extension World {
             thread.executeTransaction(id, frame, into: &reply)
         }
         return thread.dependsOnKeys
-    }
-
-    /// Ends the process after a script that could not be undone, and starts it again.
-    func restartAfterScript(_ node: SimNode) {
-        let fault = Fault(at: time, .kill(node.index), for: 20_000_000)
-        begin(fault, number: plan.schedule.faults.count + counters.faults)
     }
 }
 
@@ -170,7 +164,6 @@ private final class SimScriptThread: ScriptThread {
 
     func wait(for _: RequestWait) { process.isPostponed = true }
     func dependOnKeys() { dependsOnKeys = true }
-    func discardMemory() { process.hasLostMemory = true }
 
     // The world sees the offset of the stream, and has neither users nor statistics.
     func acknowledgeWrite() {}

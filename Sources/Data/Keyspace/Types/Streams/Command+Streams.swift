@@ -77,7 +77,8 @@ extension Command {
         ) { $0.xpending($1, into: &$2) },
         Command(
             "xclaim", -6, [.write, .fast], keys: [.at(1, [.readWrite, .update])],
-            [.write, .stream, .fast], tips: [.nondeterministicOutput], diskUse: .consumes
+            [.write, .stream, .fast], tips: [.nondeterministicOutput], mayTakeLong: true,
+            diskUse: .consumes
         ) { $0.xclaim($1, into: &$2) },
         Command(
             "xautoclaim", -6, [.write, .fast], keys: [.at(1, [.readWrite, .delete])],

@@ -1,0 +1,122 @@
+// A transaction or a script that runs out of its budget, or is stopped, must leave no trace
+// (DESIGN D12). So its writes go through a savepoint, which counts them and can take them back.
+
+@_spi(Mutants) import EmberCluster
+package import RESPCodec
+
+/// The state of a unit's keys and outputs before its first write, and the budget of the unit.
+///
+/// All calls between two ends get the same unit. ``commit(in:)`` or ``undo(in:)`` must come before
+/// that unit ends.
+package final class Savepoint {
+    /// Replace it only between two units.
+    package var budget: UnitBudget
+    /// Whether a script of a transaction was stopped, so that the transaction must be undone.
+    package internal(set) var isAbandoned = false
+    private let log = UndoLog()
+    private var isLogging = false
+    /// The bytes of effects from before the first write: in the unit, and in each running copy.
+    var effectMark = 0
+    private var eventMark: KeyEvents.Mark?
+    private var copyMarks: [(snapshot: SlotSnapshot, byteCount: Int)] = []
+
+    package init(_ budget: UnitBudget = UnitBudget()) { self.budget = budget }
+
+    /// False after `FLUSHALL`, whose keys are gone for good.
+    package var canUndo: Bool { log.isComplete }
+
+    /// Executes a command of the keyspace. ``UnitBudget/shortage`` says whether it was too much.
+    package func execute(
+        _ call: KeyspaceCall, in unit: borrowing KeyspaceUnit, into reply: inout ReplyWriter
+    ) {
+        guard call.command.isKeyspaceWrite else { return unit.execute(call, into: &reply) }
+        if !isLogging { begin(in: unit) }
+        guard call.command.isKeyed else {
+            log.isComplete = false
+            return unit.execute(call, into: &reply)
+        }
+        write(call, to: &unit.partition(of: call.slot).pointee, into: &reply)
+        if log.isFull, budget.shortage == nil { budget.shortage = .effects }
+    }
+
+    private func write(
+        _ call: KeyspaceCall, to partition: inout StorePartition, into reply: inout ReplyWriter
+    ) {
+        let (changes, size) = (partition.changes, partition.copyByteCount)
+        let composed = partition.effects?.composedByteCount ?? 0
+        budget.prepare(for: call, memoryLimit: partition.memory.limitOfStore)
+        partition.unitBudget = budget
+        partition.execute(call, into: &reply)
+        budget = partition.unitBudget.take() ?? budget
+        guard partition.changes != changes else { return }
+        // In a store without a sink the request stands for its effects.
+        let effects = partition.effects.map { $0.composedByteCount - composed }
+        budget.spend(
+            effects: effects ?? call.arguments.byteCount, growth: partition.copyByteCount - size)
+    }
+
+    /// Reads before the first write may have removed expired keys. Those effects stay.
+    private func begin(in unit: borrowing KeyspaceUnit) {
+        isLogging = true
+        unit.forEachPartitionInScope { partition in
+            // The partitions of a unit share their outputs.
+            effectMark = partition.effects?.composedByteCount ?? 0
+            eventMark = partition.events?.pending.mark
+            partition.undoLog = log
+            partition.watches.beginJournal()
+            for snapshot in partition.snapshots {
+                copyMarks.append((snapshot, snapshot.catchUp?.byteCount ?? 0))
+            }
+        }
+    }
+
+    // MARK: Ending
+
+    /// The changes stay.
+    package func commit(in unit: borrowing KeyspaceUnit) { end(in: unit, undoing: false) }
+
+    /// Restores the keys, and drops the effects and events of the writes. Needs ``canUndo``.
+    package func undo(in unit: borrowing KeyspaceUnit) {
+        precondition(canUndo, "a unit is undone after it has removed all keys")
+        guard isLogging else { return }
+        for (snapshot, byteCount) in copyMarks { snapshot.catchUp?.truncate(to: byteCount) }
+        unit.forEachPartitionInScope {
+            $0.undoLog = nil
+            $0.contents.pins.revertPatches()
+        }
+        if Mutant.stoppedScriptNotUndone.isPlanted { log.removeAll(freeing: nil) }
+        log.forEach { slot, key, value, expiry in
+            unit.partition(of: slot).pointee.reinstate(key, in: slot, value: value, expiry: expiry)
+        }
+        end(in: unit, undoing: true)
+        unit.forEachPartitionInScope { partition in
+            if let eventMark { partition.events?.pending.truncate(to: eventMark) }
+            if Mutant.stoppedScriptPropagated.isPlanted { return }
+            partition.effects?.truncate(to: effectMark)
+        }
+    }
+
+    private func end(in unit: borrowing KeyspaceUnit, undoing: Bool) {
+        guard isLogging else { return }
+        isLogging = false
+        if !copyMarks.isEmpty { copyMarks = [] }
+        unit.forEachPartitionInScope { partition in
+            partition.undoLog = nil
+            partition.watches.endJournal(undoing: undoing)
+            partition.contents.pins.removeUndoPins()
+            log.removeAll(freeing: partition.lazyFree)
+        }
+    }
+}
+
+extension KeyspaceUnit {
+    fileprivate func partition(of slot: HashSlot) -> UnsafeMutablePointer<StorePartition> {
+        keyspace.partitions.held[keyspace.layout.partition(of: slot)].partition!
+    }
+
+    /// Leaves out the partitions that the unit holds only for watched keys.
+    fileprivate func forEachPartitionInScope(_ body: (inout StorePartition) -> Void) {
+        guard case .slot(let slot) = scope else { return keyspace.forEachPartition(body) }
+        body(&partition(of: slot).pointee)
+    }
+}
