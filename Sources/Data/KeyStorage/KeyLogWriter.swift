@@ -1,11 +1,13 @@
 // The policy of the key disk (DESIGN D13, D15): when the journal is written and flushed, when the
 // log is rewritten, and which writes of clients have room.
 //
-//     open → stalled   the kernel refuses a batch, or only the Raft log's reserve is left
-//     stalled → open   a later attempt has written that batch and all that followed it
+//     open → stalled        the kernel refuses a batch, or only the Raft log's reserve is left
+//     stalled → open        a later attempt has written that batch and all that followed it
+//     stalled → replacing   the batch does not fit, but a base does; the batch is dropped
+//     replacing → open      that base is whole. Until then the writer counts as stalled.
 //
-// Writes of clients are refused long before a stall, by ``KeyDiskBudget``. Only another user of the
-// volume, or a primary with a larger disk, brings one about.
+// Writes of clients are refused long before a stall, by ``KeyDiskBudget``. It takes another user of
+// the volume, a primary with a larger disk, or several very large units at the same moment.
 
 package import DurableLog
 package import EmberCluster
@@ -57,6 +59,13 @@ package struct KeyLogWriter<Storage: Disk> {
         fileprivate let offset: UInt64
     }
 
+    /// How far a base has replaced a batch that did not fit.
+    private enum Replacement {
+        /// Records are dropped until a base begins.
+        case awaited
+        case underWay
+    }
+
     /// A base is written in portions of this size, each flushed before the next one. Otherwise the
     /// flushes that clients wait for would take long.
     private static var portionByteCount: Int { 16 << 20 }
@@ -80,6 +89,7 @@ package struct KeyLogWriter<Storage: Disk> {
     private var budget = KeyDiskBudget()
     /// Estimates of a new base: the last one, and the largest since the last base began.
     private var estimates = (last: 0, largest: Int.max)
+    private var replacement: Replacement?
     private var isFlushing = false
     private var isRemoving = false
     /// Whether the next flush is the periodic one, which includes the checkpoint.
@@ -111,10 +121,16 @@ package struct KeyLogWriter<Storage: Disk> {
         do throws(KeyLogError) {
             if !batch.isEmpty { try writeBatch() }
             taken = journal.takeJournal(&batch)
+            if replacement != nil { continueReplacement() }
             try writeBatch()
-            stall = nil
+            if replacement == nil { stall = nil }
         } catch {
             guard error.isRetryable else { throw error }
+            // The space is checked before each further attempt, so the estimate is fresh then.
+            if stall != nil, isBaseSmallerThanBatch {
+                batch.removeAll()
+                replacement = .awaited
+            }
             stall = error.fault
         }
     }
@@ -129,10 +145,35 @@ package struct KeyLogWriter<Storage: Disk> {
             }
             budget.freeByteCount -= batch.byteCount
             budget.checkByteCount -= batch.byteCount
-            writtenOffset = batch.end
+            if replacement != nil, batch.contains(.whole) { replacement = nil }
+            if replacement == nil { writtenOffset = batch.end }
             batch.removeAll()
         }
-        state.written = taken
+        // Recovery would find nothing of an unfinished replacement.
+        if replacement == nil { state.written = taken }
+    }
+
+    /// Whether the writer goes on with the journal although it is stalled.
+    var isReplacing: Bool { replacement != nil && batch.isEmpty }
+
+    /// Whether the disk has room for a base, but not for the batch. A copy of another store is
+    /// never dropped, because the store does not have all keys yet.
+    private var isBaseSmallerThanBatch: Bool {
+        guard !log.isCopyUnderWay, !batch.contains(.restart), let space = disk.space() else {
+            return false
+        }
+        let free = KeyDiskBudget.freeByteCount(of: space)
+        return estimates.last <= free && free < batch.byteCount
+    }
+
+    private mutating func continueReplacement() {
+        if batch.contains(.restart) {
+            // The store takes the keys of another one, which make all earlier records void.
+            replacement = nil
+        } else if replacement == .awaited {
+            batch.skipToBase()
+            if !batch.isEmpty { replacement = .underWay }
+        }
     }
 
     /// Refuses a batch that would take the reserve of the Raft log.
@@ -177,7 +218,7 @@ package struct KeyLogWriter<Storage: Disk> {
         // The base is done, and the next measurement decides about another one.
         if log.freesByFlush { budget.mayRewrite = false }
         state.mayRewrite =
-            budget.mayRewrite && stall == nil && !isReloading
+            (budget.mayRewrite && stall == nil || isReplacing) && !isReloading
             && log.unflushedByteCount < Self.portionByteCount
         state.isRewriteBlocked = budget.isRewriteBlocked
     }
@@ -189,7 +230,7 @@ package struct KeyLogWriter<Storage: Disk> {
         guard !isFlushing, !isReloading else { return false }
         if isTickDue || log.freesByFlush { return true }
         return log.isFlushDue && (flushesFirst || state.flushed < state.awaited)
-            || budget.mayRewrite && log.unflushedByteCount >= Self.portionByteCount
+            || (budget.mayRewrite || isReplacing) && log.unflushedByteCount >= Self.portionByteCount
     }
 
     mutating func requestPeriodicFlush() { isTickDue = true }
@@ -226,6 +267,7 @@ package struct KeyLogWriter<Storage: Disk> {
     mutating func beginReload() {
         precondition(!isFlushing, "the files are read again during a flush")
         isReloading = true
+        replacement = nil
         batch.removeAll()
         updateState()
     }
@@ -246,7 +288,8 @@ package struct KeyLogWriter<Storage: Disk> {
     /// Bytes of the stream up to this offset that the kernel has refused.
     func unwrittenByteCount(before offset: UInt64) -> UInt64 {
         // An unfinished copy is dropped anyway.
-        stall == nil || log.isCopyUnderWay ? 0 : offset - min(offset, writtenOffset)
+        if stall == nil || log.isCopyUnderWay && replacement == nil { return 0 }
+        return offset - min(offset, writtenOffset)
     }
 
     /// Stops the process if the writer contradicts itself.
@@ -257,6 +300,7 @@ package struct KeyLogWriter<Storage: Disk> {
         precondition(stall != nil || batch.isEmpty, "a batch waits, and writes are admitted")
         precondition(state.admission.isStalled == (stall != nil), "a stall is not published")
         precondition(isFlushing || !isRemoving, "segments are removed outside a flush")
-        precondition(!state.mayRewrite || stall == nil, "a base is copied into memory")
+        precondition(!state.mayRewrite || batch.isEmpty, "a base is copied into memory")
+        precondition(replacement == nil || stall != nil, "writes are admitted behind a gap")
     }
 }

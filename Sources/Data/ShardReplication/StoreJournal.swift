@@ -5,6 +5,7 @@
 //   place     the store's place: its cluster, the histories of its keys, and the stream's offset
 //   restart   a place. The store is empty, and the keys of another store follow. Once `whole` has
 //             come, all earlier records are void. Until then this one and all later ones are void.
+//             A base behind records that did not fit the disk is written in this way too.
 //   base      a place. Copies of all keys follow. Once `whole` has come, earlier records are not
 //             needed any more. Until then the copies are not needed, and the next process goes on
 //             with the slot of the last one.
@@ -34,8 +35,8 @@ package struct StoreJournal: Sendable {
     /// Records in the order in which they happened. Units are never cut.
     package struct Batch: Sendable {
         private struct Record {
-            let kind: Kind
-            let start: Int
+            var kind: Kind
+            var start: Int
         }
 
         /// A buffer that a huge value has made larger is not kept.
@@ -57,6 +58,21 @@ package struct StoreJournal: Sendable {
             records.contains { $0.kind == .base || $0.kind == .restart }
         }
         package var byteCount: Int { bytes.count }
+
+        package func contains(_ kind: Kind) -> Bool { records.contains { $0.kind == kind } }
+
+        /// Drops the records before the first base, or all. The base becomes a `restart`, because
+        /// the log has a gap before it, and is void until it is whole.
+        package mutating func skipToBase() {
+            guard let first = records.firstIndex(where: { $0.kind == .base }) else {
+                return removeAll()
+            }
+            let start = records[first].start
+            bytes.removeFirst(start)
+            records.removeFirst(first)
+            for index in records.indices { records[index].start -= start }
+            records[0].kind = .restart
+        }
 
         package func forEach(_ body: (Kind, UnsafeRawBufferPointer) -> Void) {
             bytes.withUnsafeBytes { all in
