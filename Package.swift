@@ -352,7 +352,7 @@ let checks: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "RESPCodec", "WireCodec",
             "DurableLog", "ClusterEngine", "Simulator", "BusSecurity", "HostSystem", "JSONCoding",
             "KeyImport", "Keyspace", "ShardReplication", "SlotMigration", "WireSpecimens",
-            "RDBSpecimens", "LuaSandbox", "DataPath",
+            "RDBSpecimens", "LuaSandbox", "DataPath", "CommandGrammar",
         ], path: "Tests/Fuzzing", swiftSettings: strict),
     .testTarget(
         name: "FuzzingTests",

@@ -38,7 +38,7 @@ var allTargets: [any FuzzTarget.Type] {
         StateTarget.self, RequestTarget.self, JSONTarget.self, SealedTarget.self,
         SnapshotTarget.self, SourceTarget.self, KeyLinkTarget.self, ListValueTarget.self,
         SetValueTarget.self, SortedSetValueTarget.self, HashValueTarget.self,
-        StreamValueTarget.self, ScriptTarget.self, PubSubTarget.self,
+        StreamValueTarget.self, ScriptTarget.self, PubSubTarget.self, AmplificationTarget.self,
     ]
 }
 

@@ -11,6 +11,8 @@ package struct CommandGenerator {
     package var now: Int64 = 1_700_000_000_000
     /// One request in so many is damaged, and then most likely invalid. Nil damages none.
     package var mutationInterval: Int? = 12
+    /// The repetitions in a row are up to so many times longer, until a request has 10,000 words.
+    package var repetitionFactor = 1
 
     private var random: SplitMix64
     private let families: [CommandFamily]
@@ -77,7 +79,8 @@ package struct CommandGenerator {
         case .sequence(let parts): for part in parts { emit(part) }
         case .choice(let options): emit(options[below(options.count)])
         case .repetition(let body, let limit, let kind):
-            let count = kind == .asBefore ? lastCount : 1 + below(limit)
+            let most = max(limit, min(limit * repetitionFactor, 10_000 - words.count))
+            let count = kind == .asBefore ? lastCount : 1 + below(most)
             if kind == .announced { append(Array("\(count)".utf8)) }
             for _ in 0..<count {
                 endWord()

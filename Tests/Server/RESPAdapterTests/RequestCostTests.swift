@@ -5,6 +5,7 @@ import HostSystem
 import Keyspace
 import RESPAdapter
 import RESPCodec
+import ShardReplication
 import Testing
 
 /// No request ends or stalls a node, or takes memory out of proportion.
@@ -72,6 +73,44 @@ import Testing
                 "-ERR the transaction has taken too long; send this command outside of it\r\n"
             let reply = try await exec(["KEYS *", "SET k 1", "CLIENT LIST", "GET k"], on: client)
             #expect(reply == "*4\r\n\(late)+OK\r\n\(late)$1\r\n1\r\n")
+        }
+    }
+
+    @Test func `a transaction whose slow write is overdue is undone`() async throws {
+        try await withNode(configure: { $0.transactionTimeLimit = .zero }) { _, client in
+            let reply = try await exec(["SET k 1", "CLIENT SETNAME n", "COPY k {k}2"], on: client)
+            #expect(reply.hasPrefix("-EXECABORT") && reply.contains("has taken too long"))
+            try await client.expect("DBSIZE", is: ":0\r\n")
+            try await client.expect("CLIENT", "GETNAME", is: "$-1\r\n")
+        }
+    }
+
+    @Test func `a transaction that outgrows the memory is undone`() async throws {
+        try await withNode(configure: { $0.memoryLimit = 8 << 20 }) { _, client in
+            let copies = (1...9).map { "COPY k {k}\($0)" }
+            let reply = try await exec(["SETRANGE k 2000000 x"] + copies, on: client)
+            #expect(reply.hasPrefix("-EXECABORT Transaction discarded because of: OOM"))
+            try await client.expect("DBSIZE", is: ":0\r\n")
+        }
+    }
+
+    @Test func `a script that outgrows the disk is undone`() async throws {
+        try await withNode { node, client in
+            try await client.expect("SET", "k", value, is: "+OK\r\n")
+            let disk = DiskAdmission(requestByteLimit: 2 << 20, admitsDeletions: true)
+            node.control.published.serving.effects.admit(disk)
+            let script = "local v = ('x'):rep(1e5) for i = 1, 99 do redis.call('SET', 'k', v) end"
+            try await client.expect("EVAL", script, "1", "k", begins: "-MISCONF")
+            try await client.expect("STRLEN", "k", is: ":409600\r\n")
+        }
+    }
+
+    @Test func `a script whose reply is too large is undone`() async throws {
+        try await withNode(configure: smallReplies) { _, client in
+            try await client.expect("RPUSH", "k", value, value, is: ":2\r\n")
+            let script = "return {redis.call('LPOP', 'k'), redis.call('LPOP', 'k')}"
+            try await client.expect("EVAL", script, "1", "k", begins: "-ERR the script was stopped")
+            try await client.expect("LLEN", "k", is: ":2\r\n")
         }
     }
 
