@@ -91,6 +91,28 @@ import Testing
         #expect(third.store.keyspace.storedKeyCount() == 110)
     }
 
+    @Test func `a base replaces a batch that can never fit`() throws {
+        let kept = try primary()
+        try #require(try set(0, in: kept))
+        let (before, offset) = (kept.kept, kept.store.offset)
+        for number in 0..<400 { kept.send("SET", "{t0}large", "\(number)" + value) }
+        #expect(!kept.writeJournal())
+        try kept.flush()
+        #expect(kept.writer.state.mayRewrite && kept.store.beginBase())
+        for _ in 0..<12_000 where kept.store.copyNext(byteLimit: 10_000) {}
+        // Nothing counts as written before the base is whole.
+        #expect(!kept.writeJournal() && kept.admission == .stalled && kept.kept == before)
+        try kept.flush()
+        #expect(kept.writer.state.flushedOffset == offset)
+        while kept.store.copyNext(byteLimit: 10_000) {}
+        try kept.commit()
+        try kept.flush()
+        try #require(try set(1, in: kept))
+        let next = try KeptStore(volume)
+        #expect(next.digest == kept.digest && next.store.offset == kept.store.offset)
+        #expect(next.store.keyspace.storedKeyCount() == 3)
+    }
+
     @Test func `the reserve of the Raft log is left, and a stop says what is lost`() throws {
         let kept = try primary()
         volume.root.foreignByteCount = 14 << 20

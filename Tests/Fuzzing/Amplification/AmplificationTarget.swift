@@ -21,7 +21,7 @@ enum AmplificationTarget: FuzzTarget {
     static let summary = "commands, transactions and scripts with long names, counts and values"
     static let memoryLimit = 1_024
     static let timeLimit: UInt32 = _isDebugAssertConfiguration() ? 900 : 120
-    static let weight = 6
+    static let weight = 2
 
     /// Executes the commands in `ARGV`, each behind its length, as often as `ARGV[1]` says.
     private static let source = """

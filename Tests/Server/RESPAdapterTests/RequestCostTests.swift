@@ -5,7 +5,6 @@ import HostSystem
 import Keyspace
 import RESPAdapter
 import RESPCodec
-import ShardReplication
 import Testing
 
 /// No request ends or stalls a node, or takes memory out of proportion.
