@@ -50,7 +50,9 @@ extension KeyLogHost {
     private func write(isRetry: Bool) -> Bool {
         let (failure, isWritten, isCheckDue) = update { writer -> (KeyLogError?, Bool, Bool) in
             do throws(KeyLogError) {
-                if isRetry || writer.stall == nil || writer.isReplacing { try writer.write(journal) }
+                if isRetry || writer.stall == nil || writer.isReplacing {
+                    try writer.write(journal)
+                }
                 return (nil, writer.stall == nil, writer.isSpaceCheckDue)
             } catch {
                 return (error, false, false)

@@ -37,7 +37,7 @@ package struct Transaction {
     package private(set) var mayNeedMemory = false
     private(set) var mayOutgrowRequest = false
     private var mayExceedBudget = false
-    /// Whether a write may be refused while the transaction runs, so that the others must be undone.
+    /// Whether a write may be refused while it runs, so that the others must be undone.
     var needsSavepoint: Bool { mayExceedBudget && count > 1 }
     /// Bytes of the compressed values that the commands restore.
     private(set) var uncompressedByteCount = 0

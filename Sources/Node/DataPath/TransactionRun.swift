@@ -9,8 +9,8 @@ import RESPCodec
 
 /// One execution of a transaction.
 ///
-/// A read gets an error when the replies have become too large, and a slow one also when the time is
-/// over. The writes are executed all or none: if the budget refuses one, the others are undone.
+/// A read gets an error when the replies have become too large, and a slow one also when the time
+/// is over. The writes are executed all or none: if the budget refuses one, the others are undone.
 struct TransactionRun {
     private let transaction: Transaction
     /// Of the writer before the transaction.

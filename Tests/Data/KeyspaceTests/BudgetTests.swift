@@ -91,20 +91,21 @@ import Testing
         _ = store.send("XGROUP", "CREATE", "{a}", "g", "0")
         for count in [1_025, 1_024] {
             let name = String(repeating: "n", count: count)
-            let reply = store.send(line.split(separator: " ").map { $0 == "NAME" ? name : String($0) })
+            let reply = store.send(
+                line.split(separator: " ").map { $0 == "NAME" ? name : String($0) })
             #expect(reply.hasPrefix("-ERR the name of a group or a consumer") == (count > 1_024))
         }
     }
 
     @Test func `a group delivers as many entries as the disk has room for`() {
-        let store = makeStore("XADD {a} #-1 f v", count: 12_000)
+        let store = makeStore("XADD {a} #-1 f v", count: 3_000)
         let tape = EffectTape()
         _ = store.send("XGROUP", "CREATE", "{a}", "g", "0")
         store.keyspace.setSink(tape)
         let read = ["XREADGROUP", "GROUP", "g", "c", "STREAMS", "{a}", ">"]
-        let reply = send(read, to: store, diskByteLimit: 0)
+        let reply = send(read, to: store, diskByteLimit: 50_000)
         #expect(reply.hasPrefix("*1"))
-        #expect((1_000...256 << 10).contains(tape.bytes.count))
+        #expect((1_000...50_000).contains(tape.bytes.count))
     }
 
     @Test func `an entry whose values exceed the limit of the reply is delivered whole`() {
@@ -142,7 +143,8 @@ import Testing
 
     @Test(arguments: [
         "SETRANGE {a} 5 new, SETBIT {a} 41 1, APPEND {a} tail, SETRANGE {a} 6 again",
-        "SETBIT {a} 0 1, SET {a} short, APPEND {a} tail", "SETBIT {a} 0 1, RENAME {a} {a}b, DEL {a}b",
+        "SETBIT {a} 0 1, SET {a} short, APPEND {a} tail",
+        "SETBIT {a} 0 1, RENAME {a} {a}b, DEL {a}b",
         "SETRANGE {a} 0 x, SETRANGE {a} 900000 grown, SETRANGE {a} 1 y",
     ])
     func `the writes to a large string are undone`(lines: String) {
@@ -153,8 +155,11 @@ import Testing
         store.keyspace.withUnit(.slot(slot)) { unit in
             for line in lines.split(separator: ", ") {
                 withCommandFrame(line.split(separator: " ").map { Array($0.utf8) }) { frame in
-                    guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return }
-                    savepoint.execute(KeyspaceCall(id, frame, slot: slot, now: 1), in: unit, into: &reply)
+                    guard let id = CommandTable.standard.resolve(frame, into: &reply) else {
+                        return
+                    }
+                    savepoint.execute(
+                        KeyspaceCall(id, frame, slot: slot, now: 1), in: unit, into: &reply)
                 }
             }
             savepoint.undo(in: unit)

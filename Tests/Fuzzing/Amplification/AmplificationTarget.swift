@@ -97,7 +97,8 @@ enum AmplificationTarget: FuzzTarget {
         let (byteCount, digest) = try node.copy()
         let cost = Cost(effects: byteCount, nanoseconds: threadNanoseconds() - start)
         // The disk keeps room by the estimate. It is a mean for streams, so it may be a little low.
-        let bars = Cost(effects: min(256 * size + 1_024, 2 * estimate), nanoseconds: time(for: estimate))
+        let bars = Cost(
+            effects: min(256 * size + 1_024, 2 * estimate), nanoseconds: time(for: estimate))
         try cost.check(against: bars, "a copy of \(size) bytes")
         guard digest == node.digest else { throw Flaw("the copy differs from the store") }
     }

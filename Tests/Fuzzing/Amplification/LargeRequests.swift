@@ -27,7 +27,8 @@ struct LargeRequests {
 
     init(_ random: inout SplitMix64) {
         self.random = SplitMix64(seed: random.next())
-        generator = CommandGenerator(seed: random.next(), families: [random.pick(CommandFamily.all)])
+        generator = CommandGenerator(
+            seed: random.next(), families: [random.pick(CommandFamily.all)])
         generator.mutationInterval = nil
         generator.now = MeasuredNode.startMilliseconds
         generator.chooseRows()
@@ -57,7 +58,8 @@ struct LargeRequests {
         }
         // The grammar's keys begin with the tag, and its other names are a letter and a number.
         let isKey = text.hasPrefix(Self.tag)
-        let isName = text.first.map("cfghimv".contains) == true && text.dropFirst().allSatisfy(\.isNumber)
+        let isName =
+            text.first.map("cfghimv".contains) == true && text.dropFirst().allSatisfy(\.isNumber)
         return isKey || isName ? name(text, isKey: isKey) : word
     }
 
@@ -99,12 +101,15 @@ struct LargeRequests {
         case "hll": return [command("PFADD", members)]
         case "list": return [command("RPUSH", members)]
         case "set": return [command("SADD", members)]
-        case "zset": return [command("ZADD", members.flatMap { Request(words: "1.2345e-300") + [$0] })]
-        case "geo": return [command("GEOADD", members.flatMap { Request(words: "13.4", "38.1") + [$0] })]
+        case "zset":
+            return [command("ZADD", members.flatMap { Request(words: "1.2345e-300") + [$0] })]
+        case "geo":
+            return [command("GEOADD", members.flatMap { Request(words: "13.4", "38.1") + [$0] })]
         case "hash":
             return members.enumerated().map { number, member in
                 let lifetime = "\(1 + number % Self.lifetimeMilliseconds)"
-                return command("HSETEX", Request(words: "PX", lifetime, "FIELDS", "1") + [member, []])
+                return command(
+                    "HSETEX", Request(words: "PX", lifetime, "FIELDS", "1") + [member, []])
             }
         default:
             let field = [UInt8](repeating: UInt8(ascii: "f"), count: min(padding, 1_900))

@@ -118,7 +118,8 @@ final class MeasuredNode: ScriptThread {
         let routing = commands.routing(of: frame, for: id)
         guard routing == .anywhere || routing == .slot(Self.slot) else { return }
         let call = KeyspaceCall(
-            id, frame, slot: Self.slot, now: wallMilliseconds, diskByteLimit: gate.writeByteLimit)
+            id, frame, slot: Self.slot, now: wallMilliseconds,
+            diskByteLimit: gate.diskByteLimit(for: id))
         keyspace.execute(call, into: &reply)
     }
 
@@ -179,7 +180,7 @@ final class MeasuredNode: ScriptThread {
 
     var commands: CommandTable { Self.table }
     var readsCopies: Bool { false }
-    var isAsking: Bool { false }
+    var asking: Asking? { nil }
     var userName: String { "default" }
     var pausesWrites: Bool { false }
 

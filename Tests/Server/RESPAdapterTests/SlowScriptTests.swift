@@ -5,6 +5,7 @@ import EmberCluster
 import Keyspace
 import LuaSandbox
 import NIOCore
+import Synchronization
 import TestCertificates
 import Testing
 import TransportSecurity

@@ -114,7 +114,8 @@ extension CommandSpec {
                 let access = key.finder?(frame).access ?? key.access
                 // That leaves out `HINCRBY` and its kin, which answer with a number.
                 return access.contains(.access)
-                    && (access.contains(.delete) || categories.contains(.string) || !id.mayNeedMemory)
+                    && (access.contains(.delete) || categories.contains(.string)
+                        || !id.mayNeedMemory)
             }
     }
 }

@@ -1,6 +1,8 @@
 // The store saves each key before a unit with a `Savepoint` changes it for the first time. That
-// costs about as much as a write does. A small value is copied. A large collection shares its chunks
-// with its copy. A large string is pinned, and only the bytes that are overwritten are kept.
+// costs about as much as a write does. A small value is copied. A large collection shares its
+// chunks with its copy. A large string is pinned, and only the bytes that are overwritten are kept.
+
+import EmberCluster
 
 /// The keys that one unit has changed, as they were before.
 ///
@@ -73,7 +75,8 @@ final class UndoLog {
         records.append(
             Record(
                 slot: HashSlot(Int(entry.slot))!, key: keep(entry.key),
-                value: isNew ? .absent : value(of: entry, &pins), expiry: expiry, previous: previous))
+                value: isNew ? .absent : value(of: entry, &pins), expiry: expiry, previous: previous
+            ))
     }
 
     /// Calls `body` with each key, its value if it had one, and its expiry time.

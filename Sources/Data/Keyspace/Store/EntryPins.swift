@@ -2,8 +2,8 @@
 /// unit may be undone.
 ///
 /// A write puts the new value into another block, and the old block is freed when its last pin is
-/// removed. `APPEND` may still use the slack. Under an undo pin alone a few bytes are overwritten in
-/// place, and the old ones are kept here.
+/// removed. `APPEND` may still use the slack. Under an undo pin alone a few bytes are overwritten
+/// in place, and the old ones are kept here.
 struct EntryPins {
     typealias ID = UInt64
 
@@ -25,7 +25,9 @@ struct EntryPins {
     private var patchedBytes: [UInt8] = []
 
     @inline(__always)
-    func holds(_ entry: Entry) -> Bool { !isEmpty && (isRead(entry) || undoPins.contains(entry.base)) }
+    func holds(_ entry: Entry) -> Bool {
+        !isEmpty && (isRead(entry) || undoPins.contains(entry.base))
+    }
 
     private func isRead(_ entry: Entry) -> Bool { pins.contains { $0.entry == entry } }
 

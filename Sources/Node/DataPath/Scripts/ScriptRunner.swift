@@ -60,7 +60,8 @@ package final class ScriptRunner {
         let run = ScriptRun(traits, self, thread)
         let routing = commands.routing(of: frame, for: id)
         let mark = reply.count
-        unit.begin(with: UnitBudget(requestByteCount: frame.byteCount, effectByteLimit: effectByteLimit))
+        unit.begin(
+            with: UnitBudget(requestByteCount: frame.byteCount, effectByteLimit: effectByteLimit))
         watch.begin(frame, isFunction: naming == .function, on: thread)
         if run.admitRequest(at: routing, into: &reply),
             let keyCount = Self.keyCount(of: frame, naming, target, into: &reply),

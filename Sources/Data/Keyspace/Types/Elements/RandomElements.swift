@@ -112,7 +112,8 @@ struct RandomRequest {
         let total = count < 0 ? -count : min(count, source.count)
         let limit = Self.repeatedStringLimit / (includesValues ? 2 : 1)
         guard count >= -limit else {
-            return reply.error(text: "ERR value is out of range; ask for at most \(limit) at a time")
+            return reply.error(
+                text: "ERR value is out of range; ask for at most \(limit) at a time")
         }
         let isNested = includesValues && reply.version == .three
         reply.array(includesValues && !isNested ? 2 * total : total)

@@ -26,7 +26,9 @@ struct HashView {
 
     /// The time at which so many fields have expired, or all that have a time; nil if none has.
     func expiry(ofFirst count: Int) -> Int64? {
-        guard !entry.isObject else { return object.expiries.map { $0[min(count, $0.count) - 1].when } }
+        guard !entry.isObject else {
+            return object.expiries.map { $0[min(count, $0.count) - 1].when }
+        }
         var times: [Int64] = []
         packed.forEach { if let expiry = $0.expiry { times.append(expiry) } }
         return times.sorted().prefix(count).last

@@ -126,7 +126,9 @@ extension StorePartition {
         guard streams.count > 2 else { return true }
         var repeats = RepeatedKeys()
         for entry in streams { repeats.add(entry, elementCount: entry.stream.count) }
-        if repeats.isExcessive { reply.error("ERR the repeated streams are too large; name each once") }
+        if repeats.isExcessive {
+            reply.error("ERR the repeated streams are too large; name each once")
+        }
         return !repeats.isExcessive
     }
 
@@ -170,7 +172,9 @@ extension StorePartition {
         }
         let name = frame[group + 1]
         // Each stream gets at least one entry. The rest of the budget goes to the first ones.
-        let least = sources.reduce(0) { $0 + DeliveryCost($1.place, consumer: name).byteCount(of: 1) }
+        let least = sources.reduce(0) {
+            $0 + DeliveryCost($1.place, consumer: name).byteCount(of: 1)
+        }
         guard admitNames(frame[group], name, call, into: &reply),
             admitRepeats(of: sources.lazy.map(\.place.entry), into: &reply),
             admitDelivery(call, into: &reply), admitEffects(least, call, into: &reply),
@@ -270,7 +274,8 @@ private struct Delivery {
     }
 
     private func takesMore(_ reply: borrowing ReplyWriter) -> Bool {
-        pending.count < pendingLimit && reply.count < reply.byteLimit / 2
+        guard pending.count < pendingLimit else { return false }
+        return reply.count < reply.byteLimit / 2
     }
 
     /// The group must have undelivered entries.
