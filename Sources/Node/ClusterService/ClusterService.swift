@@ -60,13 +60,6 @@ package struct ClusterService: Sendable {
         return service
     }
 
-    /// The same service for a command that needs no role, because ACL rules decide about it.
-    var withoutRoleCheck: ClusterService {
-        var service = pinningCaller
-        service.caller.principal = Principal(name: caller.principal.name, role: .admin)
-        return service
-    }
-
     func with(_ context: ChangeContext?) -> ClusterService {
         var service = self
         service.context = context

@@ -116,10 +116,12 @@ import Testing
         }
     }
 
-    @Test func `ACL rules decide, and no role`() async throws {
+    @Test func `a change needs its rule and the role admin`() async throws {
         try await run { cluster, admin in
-            try await admin.setUser("app", "+function|load")
+            try await admin.setUser("app", "+function|load role=operator")
             let client = try await cluster.client(of: "app")
+            try await client.expect("FUNCTION", "LOAD", Self.code("one"), shows: "the role admin")
+            try await admin.expectInline("ACL SETUSER app role=admin", is: ok)
             try await client.expect("FUNCTION", "LOAD", Self.code("one"), is: "$3\r\none\r\n")
             try await client.expect("FUNCTION", "FLUSH", begins: "-NOPERM")
             let record = cluster.nodes[0].control.published.view.state.auditedChanges.last

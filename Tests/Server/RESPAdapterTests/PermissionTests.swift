@@ -114,11 +114,14 @@ import Testing
         let forAdmins = [
             "ACL SETUSER u role=admin", "ACL DELUSER u", "CONFIG SET requirepass x", "SYNC",
             "MIGRATE example.org 7001 k 0 1", "MIGRATE 127.0.0.1 6379 k 0 1",
+            "FUNCTION LOAD x", "FUNCTION RESTORE x", "FUNCTION DELETE x", "FUNCTION FLUSH",
         ]
-        for command in ServerCommand.all where command.spec.fullName.hasPrefix("cluster|") {
+        // All commands that answer later change the cluster, except for `SAVE`.
+        for command in ServerCommand.all where command.spec.fullName != "save" {
             guard case .later = command.handler else { continue }
             let name = command.spec.fullName.uppercased().replacing("|", with: " ")
-            #expect(forOperators.contains { $0.hasPrefix(name) }, "\(name) is not tried")
+            let isTried = (forOperators + forAdmins).contains { $0.hasPrefix(name) }
+            #expect(isTried, "\(name) is not tried")
         }
         try await SecuredCluster.run { cluster, admin in
             try await admin.setUser("u", "~* +@all role=viewer")

@@ -1,4 +1,5 @@
-// The subcommands of `FUNCTION` that change libraries.
+// The subcommands of `FUNCTION` that change libraries. They need an admin, because a function runs
+// with the rights of whoever calls it.
 //
 // Each primary of Redis has libraries of its own, so clients send a change to all of them. Here the
 // first node makes the change for the cluster. Each other node answers it with success once. A
@@ -41,14 +42,14 @@ extension ClusterService {
     package func loadFunctions(
         _ sources: [[UInt8]], _ policy: FunctionChange.Policy
     ) async throws(ClusterError) -> [String] {
-        let service = withoutRoleCheck
-        let table = try await service.currentFunctions()
+        try authorize(.admin)
+        let table = try await currentFunctions()
         let libraries = try await compile(sources, policy, for: table)
         let names = libraries.map(\.name)
         for name in names where policy == .append && table.libraries[name] != nil {
             guard isFirstRepeat(of: name, in: table) else { throw .libraryExists(name) }
         }
-        try await service.make(.load(libraries, policy), of: table)
+        try await make(.load(libraries, policy), of: table)
         // Another client may have changed a library again.
         let latest = view.state.functions
         let loaded = libraries.filter { latest.libraries[$0.name]?.code == $0.code }
@@ -58,12 +59,12 @@ extension ClusterService {
 
     /// `FUNCTION DELETE`.
     package func deleteFunctions(ofLibrary name: String) async throws(ClusterError) {
-        let service = withoutRoleCheck
-        let table = try await service.stableState().functions
+        try authorize(.admin)
+        let table = try await stableState().functions
         guard table.libraries[name] != nil || isFirstRepeat(of: name, in: table) else {
             throw .unknownLibrary(name)
         }
-        try await service.make(.delete(name), of: table)
+        try await make(.delete(name), of: table)
         let latest = view.state.functions
         if latest.libraries[name] == nil { published.answeredChanges.add([name], in: latest) }
     }
@@ -71,11 +72,12 @@ extension ClusterService {
     /// `FUNCTION FLUSH`. Tools send it to reset a server. So a node without libraries needs no
     /// leader for it, and asks the leader only to rule out that it lags.
     package func flushFunctions() async throws(ClusterError) {
-        let (service, view) = (withoutRoleCheck, view)
+        try authorize(.admin)
+        let view = view
         var table = view.functions
         let mayLag = !view.knowsFunctions || view.state.nodes.count > 1 && view.raft.leader != nil
-        if !table.libraries.isEmpty || mayLag { table = try await service.stableState().functions }
-        if !table.libraries.isEmpty { try await service.make(.flush, of: table) }
+        if !table.libraries.isEmpty || mayLag { table = try await stableState().functions }
+        if !table.libraries.isEmpty { try await make(.flush, of: table) }
         published.answeredChanges.add(table.deletions.map(\.id), in: table)
     }
 

@@ -64,6 +64,16 @@ struct ServerCommand: Sendable {
         carriesData || frame.byteCount <= Self.controlByteLimit
     }
 
+    /// The role for a command that waits for the log. The service checks it again, but a missing
+    /// role comes before all other errors, and before any work on the arguments.
+    private var roleOfChange: AccessRole? {
+        switch spec.container?.description {
+        case "cluster": .operator
+        case "function": .admin
+        default: nil
+        }
+    }
+
     /// Runs the handler. The table has checked the number of arguments.
     func execute(_ request: Request, for client: Client, into reply: inout ReplyWriter) {
         guard accepts(sizeOf: request.frame) else {
@@ -74,8 +84,7 @@ struct ServerCommand: Sendable {
             switch handler {
             case .now(let answer): try answer(request, &reply)
             case .later(let begin):
-                // These change the cluster. A missing role comes before all other errors.
-                if spec.container?.description == "cluster" { try client.authorize(.operator) }
+                if let role = roleOfChange { try client.authorize(role) }
                 client.answerLater(try begin(request))
             case .client(let answer): try answer(request, client, &reply)
             }
