@@ -58,6 +58,8 @@ package final class Permissions: Sendable {
 
     /// Whether every request is allowed, so that none needs a verdict.
     package let isUnrestricted: Bool
+    /// Whether some selector has read access to every key.
+    package let readsAllKeys: Bool
     /// By the place of the command.
     private let rows: [Row]
     private let keySpecs: [KeySpec]
@@ -98,6 +100,7 @@ package final class Permissions: Sendable {
         }
         (grants, firstArguments) = Self.grants(of: selectors, in: table)
         (self.keySpecs, self.patterns, self.bytes) = (keySpecs, patterns, bytes)
+        readsAllKeys = selectors.contains(where: \.readsAllKeys)
         isUnrestricted = selectors.contains {
             $0.allowsAllKeys && $0.allowsAllChannels && $0.allowsAllCommands
                 && $0.commands.allSatisfy(\.allows)
@@ -203,12 +206,20 @@ package final class Permissions: Sendable {
         }.map(Denial.channel)
     }
 
-    /// Whether some selector allows the channel, whatever the command.
-    package func allows(channel: UnsafeRawBufferPointer, isPattern: Bool) -> Bool {
+    /// Whether the request with these arguments is allowed.
+    package func allows(_ id: CommandID, _ arguments: [[UInt8]]) -> Bool {
+        isUnrestricted || withCommandFrame(arguments) { denial(of: id, $0) == nil }
+    }
+
+    /// The keys that some pattern covers, whatever the command. Nil if that takes too long to tell.
+    package func covered(among keys: [[UInt8]]) -> [[UInt8]]? {
+        guard !readsAllKeys else { return keys }
         var matcher = GlobMatcher()
-        return scopes.contains { scope in
-            scope.channels.map { allows(channel, isPattern: isPattern, $0, &matcher) } ?? true
+        let patterns = scopes.compactMap(\.keys)
+        let covered = keys.filter { key in
+            key.withUnsafeBytes { name in patterns.contains { matches(name, [], $0, &matcher) } }
         }
+        return matcher.isExhausted ? nil : covered
     }
 
     /// A pattern of a client must be equal to one of the rules.

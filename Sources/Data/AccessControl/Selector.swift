@@ -26,6 +26,10 @@ package struct Selector: Hashable, Sendable {
     /// The last one that covers a command decides.
     private(set) var commands: [CommandRule] = []
 
+    var readsAllKeys: Bool {
+        allowsAllKeys || keys.contains { $0.pattern.text == "*" && $0.rights.contains(.read) }
+    }
+
     // MARK: Reading rules
 
     /// - Parameter checksNames: Whether a command or category that nobody knows is an error.

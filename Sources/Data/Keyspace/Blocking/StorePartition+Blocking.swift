@@ -233,7 +233,7 @@ extension StorePartition {
             let hasRoom = copiedByteCount < Self.copiedByteLimit
             var mayRun = hasRoom && (!request.command.isWrite || waiter.isConnected())
             if Mutant.popForGoneClient.isPlanted { mayRun = true }
-            guard mayRun else {
+            guard mayRun, waiter.isAuthorized() else {
                 waiter.suspendAndWake()
                 continue
             }

@@ -48,18 +48,25 @@ public final class Waiter: @unchecked Sendable {
     package var byteLimit = Int.max
     var state = State.idle
     let isConnected: @Sendable () -> Bool
+    let isAuthorized: @Sendable () -> Bool
     let wake: @Sendable () -> Void
 
-    /// Both functions are called on any thread, under the lock of a partition.
+    /// The functions are called on any thread, under the lock of a partition.
     ///
     /// - Parameters:
     ///   - isConnected: Asked just before a write is executed for the client.
+    ///   - isAuthorized: False if the rights of the client may have changed since it has sent the
+    ///     command. The waiter is then suspended, and not served.
     ///   - wake: The waiter is served or suspended. The client calls
     ///     ``EmbeddedKeyspace/suspend(_:)`` soon, but not from within this function.
     package init(
-        isConnected: @escaping @Sendable () -> Bool, wake: @escaping @Sendable () -> Void
+        isConnected: @escaping @Sendable () -> Bool,
+        isAuthorized: @escaping @Sendable () -> Bool = { true },
+        wake: @escaping @Sendable () -> Void
     ) {
-        (self.isConnected, self.wake) = (isConnected, wake)
+        self.isConnected = isConnected
+        self.isAuthorized = isAuthorized
+        self.wake = wake
     }
 
     /// Does nothing unless the waiter is waiting.

@@ -2,7 +2,8 @@
 //
 //     unauthenticated → logged in    by AUTH or a certificate, or while `default` is open
 //     logged in → unauthenticated    RESET
-//     logged in → revoked            the user is off or deleted, or the password or token is gone
+//     logged in → revoked            the user is off or deleted, or the password or token is gone;
+//                                    or the connection has a stream that its user may not begin
 //
 // An unauthenticated connection has small limits on its requests, its replies and its time. A
 // revoked one is closed.
@@ -55,31 +56,33 @@ extension RESPConnection {
         renewLogin()
     }
 
-    /// Follows the users and tokens of this moment.
+    /// Follows the users and tokens of this moment. Every login and every change of users ends
+    /// here. A script of this thread may hold partitions meanwhile.
     @inline(never)
     func renewLogin() {
         state.pointee.access.generation = server.access.gate.generation
         let table = server.access.gate.table
-        guard let login = state.pointee.access.login else {
-            return adopt(state.pointee.access.isRevoked ? nil : implicitLogin(in: table), in: table)
+        let former = state.pointee.access.permissions
+        if let login = state.pointee.access.login {
+            adopt(table.renewed(login).flatMap { table.hasRoleOfUser($0) ? $0 : nil }, in: table)
+            if state.pointee.access.login == nil { revoke() }
+        } else {
+            adopt(state.pointee.access.isRevoked ? nil : implicitLogin(in: table), in: table)
         }
-        adopt(table.renewed(login).flatMap { table.hasRoleOfUser($0) ? $0 : nil }, in: table)
-        guard state.pointee.access.login == nil else { return }
+        if state.pointee.access.permissions !== former { checkStreams() }
+    }
+
+    /// The client gets no further push, and the connection closes after its replies.
+    func revoke() {
+        info.pushes.close()
         state.pointee.access.isRevoked = true
         state.pointee.closesWhenServed = true
     }
 
-    /// Also closes a subscriber that may no longer use one of its channels, as Redis does.
     /// A client that has revoked its own login still gets the reply to that.
     func closeIfRevoked(_ context: ChannelHandlerContext) {
         renewLogin()
-        if state.pointee.isSubscribed, let permissions = state.pointee.access.permissions,
-            !permissions.isUnrestricted, !Subscriber(self).isPermitted(by: permissions)
-        {
-            info.pushes.close()
-            Subscriber(self).close()
-            (state.pointee.access.isRevoked, state.pointee.closesWhenServed) = (true, true)
-        }
+        if hasLostRightToCopy { revoke() }
         let changesUsers = [.setUser, .deleteUser].contains(state.pointee.lastCommand)
         guard state.pointee.access.isRevoked, !(changesUsers && state.pointee.phase == .waiting)
         else { return }
@@ -127,7 +130,11 @@ extension RESPConnection {
         state.pointee.access.login = user == nil ? nil : login.map(table.session)
         state.pointee.access.permissions = permissions
         state.pointee.access.isUnrestricted = permissions?.isUnrestricted == true
-        info.details.withLock { $0.user = user?.name ?? User.defaultName }
+        let rights = ClientRights(permissions, generation: state.pointee.access.generation)
+        info.details.withLock { details in
+            details.user = user?.name ?? User.defaultName
+            details.rights = rights
+        }
         user == nil ? beginLimits() : endLimits()
     }
 

@@ -7,6 +7,7 @@
 //    request is executed again like a postponed one, and may block again in its old place.
 // 3) The client has gone, or the server stops. The connection closes, and executes nothing more.
 
+import ClusterService
 import DataPath
 import EmberCluster
 import HostSystem
@@ -50,6 +51,7 @@ extension RESPConnection {
     @inline(never)
     func executeBlocking(_ id: CommandID, _ frame: CommandFrame) {
         let waiter = state.pointee.blocking?.waiter ?? makeWaiter()
+        info.blockingGeneration.store(state.pointee.access.generation, ordering: .relaxed)
         let isNew = waiter.request == nil
         let (mark, depended) = (
             thread.state.pointee.reply.count, thread.state.pointee.dependsOnKeys
@@ -76,6 +78,9 @@ extension RESPConnection {
         let connection = NIOLoopBound(self, eventLoop: thread.eventLoop)
         let waiter = Waiter(
             isConnected: { peer.isConnected },
+            isAuthorized: { [info, gate = server.access.gate] in
+                info.blockingGeneration.load(ordering: .relaxed) == gate.generation
+            },
             wake: { executor.execute { connection.value.resumeWait() } })
         state.pointee.blocking = BlockingState(waiter: waiter, peer: peer)
         state.pointee.waiter = .passUnretained(waiter)

@@ -1,5 +1,6 @@
 // The way of pushes: from the connection's `PushBuffer` to the socket, between two replies.
 
+import ClusterService
 import EmberCluster
 import HostSystem
 import Logging
@@ -47,6 +48,8 @@ extension RESPConnection {
     /// Hands the pushes to NIO, or holds them behind held replies.
     @inline(never)
     func writePushes(_ context: ChannelHandlerContext) {
+        // A push may overtake the notice of a change of users.
+        if state.pointee.access.generation != server.access.gate.generation { renewLogin() }
         takePushes { bytes in
             countOutput(bytes.readableBytes)
             if state.pointee.heldReplies > 0 {

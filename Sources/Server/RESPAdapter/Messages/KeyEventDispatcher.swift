@@ -171,8 +171,10 @@ final class KeyEventDispatcher: KeyEventSink {
     // MARK: Invalidations
 
     private func send(_ invalidation: Invalidation, in server: ServerContext) {
-        server.registry.client(id: invalidation.client)?
-            .invalidate(invalidation.keys, among: server.registry)
+        guard let client = server.registry.client(id: invalidation.client) else { return }
+        let rights = client.details.withLock { $0.rights }
+        let keys = invalidation.keys.flatMap { rights.visible($0, by: server.access.gate) }
+        if keys?.isEmpty != true { client.invalidate(keys, among: server.registry) }
     }
 }
 
@@ -181,9 +183,11 @@ extension ClientInfo {
     ///
     /// - Parameter keys: Nil for all keys.
     func invalidate(_ keys: [[UInt8]]?, among registry: ConnectionRegistry) {
-        guard let redirect = details.withLock({ $0.tracking?.redirect }) else { return }
+        guard let redirect = details.withLock({ $0.tracking?.redirect }), pushes.isOpen else {
+            return
+        }
         guard let target = redirect == 0 ? self : registry.client(id: redirect),
-            target.pushes.isOpen
+            target.pushes.isOpen, target.details.withLock({ $0.rights.takesInvalidations })
         else { return reportBroken(redirect) }
         target.details.withLock { details in
             let isListening = redirect != 0 && details.subscriptions != SubscriptionCounts()

@@ -99,16 +99,25 @@ struct Subscriber {
         pushes.append(notices.bytes)
     }
 
-    /// Whether the rules allow all subscriptions.
+    /// Whether the rules allow the commands that would make all these subscriptions.
     func isPermitted(by permissions: Permissions) -> Bool {
-        Topic.Kind.allCases.flatMap(topics).allSatisfy { topic in
-            topic.name.withUnsafeBytes {
-                permissions.allows(channel: $0, isPattern: topic.kind == .pattern)
-            }
+        Topic.Kind.allCases.allSatisfy { kind in
+            guard state.pointee.topics.count(of: kind) > 0 else { return true }
+            let name = Self.command(for: kind).description
+            let (id, word) = (CommandID.named(name), Array(name.utf8))
+            return topics(of: kind).allSatisfy { permissions.allows(id, [word, $0.name]) }
         }
     }
 
     // MARK: Steps
+
+    private static func command(for kind: Topic.Kind) -> StaticString {
+        switch kind {
+        case .channel: "subscribe"
+        case .pattern: "psubscribe"
+        case .shardChannel: "ssubscribe"
+        }
+    }
 
     private func topics(of kind: Topic.Kind) -> [Topic] {
         state.pointee.topics.entries(of: kind).map(\.topic)

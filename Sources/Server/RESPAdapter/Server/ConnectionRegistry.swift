@@ -9,6 +9,7 @@ final class ClientInfo: Sendable {
         var name = ""
         /// `default` also before authentication, as in Redis.
         var user = User.defaultName
+        var rights = ClientRights()
         var libraryName = ""
         var libraryVersion = ""
         var version = 2
@@ -37,6 +38,8 @@ final class ClientInfo: Sendable {
     let transactionLength = Atomic<Int>(-1)
     /// Whether a command waits for keys, or `WAIT` for replicas.
     let isBlocked = Atomic<Bool>(false)
+    /// ``AccessGate/generation`` when the last blocking command was permitted.
+    let blockingGeneration = Atomic<UInt64>(0)
     /// Whether a command waits for the end of `CLIENT PAUSE`.
     let isPaused = Atomic<Bool>(false)
     private let commandCode = Atomic<UInt16>(CommandID.hello.rawValue)

@@ -1,0 +1,72 @@
+// A stream lasts only while its user could begin it (DESIGN D16). Otherwise its connection closes,
+// which also makes a client empty its cache.
+
+import AccessControl
+import ClusterService
+import EmberCluster
+import Keyspace
+import RESPCodec
+import Synchronization
+
+/// The rights of a connection, for other threads.
+struct ClientRights: Sendable {
+    /// Nil unless the client is logged in.
+    private let permissions: Permissions?
+    /// ``AccessGate/generation`` when they were found.
+    private let generation: UInt64
+    /// Whether another client may redirect its invalidations here.
+    let takesInvalidations: Bool
+
+    init(_ permissions: Permissions? = nil, generation: UInt64 = 0) {
+        self.permissions = permissions
+        self.generation = generation
+        let subscription = words("subscribe", "__redis__:invalidate")
+        takesInvalidations =
+            permissions.map { $0.allowsTracking || $0.allows(.subscribe, subscription) } ?? false
+    }
+
+    /// Whether the client may see the arguments that other clients have sent.
+    var readsAllKeys: Bool { permissions?.readsAllKeys ?? false }
+
+    /// The keys that an invalidation may name. Nil, for all keys, if the rights may be out of date.
+    func visible(_ keys: [[UInt8]], by gate: AccessGate) -> [[UInt8]]? {
+        generation == gate.generation ? permissions?.covered(among: keys) : nil
+    }
+}
+
+extension RESPConnection {
+    /// The connection has got other permissions.
+    func checkStreams() {
+        let permissions = state.pointee.access.permissions
+        guard permissions?.isUnrestricted != true else { return }
+        let (isMonitor, tracks) = info.details.withLock { ($0.isMonitor, $0.tracking != nil) }
+        guard isMonitor || tracks || state.pointee.isSubscribed else { return }
+        guard let permissions, !isMonitor || permissions.allows(.monitor, words("monitor")),
+            !tracks || permissions.allowsTracking, Subscriber(self).isPermitted(by: permissions)
+        else { return revoke() }
+        // The client may have cached keys of which it will not hear any more.
+        if tracks, !permissions.readsAllKeys { info.invalidate(nil, among: server.registry) }
+    }
+
+    /// Whether `SYNC` is sending the keys to a client that could not ask for them now.
+    var hasLostRightToCopy: Bool {
+        guard state.pointee.lastCommand == .sync, state.pointee.phase == .waiting else {
+            return false
+        }
+        return Client(self).role != .admin
+            || state.pointee.access.permissions?.allows(.sync, words("sync")) != true
+    }
+}
+
+extension Permissions {
+    fileprivate var allowsTracking: Bool { allows(.tracking, words("client", "tracking", "on")) }
+}
+
+extension CommandID {
+    fileprivate static let monitor = named("monitor")
+    fileprivate static let subscribe = named("subscribe")
+    fileprivate static let sync = named("sync")
+    fileprivate static let tracking = named("client|tracking")
+}
+
+private func words(_ texts: String...) -> [[UInt8]] { texts.map { Array($0.utf8) } }
