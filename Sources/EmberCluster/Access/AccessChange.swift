@@ -50,7 +50,12 @@ extension ClusterState {
         var new = user
         new.revision = known?.revision ?? 0
         // Tools send the same change to every node at once.
-        if new == known { return }
+        var compared = new
+        // Level 6 takes equivalent texts for the same rules.
+        if featureLevel < .seventh, let known, known.rules == new.rules {
+            compared.rules = known.rules
+        }
+        if compared == known { return }
         guard user.revision == new.revision else {
             throw .preconditionFailed(expected: user.revision, actual: new.revision)
         }

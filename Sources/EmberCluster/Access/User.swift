@@ -22,6 +22,19 @@ public struct User: Identifiable, Hashable, Sendable {
     /// A user who is disabled and may do nothing, like a new user of Redis.
     public init(name: String) { self.name = name }
 
+    /// Compares all fields, and the rules byte by byte.
+    public static func == (left: User, right: User) -> Bool {
+        left.name.hasSameBytes(as: right.name) && left.role == right.role
+            && left.isEnabled == right.isEnabled && left.needsNoPassword == right.needsNoPassword
+            && left.passwordHashes == right.passwordHashes && left.hasSameRules(as: right)
+            && left.revision == right.revision
+    }
+
+    /// Patterns match bytes, so rules differ also where Unicode calls them equivalent.
+    package func hasSameRules(as other: User) -> Bool {
+        rules.elementsEqual(other.rules) { $0.hasSameBytes(as: $1) }
+    }
+
     /// The user of clients that send no credentials.
     public static let defaultName = "default"
     /// The user of a node's bootstrap token. It is never in the log.

@@ -18,25 +18,8 @@ where Element.ID: Comparable & Sendable {
 
     /// Setting nil removes. A value set under an id must carry that id.
     public subscript(id: Element.ID) -> Element? {
-        get {
-            let position = lowerBound(of: id)
-            guard position < elements.count, elements[position].id == id else { return nil }
-            return elements[position]
-        }
-        set {
-            let position = lowerBound(of: id)
-            let isPresent = position < elements.count && elements[position].id == id
-            switch (newValue, isPresent) {
-            case (let value?, true):
-                precondition(value.id == id, "value \(value.id) set under id \(id)")
-                elements[position] = value
-            case (let value?, false):
-                precondition(value.id == id, "value \(value.id) set under id \(id)")
-                elements.insert(value, at: position)
-            case (nil, true): elements.remove(at: position)
-            case (nil, false): break
-            }
-        }
+        get { element(withID: id) }
+        set { set(newValue, forID: id) }
     }
 
     /// Adds the element, and removes those with the lowest ids beyond `limit`.
@@ -75,6 +58,23 @@ where Element.ID: Comparable & Sendable {
         return try body(&elements[position])
     }
 
+    private func element(withID id: Element.ID) -> Element? {
+        let position = lowerBound(of: id)
+        guard position < elements.count, elements[position].id == id else { return nil }
+        return elements[position]
+    }
+
+    private mutating func set(_ element: Element?, forID id: Element.ID) {
+        let position = lowerBound(of: id)
+        let isPresent = position < elements.count && elements[position].id == id
+        guard let element else {
+            if isPresent { elements.remove(at: position) }
+            return
+        }
+        precondition(element.id == id, "value \(element.id) set under id \(id)")
+        if isPresent { elements[position] = element } else { elements.insert(element, at: position) }
+    }
+
     private func lowerBound(of id: Element.ID) -> Int {
         var low = 0
         var high = elements.count
@@ -84,6 +84,20 @@ where Element.ID: Comparable & Sendable {
         }
         return low
     }
+}
+
+extension OrderedTable where Element.ID == String {
+    /// The same for names, which are ASCII. Only a text with the same bytes finds one.
+    public subscript(id: String) -> Element? {
+        get { element(withID: id).flatMap { $0.id.hasSameBytes(as: id) ? $0 : nil } }
+        set { if newValue != nil || self[id] != nil { set(newValue, forID: id) } }
+    }
+}
+
+extension String {
+    /// Whether the bytes are equal. `==` also takes the Kelvin sign for a `K`, so it cannot compare
+    /// identities.
+    package func hasSameBytes(as other: String) -> Bool { utf8.elementsEqual(other.utf8) }
 }
 
 extension OrderedTable: RandomAccessCollection {

@@ -34,7 +34,8 @@ extension ClusterService {
     ) -> Authentication {
         let hash = SecretHash(hashing: password)
         let table = published.access.table
-        if let login = login(token: hash), login.principal.name == user, table.hasRoleOfUser(login)
+        if let login = login(token: hash), login.principal.name.hasSameBytes(as: user),
+            table.hasRoleOfUser(login)
         {
             return .accepted(login)
         }

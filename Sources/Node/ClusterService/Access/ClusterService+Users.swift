@@ -106,7 +106,7 @@ extension ClusterService {
         try authorize(.admin)
         guard !names.contains(User.defaultName) else { throw .defaultUserStays }
         let state = try await stableState()
-        let known = Set(names).filter { state.users[$0] != nil }.sorted()
+        let known = Set(names.filter { state.users[$0] != nil }).sorted()
         if !known.isEmpty { try await commit(.changeAccess(.removeUsers(known))) }
         return await outcome(count: known.count)
     }

@@ -15,7 +15,7 @@ extension ClusterService {
     ) async throws(ClusterError) -> AccessOutcome {
         try authorize(.admin)
         let own = try LibraryCompiler.name(of: source)
-        guard own == name else {
+        guard own.hasSameBytes(as: name) else {
             throw .invalidLibrary("its first line names the library '\(own)', and not '\(name)'")
         }
         let table = try await currentFunctions()

@@ -53,7 +53,7 @@ final class ServerAccess: Sendable {
             entries = Dictionary(
                 uniqueKeysWithValues: gate.table.users.map { user in
                     var entry = entries[user.name] ?? Entry(user: user)
-                    if entry.user.rules != user.rules { entry.permissions = nil }
+                    if !entry.user.hasSameRules(as: user) { entry.permissions = nil }
                     let removed = entry.user.passwordHashes.filter {
                         !user.passwordHashes.contains($0)
                     }
@@ -75,12 +75,12 @@ final class ServerAccess: Sendable {
     /// All connections of a user of the log share one object.
     func permissions(of user: User) -> Permissions {
         let known = entries.withLock { $0[user.name] }
-        if let permissions = known?.permissions, known?.user.rules == user.rules {
+        if let known, let permissions = known.permissions, known.user.hasSameRules(as: user) {
             return permissions
         }
         let permissions = Permissions(RuleSet(stored: user.rules), for: ServerCommand.table)
         entries.withLock { entries in
-            guard entries[user.name]?.user.rules == user.rules else { return }
+            guard entries[user.name]?.user.hasSameRules(as: user) == true else { return }
             entries[user.name]?.permissions = permissions
         }
         return permissions
