@@ -1,6 +1,7 @@
 package import Keyspace
 
-/// The names that a rule may use: the commands of Redis 7.4, and those that only this server has.
+/// The names that a rule may use: the commands of all servers that an import takes, up to Redis 8.8
+/// and Valkey 9.1, and those that only this server has.
 ///
 /// A rule may name a command that this version lacks, so existing ACL files work. Any other name is
 /// refused, because `-flushal` would otherwise forbid nothing. The verdict on a command follows
@@ -19,6 +20,9 @@ package enum CommandNames {
     /// In the order of `ACL CAT`, without their `@`.
     package static let categories = CommandCategories.allNames + [handshakeCategory]
 
+    /// Later servers have these. None of their commands exists here.
+    private static let emptyCategories = ["array"]
+
     /// Whether the category, in lower case and without its `@`, has the command.
     package static func category(_ name: String, contains spec: CommandSpec) -> Bool {
         guard name == handshakeCategory else {
@@ -30,7 +34,8 @@ package enum CommandNames {
     static func check(_ rule: Selector.CommandRule) throws(RuleError.Reason) {
         let subject = rule.subject
         if subject.first == UInt8(ascii: "@") {
-            guard categories.contains(Array(subject[1...]).text) else { throw .unknownName }
+            let name = Array(subject[1...]).text
+            guard (categories + emptyCategories).contains(name) else { throw .unknownName }
             return
         }
         if isCommand(subject.text) { return }
@@ -78,29 +83,35 @@ package enum CommandNames {
         zrangebylex zrangebyscore zrangestore zrank zrem zremrangebylex zremrangebyrank
         zremrangebyscore zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion
         zunionstore clusterscan
+        arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget
+        armset arnext arop arring arscan arseek arset delex delifeq digest increx msetex trimslots
+        vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim
+        xackdel xcfgset xdelex xidmprecord xnack
         """
 
     private static let subcommands = [
         "acl": "cat deluser dryrun genpass getuser help list load log save setuser users whoami",
         "client": """
         caching getname getredir help id info kill list no-evict no-touch pause reply setinfo
-        setname tracking trackinginfo unblock unpause
+        setname tracking trackinginfo unblock unpause capa import-source
         """,
         "cluster": """
         addslots addslotsrange bumpepoch cancelslotmigrations count-failure-reports countkeysinslot
         delslots delslotsrange failover flushslots forget getkeysinslot getslotmigrations help info
         keyslot links meet migrateslots migration myid myshardid nodes replicas replicate reset
-        saveconfig set-config-epoch setslot shards slaves slot-stats slots
+        saveconfig set-config-epoch setslot shards slaves slot-stats slots flushslot syncslots
         """,
         "command": "count docs getkeys getkeysandflags help info list",
+        "commandlog": "get help len reset",
         "config": "get help resetstat rewrite set",
         "function": "delete dump flush help kill list load restore stats",
+        "hotkeys": "get help reset start stop",
         "latency": "doctor graph help histogram history latest reset",
         "memory": "doctor help malloc-stats purge stats usage",
         "module": "help list load loadex unload",
         "object": "encoding freq help idletime refcount",
         "pubsub": "channels help numpat numsub shardchannels shardnumsub",
-        "script": "debug exists flush help kill load",
+        "script": "debug exists flush help kill load show",
         "slowlog": "get help len reset",
         "xgroup": "create createconsumer delconsumer destroy help setid",
         "xinfo": "consumers groups help stream",

@@ -20,6 +20,7 @@ package struct RuleError: Error, Hashable, Sendable, CustomStringConvertible {
         case noSuchPassword = "The password you are trying to remove from the user does not exist"
         case unmatchedParenthesis = "Unmatched parenthesis in acl selector"
         case notText = "A rule must be UTF-8; match other bytes with '?' or '*'"
+        case noDatabase = "A cluster has only database 0; take keys away with 'resetkeys'"
         case unknownRole = "The roles are viewer, operator, admin and none"
         case tooLarge = "The rules of this user are too many or too long; use wider patterns"
     }

@@ -42,6 +42,11 @@ package struct Selector: Hashable, Sendable {
         case "resetchannels": (allowsAllChannels, channels) = (false, [])
         case "allcommands", "+@all": (allowsAllCommands, commands) = (true, [])
         case "nocommands", "-@all": (allowsAllCommands, commands) = (false, [])
+        // Valkey names the databases of a user. A cluster has database 0 only.
+        case "alldbs": break
+        case "resetdbs": throw .noDatabase
+        case let word where word.hasPrefix("db="):
+            guard word.dropFirst(3).split(separator: ",").contains("0") else { throw .noDatabase }
         default:
             switch rule.first.map(Unicode.Scalar.init) {
             case "~", "%": try addKeys(rule)

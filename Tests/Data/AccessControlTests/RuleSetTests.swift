@@ -51,6 +51,21 @@ import Testing
         #expect(denials == [.key(0), nil])
     }
 
+    @Test func `rules of Valkey 9_1 and Redis 8_8 are read, and allow nothing more`() throws {
+        let names = [
+            "+cluster|syncslots", "+commandlog|len", "+arcount", "+@array", "+client|capa",
+            "+hotkeys|get", "+VADD", "+script|show", "+delifeq",
+        ]
+        let rules = try RuleSet(parsing: ["~*", "alldbs", "db=0,1", "(~a alldbs +get)"] + names)
+        #expect(RuleSet(stored: rules.rules) == rules)
+        #expect(verdict(rules, "get", "a") == "+OK")
+        #expect(verdict(rules, "cluster", "countkeysinslot", "1") != "+OK")
+        for rule in ["db=1", "db=10", "resetdbs"] {
+            let error = #expect(throws: RuleError.self) { try RuleSet(parsing: [rule]) }
+            #expect(error?.reason == .noDatabase)
+        }
+    }
+
     @Test func `rules have limits`() {
         for rules in [(0..<65).map { "(~\($0))" }, (0..<10_000).map { "~\($0)" }] {
             let error = #expect(throws: RuleError.self) { try RuleSet(parsing: rules) }
