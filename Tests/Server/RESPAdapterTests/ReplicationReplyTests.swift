@@ -1,6 +1,10 @@
+import ClusterEngine
 import ClusterService
 import EmberCluster
+import RESPCodec
 import Testing
+
+@testable import RESPAdapter
 
 /// What clients hear of the replication of a shard.
 @Suite struct ReplicationReplyTests {
@@ -62,6 +66,25 @@ import Testing
             try await client.expect("MULTI", is: "+OK\r\n")
             try await client.expect("WAIT", "1", "0", is: "+QUEUED\r\n")
             try await client.expect("EXEC", is: "*1\r\n:0\r\n")
+        }
+    }
+
+    @Test(arguments: [(ClusterFixture.first, "7104"), (ClusterFixture.replica, "7101")])
+    func `a client with TLS hears of the ports with TLS`(node: NodeID, port: String) {
+        var fixture = ClusterFixture()
+        fixture.selfID = node
+        fixture.tls[ClusterFixture.first] = TLSPorts(resp: 7_101, http: 8_101)
+        fixture.tls[ClusterFixture.replica] = TLSPorts(resp: 7_104, http: 8_104)
+        let status = Links(isPrimary: node == ClusterFixture.first).status
+        for isTLS in [false, true] {
+            let picture = ReplicationPicture(fixture.view(of: fixture.state), status, isTLS: isTLS)
+            var role = ReplyWriter(capacity: 64)
+            var info = InfoText()
+            picture.writeRole(into: &role)
+            picture.writeInfo(to: &info)
+            #expect(String(decoding: info.bytes, as: UTF8.self).contains(port) == isTLS)
+            let text = String(decoding: role.bytes, as: UTF8.self)
+            #expect(text.contains(port) == isTLS)
         }
     }
 

@@ -10,8 +10,8 @@ enum ReplicationCommands {
     private static let longestWait = Duration.seconds(3_600)
 
     static func role(_ request: Request, into reply: inout ReplyWriter) {
-        ReplicationPicture(request.view, request.server.service.replicas.status)
-            .writeRole(into: &reply)
+        let status = request.server.service.replicas.status
+        ReplicationPicture(request.view, status, isTLS: request.sender.isTLS).writeRole(into: &reply)
     }
 
     /// `WAIT numreplicas timeout`: how many replicas have what was written before. A timeout of 0

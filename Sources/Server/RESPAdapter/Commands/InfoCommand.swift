@@ -37,6 +37,8 @@ private enum InfoSection: String, CaseIterable {
 
 struct InfoCommand {
     private let server: ServerContext
+    /// Whether the client speaks TLS.
+    private let isTLS: Bool
 
     /// `INFO [section ...]`; `all` and `everything` name every section.
     static func info(_ request: Request, into reply: inout ReplyWriter) {
@@ -47,7 +49,8 @@ struct InfoCommand {
         for section in InfoSection.allCases
         where isAll || isDefault && section.isDefault || asked.contains(section.rawValue) {
             if request.holdsKeys, section.readsKeys { continue }
-            InfoCommand(server: request.server).write(section, to: &info)
+            InfoCommand(server: request.server, isTLS: request.sender.isTLS)
+                .write(section, to: &info)
         }
         info.bytes.withUnsafeBytes { reply.verbatim($0) }
     }
@@ -72,8 +75,8 @@ struct InfoCommand {
         case .latencystats: StatisticsInfo(server).writePercentiles(to: &info)
         case .replication:
             info.section("Replication")
-            ReplicationPicture(server.published.view.lastKnown, server.service.replicas.status)
-                .writeInfo(to: &info)
+            let view = server.published.view.lastKnown
+            ReplicationPicture(view, server.service.replicas.status, isTLS: isTLS).writeInfo(to: &info)
         case .cpu: writeCPU(to: &info)
         case .modules: info.section("Modules")
         case .cluster:
@@ -94,7 +97,9 @@ struct InfoCommand {
         info.field("multiplexing_api", "epoll")
         info.field("process_id", ProcessMetrics.processID)
         info.lines(server.identityInfo.text(server.published))
-        info.field("tcp_port", server.port.load(ordering: .relaxed))
+        let port =
+            isTLS ? server.tlsPort.load(ordering: .relaxed) : server.port.load(ordering: .relaxed)
+        info.field("tcp_port", port)
         info.field("server_time_usec", NodeClock.wallMicroseconds())
         info.field("uptime_in_seconds", uptime)
         info.field("uptime_in_days", uptime / 86_400)

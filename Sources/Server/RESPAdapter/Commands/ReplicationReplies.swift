@@ -11,18 +11,19 @@ struct ReplicationPicture {
     private let view: ClusterView
     private let status: ReplicationStatus?
     /// Nil on a primary.
-    private let primary: ClusterNode?
-    private let replicas: [(node: ClusterNode, link: ReplicationStatus.Replica)]
+    private let primary: NodeAddress?
+    private let replicas: [(address: NodeAddress, link: ReplicationStatus.Replica)]
 
-    init(_ view: ClusterView, _ status: ReplicationStatus?) {
+    /// - Parameter isTLS: Whether the client speaks TLS. It gets the ports of its own kind.
+    init(_ view: ClusterView, _ status: ReplicationStatus?, isTLS: Bool) {
         self.view = view
         let shard = view.selfNode.flatMap { view.state.shards[$0.shard] }
         let status = status?.shard == shard?.id ? status : nil
         self.status = status
         let leader = shard.flatMap { view.state.nodes[$0.primary] }
-        primary = leader?.id == view.selfID ? nil : leader
+        primary = leader?.id == view.selfID ? nil : leader?.address(forTLS: isTLS)
         replicas = (status?.replicas ?? []).compactMap { link in
-            view.state.nodes[link.node].map { ($0, link) }
+            view.state.nodes[link.node].map { ($0.address(forTLS: isTLS), link) }
         }
     }
 
@@ -47,16 +48,16 @@ struct ReplicationPicture {
             reply.array(replicas.count)
             for replica in replicas {
                 reply.array(3)
-                reply.bulk(text: replica.node.address.host)
-                reply.bulk(text: "\(replica.node.address.respPort)")
+                reply.bulk(text: replica.address.host)
+                reply.bulk(text: "\(replica.address.respPort)")
                 reply.bulk(text: "\(replica.link.offset)")
             }
             return
         }
         reply.array(5)
         reply.bulk("slave")
-        reply.bulk(text: primary.address.host)
-        reply.integer(Int(primary.address.respPort))
+        reply.bulk(text: primary.host)
+        reply.integer(Int(primary.respPort))
         reply.bulk(linkState)
         reply.integer(Int(offset))
     }
@@ -88,7 +89,7 @@ struct ReplicationPicture {
         let inSync = view.selfNode.flatMap { view.state.shards[$0.shard] }?.inSync ?? []
         info.field("min_slaves_good_slaves", inSync.count { $0.node != view.selfID })
         for (number, replica) in replicas.enumerated() {
-            let address = replica.node.address
+            let address = replica.address
             let state = replica.link.link == .connected ? "online" : "send_bulk"
             info.field(
                 "slave", number: number,
@@ -98,11 +99,11 @@ struct ReplicationPicture {
         }
     }
 
-    private func writeLink(to primary: ClusterNode, _ info: inout InfoText) {
+    private func writeLink(to primary: NodeAddress, _ info: inout InfoText) {
         let link = status?.primary
         info.field("role", "slave")
-        info.field("master_host", text: primary.address.host)
-        info.field("master_port", primary.address.respPort)
+        info.field("master_host", text: primary.host)
+        info.field("master_port", primary.respPort)
         info.field("master_link_status", link?.link == .connected ? "up" : "down")
         info.field("master_last_io_seconds_ago", link?.silence?.components.seconds ?? -1)
         info.field("master_sync_in_progress", link?.link == .synchronizing ? 1 : 0)
