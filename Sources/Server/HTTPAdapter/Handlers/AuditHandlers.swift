@@ -17,7 +17,7 @@ extension ControlHandlers {
         let (user, subject) = (try query.text("user"), try query.text("subject"))
         let last = try query.integer("after_id", in: 0...UInt64(Int64.max)) ?? 0
         let records = service.auditRecords(in: reading.view).filter { record in
-            record.id > last && kind.admits(record.kind.name) && user.admits(record.user)
+            record.id > last && kind.admits(record.kind.name) && user.admits(name: record.user)
                 && record.subject.hasPrefix(subject ?? "")
         }
         let page = try request.page(of: records, descending: true) { PageKey($0.id) }

@@ -19,7 +19,7 @@ extension ControlHandlers {
 
     func listTokens(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
         let user = try request.listQuery("consistency", "user").text("user")
-        let tokens = reading.view.state.tokens.filter { user.admits($0.user) }
+        let tokens = reading.view.state.tokens.filter { user.admits(name: $0.user) }
         let page = try request.page(of: tokens) { PageKey($0.name) }
         let list = TokenListDocument(
             tokens: page.items.map { document(of: $0) }, next_page_token: page.nextToken)

@@ -99,3 +99,8 @@ extension Optional where Wrapped: Equatable {
     /// Whether this filter of a list lets the value pass. One that was not given lets all pass.
     func admits(_ value: Wrapped) -> Bool { self == nil || self == value }
 }
+
+extension String? {
+    /// The same for names, which are compared byte by byte.
+    func admits(name: String) -> Bool { self?.hasSameBytes(as: name) ?? true }
+}
