@@ -56,6 +56,9 @@ public struct AuditRecord: Identifiable, Hashable, Sendable {
         self.detail = Self.truncated(detail)
     }
 
+    /// The address without its port, which is another one for each connection.
+    package var host: Substring { address[..<(address.lastIndex(of: ":") ?? address.endIndex)] }
+
     private static func truncated(_ text: String) -> String {
         guard text.utf8.count > textByteLimit else { return text }
         var room = textByteLimit
@@ -68,7 +71,7 @@ public struct AuditRecord: Identifiable, Hashable, Sendable {
 }
 
 extension ClusterState {
-    /// Changes kept in the audit, oldest forgotten first. Every snapshot carries them.
+    /// Changes kept in the audit. Every snapshot carries them.
     public static let auditedChangeLimit = 2_000
     /// Refusals kept in the audit. They have a limit of their own, because anybody can cause them.
     public static let auditedRefusalLimit = 500
@@ -81,17 +84,31 @@ extension ClusterState {
             (last.id, last.revision) = (known.id, known.revision)
             if known == last { return .unchanged }
         }
-        for record in batch { append(record, index) }
+        append(batch, index)
         return .changed
     }
 
-    mutating func append(_ record: AuditRecord, _ index: Revision) {
-        var record = record
-        record.id = max(auditedChanges.last?.id ?? 0, auditedRefusals.last?.id ?? 0) + 1
-        record.revision = index
-        switch record.kind {
-        case .change: auditedChanges.insert(record, keepingLast: Self.auditedChangeLimit)
-        case .refusal: auditedRefusals.insert(record, keepingLast: Self.auditedRefusalLimit)
+    mutating func append(_ records: [AuditRecord], _ index: Revision) {
+        for var record in records {
+            record.id = max(auditedChanges.last?.id ?? 0, auditedRefusals.last?.id ?? 0) + 1
+            record.revision = index
+            switch record.kind {
+            case .change: auditedChanges[record.id] = record
+            case .refusal: auditedRefusals[record.id] = record
+            }
         }
+        let isFair = featureLevel >= .seventh
+        auditedChanges.trim(to: Self.auditedChangeLimit, fairly: isFair)
+        auditedRefusals.trim(to: Self.auditedRefusalLimit, fairly: isFair)
+    }
+}
+
+extension OrderedTable<AuditRecord> {
+    /// - Parameter fairly: False drops the oldest records, as feature level 6 does.
+    fileprivate mutating func trim(to limit: Int, fairly: Bool) {
+        guard count > limit else { return }
+        let positions = fairly ? elements.surplus(over: limit) : Array(0..<count - limit)
+        let dropped = Set(positions.map { elements[$0].id })
+        removeAll { dropped.contains($0.id) }
     }
 }

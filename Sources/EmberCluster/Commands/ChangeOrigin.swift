@@ -73,9 +73,9 @@ extension ClusterState {
         switch outcome {
         case .refused: return
         case .unchanged: break
-        case .changed: append(origin.record, index)
+        case .changed: append([origin.record], index)
         // An entry that finds an older job changes nothing.
-        case .job(let id): if jobs[id]?.revision == index { append(origin.record, index) }
+        case .job(let id): if jobs[id]?.revision == index { append([origin.record], index) }
         }
         guard let key = origin.key else { return }
         let receipt = Receipt(id: index, key: key, outcome: outcome, subject: origin.record.subject)

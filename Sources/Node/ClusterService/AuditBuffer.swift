@@ -8,17 +8,43 @@ import Synchronization
 package final class AuditBuffer: Sendable {
     /// Refusals that share their limits.
     private struct Refusals {
-        var records: [AuditRecord] = []
+        private var records: [AuditRecord] = []
+        /// Counts those that have found no room.
+        private var others: AuditRecord?
         /// The second of the latest refusal, and how many came in that second.
-        var reported: (second: Int64, count: Int) = (0, 0)
+        private var reported: (second: Int64, count: Int) = (0, 0)
+
+        var isEmpty: Bool { records.isEmpty }
+        var all: [AuditRecord] { others.map { [$0] + records } ?? records }
 
         /// - Returns: Whether the observer gets the refusal.
         mutating func add(_ refusal: AuditRecord) -> Bool {
-            AuditBuffer.count(refusal, in: &records)
+            count(refusal)
             let second = refusal.time / 1_000
             let earlier = reported.second == second ? reported.count : 0
             reported = (second, earlier + 1)
             return earlier < AuditBuffer.reportLimit
+        }
+
+        mutating func removeAll() {
+            records = []
+            others = nil
+        }
+
+        private mutating func count(_ refusal: AuditRecord) {
+            if let position = records.firstIndex(where: refusal.isLike) {
+                records[position].count += 1
+                return
+            }
+            records.append(refusal)
+            guard let position = records.surplus(over: AuditBuffer.refusalLimit).first else {
+                return
+            }
+            let count = (others?.count ?? 0) + records.remove(at: position).count
+            others = AuditRecord(
+                .refusal, at: refusal.time, on: refusal.node, user: "", address: "", action: "",
+                reason: "", subject: "", detail: "other refusals")
+            others?.count = count
         }
     }
 
@@ -49,7 +75,7 @@ package final class AuditBuffer: Sendable {
 
     var isEmpty: Bool {
         state.withLock {
-            $0.changes.isEmpty && $0.ofUsers.records.isEmpty && $0.ofStrangers.records.isEmpty
+            $0.changes.isEmpty && $0.ofUsers.isEmpty && $0.ofStrangers.isEmpty
         }
     }
 
@@ -57,8 +83,10 @@ package final class AuditBuffer: Sendable {
         let observer = state.withLock { state -> (@Sendable (AuditRecord) -> Void)? in
             switch record.kind {
             case .change:
-                if state.changes.count == AuditRecord.batchLimit { state.changes.removeFirst() }
                 state.changes.append(record)
+                if let position = state.changes.surplus(over: AuditRecord.batchLimit).first {
+                    state.changes.remove(at: position)
+                }
                 return state.observer
             case .refusal:
                 let isStranger = record.user.isEmpty || record.user == Self.unknownUser
@@ -78,37 +106,20 @@ package final class AuditBuffer: Sendable {
             switch kind {
             case .change: swap(&batch, &state.changes)
             case .refusal:
-                batch = state.ofStrangers.records + state.ofUsers.records
+                batch = state.ofStrangers.all + state.ofUsers.all
                 batch.sort { $0.time < $1.time }
-                state.ofStrangers.records = []
-                state.ofUsers.records = []
+                state.ofStrangers.removeAll()
+                state.ofUsers.removeAll()
             }
             return batch
-        }
-    }
-
-    private static func count(_ refusal: AuditRecord, in refusals: inout [AuditRecord]) {
-        if let position = refusals.firstIndex(where: refusal.isLike) {
-            refusals[position].count += 1
-        } else if refusals.count < refusalLimit {
-            refusals.append(refusal)
-        } else if refusals.count == refusalLimit {
-            refusals.append(
-                AuditRecord(
-                    .refusal, at: refusal.time, on: refusal.node, user: "", address: "",
-                    action: "", reason: "", subject: "", detail: "other refusals"))
-        } else {
-            refusals[refusalLimit].count += 1
         }
     }
 }
 
 extension AuditRecord {
-    /// The port does not count, because each connection has another one.
     fileprivate func isLike(_ other: AuditRecord) -> Bool {
         action == other.action && user == other.user && detail == other.detail
             && host == other.host
     }
 
-    private var host: Substring { address[..<(address.lastIndex(of: ":") ?? address.endIndex)] }
 }

@@ -38,20 +38,29 @@ extension ClusterService {
     /// Anybody can cause refusals. So after a batch of them a node waits one second for each member
     /// of the cluster: all nodes together add one entry a second, on average.
     package func flushAudit() async {
-        var batch: [AuditRecord] = []
         var refusalsDue = Instant.zero
-        for await _ in audit.additions.stream {
-            while !Task.isCancelled, !batch.isEmpty || !audit.isEmpty {
-                if batch.isEmpty { batch = audit.take(.change) }
-                if batch.isEmpty, refusalsDue <= now() { batch = audit.take(.refusal) }
-                if let kind = batch.first?.kind, await flush(batch) {
-                    batch = []
-                    if kind == .refusal { refusalsDue = deadline(.seconds(view.state.nodes.count)) }
-                } else {
-                    try? await Task.sleep(for: .milliseconds(250))
-                }
+        for await _ in audit.additions.stream { await drainAudit(refusalsDue: &refusalsDue) }
+    }
+
+    /// Commits batches until the buffer is empty. The pause after each bounds the entries that
+    /// clients without a role can cause.
+    ///
+    /// - Parameter refusalsDue: When the next batch of refusals may be committed.
+    /// - Returns: False if the task is cancelled or the node stops first.
+    @discardableResult
+    package func drainAudit(refusalsDue: inout Instant) async -> Bool {
+        var batch: [AuditRecord] = []
+        while !batch.isEmpty || !audit.isEmpty {
+            guard !Task.isCancelled, !published.isClosed else { return false }
+            if batch.isEmpty { batch = audit.take(.change) }
+            if batch.isEmpty, refusalsDue <= now() { batch = audit.take(.refusal) }
+            if let kind = batch.first?.kind, await flush(batch) {
+                batch = []
+                if kind == .refusal { refusalsDue = deadline(.seconds(view.state.nodes.count)) }
             }
+            await control.sleep(for: .milliseconds(100))
         }
+        return true
     }
 
     /// - Returns: Whether the log has the records.

@@ -93,6 +93,46 @@ import Testing
         #expect(draft.state.auditedChanges.last?.id == 6_000)
     }
 
+    /// Another user, the same user at another host, and the same client with another command.
+    private var flooders: [Caller] {
+        var callers = [Caller](repeating: .alice, count: 3)
+        callers[0].principal = Principal(name: "mallory", role: nil)
+        callers[1].address = "10.6.6.6:1"
+        callers[2].action = "CLIENT PAUSE"
+        return callers
+    }
+
+    @Test(arguments: AuditRecord.Kind.allCases)
+    func `a flood pushes only its own records out`(kind: AuditRecord.Kind) {
+        for flooder in flooders {
+            var draft = ViewDraft.three(at: .seventh)
+            func add(_ count: Int, of caller: Caller, _ number: Int) {
+                let record = service.record(kind, of: caller, ChangeSummary("\(number)", of: ""))
+                draft.apply(.audit(Array(repeating: record, count: count)))
+            }
+            add(20, of: .alice, -1)
+            for number in 0..<10 { add(250, of: flooder, number) }
+            let kept = kind == .change ? draft.state.auditedChanges : draft.state.auditedRefusals
+            #expect(kept.count == (kind == .change ? 2_000 : 500))
+            #expect(kept.count { $0.detail == "-1" } == 20)
+            #expect(kept.last?.id == 2_520 && !kept.contains { $0.detail == "0" })
+        }
+    }
+
+    @Test(arguments: AuditRecord.Kind.allCases)
+    func `a flood does not displace the records that wait at a node`(kind: AuditRecord.Kind) {
+        for flooder in flooders {
+            for number in 0...600 {
+                let caller = number % 300 == 0 ? .alice : flooder
+                service.audit.add(
+                    service.record(kind, of: caller, ChangeSummary("\(number)", of: "")))
+            }
+            let details = service.audit.take(kind).map(\.detail)
+            #expect(Set(details).isSuperset(of: ["0", "300", "600"]))
+            #expect(details.count <= AuditRecord.batchLimit)
+        }
+    }
+
     @Test func `a long text is cut between characters`() {
         var caller = Caller.alice
         caller.action = String(repeating: "日", count: 500)

@@ -1,0 +1,44 @@
+// Which records a full audit drops. It is the "longest queue drop" of fair queueing (McKenney,
+// "Stochastic Fairness Queueing", 1990): whoever floods the audit replaces its own records.
+
+extension [AuditRecord] {
+    /// The positions of the records that must go so that `limit` are left.
+    ///
+    /// The user with the most records loses one: from its host with the most, and there the oldest
+    /// of the most frequent action. The records must be in their order, and the last one stays.
+    package func surplus(over limit: Int) -> [Int] {
+        guard count > limit else { return [] }
+        return shares(of: count - limit, among: [Int](indices.dropLast())) { $0.user[...] }
+            .flatMap { shares(of: $0.count, among: $0.positions) { $0.host } }
+            .flatMap { shares(of: $0.count, among: $0.positions) { $0.action[...] } }
+            .flatMap { $0.positions.prefix($0.count) }
+    }
+
+    /// Groups the records by `key`, and takes `count` of them one by one from the largest group.
+    /// Among equal groups, the one that began first loses.
+    ///
+    /// - Returns: The groups that lose records, and how many.
+    private func shares(
+        of count: Int, among positions: [Int], by key: (AuditRecord) -> Substring
+    ) -> [(positions: [Int], count: Int)] {
+        var numbers: [Substring: Int] = [:]
+        var groups: [[Int]] = []
+        for position in positions {
+            let name = key(self[position])
+            if let number = numbers[name] {
+                groups[number].append(position)
+            } else {
+                numbers[name] = groups.count
+                groups.append([position])
+            }
+        }
+        var sizes = groups.map(\.count)
+        for _ in 0..<count {
+            if let most = sizes.max(), let largest = sizes.firstIndex(of: most) {
+                sizes[largest] -= 1
+            }
+        }
+        return zip(groups, sizes).map { (positions: $0, count: $0.count - $1) }
+            .filter { $0.count > 0 }
+    }
+}
