@@ -244,6 +244,26 @@ import Testing
         }
     }
 
+    @Test func `the audit has who flushes, also in a transaction or a script`() async throws {
+        try await SecuredCluster.run { cluster, admin in
+            try await admin.setUser("u", "~* +@all")
+            let user = try await cluster.client(of: "u")
+            let records = Mutex<[String]>([])
+            cluster.nodes[0].audit.observe { record in
+                records.withLock { $0.append("\(record.user): \(record.action): \(record.detail)") }
+            }
+            for line in [
+                "FLUSHALL", "FLUSHALL NOW", "SCRIPT FLUSH", "MULTI", "FLUSHALL", "DISCARD", "MULTI",
+                "FLUSHDB", "SCRIPT FLUSH", "EXEC", "EVAL \"redis.call('FLUSHALL', 'ASYNC')\" 0",
+            ] {
+                _ = try await user.askInline(line)
+            }
+            let (keys, scripts) = ("u: FLUSHALL: flush_keys", "u: SCRIPT FLUSH: flush_scripts")
+            let recorded = records.withLock { $0 }
+            #expect(recorded == [keys, scripts, "u: FLUSHDB: flush_keys", scripts, keys])
+        }
+    }
+
     @Test func `a user that deletes itself gets the reply, and no more`() async throws {
         try await SecuredCluster.run { cluster, admin in
             try await admin.setUser("u", "~* +@all role=admin")

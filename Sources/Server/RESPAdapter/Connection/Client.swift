@@ -214,6 +214,7 @@ extension Client: CommandThread {
     func didExecute(_ id: CommandID, _ frame: CommandFrame, reply: UnsafeRawBufferPointer) {
         let nanoseconds = thread.state.pointee.timer.lapInTransaction()
         connection.countCall(id, frame, reply: reply, nanoseconds: nanoseconds)
+        if !id.isKeyed { connection.auditFlush(id, reply: reply) }
     }
 
     func protocolVersion(setBy id: CommandID, _ frame: CommandFrame) -> RESPVersion? {

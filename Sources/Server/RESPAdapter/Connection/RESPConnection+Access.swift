@@ -141,9 +141,10 @@ extension RESPConnection {
     /// The service, for the use case of the present command.
     var service: ClusterService { server.service.acting(for: caller) }
 
-    private var caller: Caller {
-        let action = ServerCommand.table[state.pointee.lastCommand].fullName.uppercased()
-            .replacing("|", with: " ")
+    private var caller: Caller { caller(of: state.pointee.lastCommand) }
+
+    private func caller(of id: CommandID) -> Caller {
+        let action = ServerCommand.table[id].fullName.uppercased().replacing("|", with: " ")
         guard let login = state.pointee.access.login else {
             let nobody = Principal(name: "", role: nil)
             return Caller(principal: nobody, address: info.address, action: action)
@@ -284,6 +285,18 @@ extension RESPConnection {
     }
 
     // MARK: Records
+
+    /// Tells the audit of a command that has emptied this node, whether alone, in a transaction or
+    /// in a script. Does nothing for other commands, and after an error.
+    @inline(never)
+    func auditFlush(_ id: CommandID, reply: UnsafeRawBufferPointer) {
+        guard id == .flushAll || id == .flushDatabase || id == .flushScripts,
+            reply.first == UInt8(ascii: "+")
+        else { return }
+        let service = server.service.acting(for: caller(of: id))
+        let name = id == .flushScripts ? "flush_scripts" : "flush_keys"
+        service.recordChange(ChangeSummary(name, of: "node:\(service.view.selfID)"))
+    }
 
     /// The service has refused the present command for the role of its user.
     func recordMissingRole() {

@@ -283,8 +283,10 @@ extension RESPConnection {
     /// Everything without keys of its own.
     @inline(never)
     private func executeOther(_ id: CommandID, _ frame: CommandFrame) {
-        guard !id.isExecutedByKeyspace else { return admitAndExecute(id, frame, at: .anywhere) }
         let shared = thread.state
+        let mark = shared.pointee.reply.count
+        defer { auditFlush(id, reply: .init(rebasing: shared.pointee.reply.bytes.dropFirst(mark))) }
+        guard !id.isExecutedByKeyspace else { return admitAndExecute(id, frame, at: .anywhere) }
         Client(self).execute(id, frame, into: &shared.pointee.reply)
         // `INFO` and others read all partitions or members.
         if id != .ping { shared.pointee.gate.nextRefresh = 0 }

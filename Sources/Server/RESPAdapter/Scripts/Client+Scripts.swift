@@ -48,6 +48,7 @@ extension Client: ScriptThread {
 
     func didCall(_ id: CommandID, _ frame: CommandFrame, reply: UnsafeRawBufferPointer) {
         connection.countScripted(id, frame, reply: reply)
+        if !id.isKeyed { connection.auditFlush(id, reply: reply) }
     }
 
     func didReject(_ id: CommandID?, reply: UnsafeRawBufferPointer) {
