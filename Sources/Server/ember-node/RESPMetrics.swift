@@ -35,7 +35,9 @@ enum RESPMetrics {
             "ember_resp_error_replies_total", "Redis commands answered with an error.",
             totals.errorReplies)
         page.family("ember_resp_errors_total", .counter, "Error replies, by their first word.")
-        for (code, count) in totals.errors.sorted(by: <) { page.sample(["code": code], count) }
+        for (code, count) in totals.errors.byServerCode.sorted(by: <) {
+            page.sample(["code": code], count)
+        }
         page.counter(
             "ember_resp_input_bytes_total", "Bytes read from Redis clients.", totals.inputBytes)
         page.counter(

@@ -206,7 +206,9 @@ extension RESPConnection {
         return firstWord(of: line.utf8)
     }
 
+    /// A word that is too long for a code is cut, but stays too long.
     private static func firstWord(of line: some Collection<UInt8>) -> String {
-        String(decoding: line.prefix { $0 > 0x20 }, as: UTF8.self)
+        let start = line.prefix(ErrorCounts.codeByteLimit + 1)
+        return String(decoding: start.prefix { $0 > 0x20 }, as: UTF8.self)
     }
 }

@@ -32,8 +32,7 @@ final class ServerStatistics: Sendable {
         blockedClients.load(ordering: .relaxed) + pausedClients.load(ordering: .relaxed)
     }
     private let threads = Mutex<[ThreadCounters]>([])
-    /// By the first word of the error. No client chooses that word, so there are few.
-    private let errors = Mutex<[String: UInt64]>([:])
+    private let errors = Mutex(ErrorCounts())
     private let lastReset = Mutex(Baseline())
     private let samples = Mutex(Samples())
 
@@ -50,7 +49,7 @@ final class ServerStatistics: Sendable {
         return counters
     }
 
-    func countError(code: String) { errors.withLock { $0[code, default: 0] += 1 } }
+    func countError(code: String) { errors.withLock { $0.count(code) } }
 
     /// To be called about once a second, for ``commandsPerSecond`` and the peak of the memory.
     func sample(_ keyspace: NodeKeyspace, at now: Instant) {
@@ -143,7 +142,7 @@ package struct RESPServerTotals: Hashable, Sendable {
     /// Requests that were answered.
     package var commands: UInt64 = 0
     /// Error replies by their first word, also those inside the reply of `EXEC`.
-    package var errors: [String: UInt64] = [:]
+    package var errors = ErrorCounts()
     /// Reads from sockets, and batches of replies.
     var reads: UInt64 = 0
     var writes: UInt64 = 0
@@ -155,7 +154,7 @@ package struct RESPServerTotals: Hashable, Sendable {
     var interruptedExpiryCycles: UInt64 = 0
     package var keyspace = KeyspaceCounters()
 
-    package var errorReplies: UInt64 { errors.values.reduce(0, +) }
+    package var errorReplies: UInt64 { errors.total }
 }
 
 /// The calls of one command.

@@ -69,8 +69,8 @@ struct StatisticsInfo {
     }
 
     func writeErrors(to info: inout InfoText) {
-        let before = server.statistics.baseline.totals.errors
-        let errors = server.statistics.totals(of: server.keyspace).errors
+        let before = server.statistics.baseline.totals.errors.byCode
+        let errors = server.statistics.totals(of: server.keyspace).errors.byCode
         info.section("Errorstats")
         for (code, total) in errors.sorted(by: <) where total > before[code, default: 0] {
             info.field("errorstat_", code, text: "count=\(total - before[code, default: 0])")
