@@ -1,4 +1,5 @@
 package import Keyspace
+import RESPCodec
 
 /// Why keys cannot be imported. The description is written for the operator.
 package enum ImportError: Error, Hashable, Sendable {
@@ -87,14 +88,15 @@ extension ImportError {
     ]
     private static let textLimit = 200
 
-    /// An error of the source. Its text goes into logs and replies, so it must be short.
+    /// An error of the source. Its text goes into logs and replies, so it must be short, and
+    /// name no key.
     ///
     /// - Parameter isOfLogin: Some servers repeat the request in their error. Then only the first
     ///   word is kept, because the others may have the password.
     package init(_ text: String, isOfLogin: Bool = false) {
         let word = String(text.prefix { $0 != " " }.prefix(Self.textLimit))
         let answer = word == "ERR" ? "the password with ERR; it may have none" : word
-        let short = isOfLogin ? answer : String(text.prefix(Self.textLimit))
+        let short = isOfLogin ? answer : redactingKeys(inError: String(text.prefix(Self.textLimit)))
         if text.hasPrefix("ERR max number of clients") {
             self = .busy("it takes no more clients")
         } else {
@@ -130,7 +132,7 @@ package struct LeftOut: Hashable, Sendable {
     }
 
     package let kind: Kind
-    /// One of the keys.
+    /// One of the keys. The description lacks it, because viewers read that.
     package let example: [UInt8]?
 
     package init(_ kind: Kind, example: [UInt8]? = nil) {
@@ -143,8 +145,7 @@ extension LeftOut: CustomStringConvertible {
     private static let exampleByteLimit = 64
 
     package var description: String {
-        let things =
-            switch kind {
+        switch kind {
             case .type(let type): "keys of type \(type.name)"
             case .otherType(let name): "keys of type \(name)"
             case .command(let name): "changes by the unknown command \(name)"
@@ -154,9 +155,11 @@ extension LeftOut: CustomStringConvertible {
             case .appendedBytes(let count):
                 "\(count) bytes behind its RDB data, such as the commands of an append-only file"
             }
-        guard let example else { return things }
-        let text = String(decoding: example, as: UTF8.self)
-        return "\(things), such as '\(text)'"
+    }
+
+    /// A sentence with the example, for admins. Empty without one.
+    package var exampleNote: String {
+        example.map { "; one such key is '\(String(decoding: $0, as: UTF8.self))'" } ?? ""
     }
 }
 

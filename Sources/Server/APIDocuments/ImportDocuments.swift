@@ -102,7 +102,7 @@ public struct ImportDocument: Codable, Hashable, Sendable {
     @Nullable public var eta_ms: Int64?
     /// Keys that were read or have changed, and that this cluster does not have yet.
     @Nullable public var keys_behind: Int?
-    /// Things that this cluster does not store, with an example each.
+    /// Things that this cluster does not store. Only the plan of an import names keys.
     @Nullable public var left_out: [String]?
     /// Of an upload: the keys that had expired, and were not written.
     public var keys_expired: Int?

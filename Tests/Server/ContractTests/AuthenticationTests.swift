@@ -80,6 +80,28 @@ extension RunningAPI {
         }
     }
 
+    @Test func `only an admin sees the pattern of a key operation`() async throws {
+        try await RunningAPI.run { api async throws in
+            Exchanges.allowKeyJobs(api.cluster)
+            let order = KeyJobOrder(.delete, matching: Array("secret".utf8))
+            let job = Job(
+                id: Exchanges.job, kind: .keyJob(order), createdAt: StubCluster.created,
+                createdBy: "rest:127.0.0.1")
+            api.cluster.apply(.createJob(job))
+            api.cluster.close()
+            for list in ["/v1/operations", "/v1/key_operations"] {
+                for path in [list, "\(list)/\(job.id)", "\(list)/\(job.id)?wait=1ms"] {
+                    for token in ["admin", "operator", "viewer"] {
+                        let reply = try await api.send(.get(path).with(token: token))
+                        let text = "\(try reply.json())"
+                        #expect(text.contains(token == "admin" ? "secret" : "(redacted)"), "\(path)")
+                        #expect(token == "admin" || !text.contains("secret"), "\(path)")
+                    }
+                }
+            }
+        }
+    }
+
     /// B43 of the field reports.
     @Test(arguments: [false, true])
     func `probes answer anybody, and their checks and the metrics by choice`(isPublic: Bool)

@@ -1,4 +1,5 @@
 import EmberCluster
+import RESPCodec
 
 /// Writes keys to one primary of this cluster, many at a time, in the order of the calls.
 ///
@@ -216,7 +217,7 @@ struct KeyWriter {
         pendingByteCount -= key.byteCount
         guard let refusal else { return .taken }
         try Self.requireTemporary(refusal)
-        return .returned(key, reason: refusal)
+        return .returned(key, reason: redactingKeys(inError: refusal))
     }
 
     /// ``parts`` has the replies to the transaction that names a large value.
@@ -248,7 +249,7 @@ struct KeyWriter {
 
     private static func requireTemporary(_ error: String) throws(ImportError) {
         if error == formatError { throw .malformedValue }
-        if error.hasPrefix(permanentError) { throw .notTaken(error) }
+        if error.hasPrefix(permanentError) { throw .notTaken(redactingKeys(inError: error)) }
     }
 
     /// The connection has ended.

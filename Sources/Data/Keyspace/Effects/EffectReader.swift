@@ -167,9 +167,8 @@ package struct EffectReader: ~Copyable {
             return nil
         }
         let error = String(decoding: reply.bytes.dropFirst().dropLast(2), as: UTF8.self)
-        guard skipped != nil else { return error }
-        // Some errors go on to quote a key.
-        let cause = error.prefix { $0 != "'" }
+        let cause = redactingKeys(inError: error)
+        guard skipped != nil else { return cause }
         skipped?.add("\(CommandTable.standard[command].fullName) in slot \(slot): \(cause)")
         return nil
     }

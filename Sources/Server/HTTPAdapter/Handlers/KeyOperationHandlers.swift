@@ -1,5 +1,5 @@
 // `/v1/key_operations`: count, analyze, delete or expire the keys that match a pattern. The
-// operation has the counts. Only its result has names of keys, and only admins read it.
+// operation has the counts. Only admins read its pattern and its result, which name keys.
 
 import APIDocuments
 import ClusterEngine
@@ -77,6 +77,12 @@ private func checkedRate(_ rate: UInt64) throws(Problem) -> UInt64 {
 // MARK: Requests
 
 extension KeyOperationRequestDocument {
+    /// A pattern may be the name of a key.
+    mutating func redactPattern() {
+        pattern = "(redacted)"
+        pattern_encoding = nil
+    }
+
     init(_ order: KeyJobOrder) {
         let text =
             order.pattern.contains(0) ? nil : String(validating: order.pattern, as: UTF8.self)

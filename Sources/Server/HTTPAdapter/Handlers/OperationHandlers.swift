@@ -36,7 +36,9 @@ extension ControlHandlers {
         let page = try request.page(of: jobs, descending: true) { PageKey($0.id.high, $0.id.low) }
         return try reply(
             OperationListDocument(
-                operations: page.items.map { document(of: $0, in: reading.view, isListed: true) },
+                operations: page.items.map {
+                    document(of: $0, in: reading.view, for: request, isListed: true)
+                },
                 next_page_token: page.nextToken), from: reading)
     }
 
@@ -65,14 +67,16 @@ extension ControlHandlers {
         }
         let isRemote = job.importer.map { $0 != reading.view.selfID } ?? false
         guard isRemote || !job.status.isEnded && (wait > .zero || job.kind.plan != nil) else {
-            return .ready(try answer(job, document(of: job, in: reading.view), reading))
+            let known = document(of: job, in: reading.view, for: request)
+            return .ready(try answer(job, known, reading))
         }
         return .later { () async throws(Problem) in
             let job = try await result(of: await service.follow(job, for: wait))
             let reading =
                 wait > .zero
                 ? Reading(view: service.view, consistency: reading.consistency) : reading
-            return try answer(job, await liveDocument(of: job, in: reading.view), reading)
+            let live = await liveDocument(of: job, in: reading.view, for: request)
+            return try answer(job, live, reading)
         }
     }
 

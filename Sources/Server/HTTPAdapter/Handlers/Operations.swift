@@ -4,14 +4,19 @@ import APIDocuments
 import ClusterEngine
 import ClusterService
 import EmberCluster
+import HTTPServer
 import HostSystem
 import KeyImport
 
 extension ControlHandlers {
     /// What this node knows of the job without asking others.
     ///
-    /// - Parameter isListed: Only what the log has, so that a list is the same at every node.
-    func document(of job: Job, in view: ClusterView, isListed: Bool = false) -> OperationDocument {
+    /// - Parameters:
+    ///   - reader: The request of a read. A change knows its caller.
+    ///   - isListed: Only what the log has, so that a list is the same at every node.
+    func document(
+        of job: Job, in view: ClusterView, for reader: HTTPRequest? = nil, isListed: Bool = false
+    ) -> OperationDocument {
         var document = OperationDocument(job, in: view)
         switch job.kind {
         case .bootstrap, .join: break
@@ -26,13 +31,17 @@ extension ControlHandlers {
             document.key_operation = view.state.keyJobs[job.id].map {
                 KeyOperationDocument($0, of: job, in: view.state)
             }
+            let client = RequestScoped.isActive ? service.caller.principal : reader?.login?.principal
+            if client?.role != .admin { document.request?.key_operation?.redactPattern() }
         }
         return document
     }
 
     /// The same, with the progress that the sources of a migration or the importing node report.
-    func liveDocument(of job: Job, in view: ClusterView) async -> OperationDocument {
-        var document = document(of: job, in: view)
+    func liveDocument(
+        of job: Job, in view: ClusterView, for reader: HTTPRequest
+    ) async -> OperationDocument {
+        var document = document(of: job, in: view, for: reader)
         if let plan = job.kind.plan, !job.status.isEnded {
             let statuses = await service.moveStatuses(of: job.id, plan)
             document.migration?.add(statuses, observedAt: service.wallMilliseconds())

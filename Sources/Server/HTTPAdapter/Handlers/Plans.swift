@@ -80,9 +80,9 @@ extension ChangePlan.Warning {
         case .leavesKeys(let left): "\(left.clause), not served until the shard has them back"
         case .leavesOut(let thing, let isPartial):
             isPartial
-                ? "the source has \(thing); they are left out"
+                ? "the source has \(thing); they are left out\(thing.exampleNote)"
                 : "the source has \(thing), which this cluster does not store: the import fails, "
-                    + "unless it may leave them out (partial)"
+                    + "unless it may leave them out (partial)\(thing.exampleNote)"
         case .keysAreSampled: "the source has many keys; only some were looked at"
         case .sourceHasModules:
             "the source has modules; if they keep data beside the keys, the import fails unless "

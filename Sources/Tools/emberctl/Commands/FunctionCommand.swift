@@ -47,15 +47,15 @@ struct FunctionCommand: ParsableCommand {
 
         func run() throws {
             let library: LibraryDocument = try options.client().get(FunctionCommand.path(of: name))
+            guard options.output == .table else { return try options.output.print(library) { [] } }
+            // A pipe or a file may end on a terminal too.
             let code = library.code ?? ""
-            // A file gets the code as it is. A terminal gets no control characters.
-            if options.output == .table, !Terminal.isInteractive(STDOUT_FILENO) {
-                return Terminal.write(code)
-            }
-            try options.output.print(library) {
-                code.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
-                    .map { "\(String($0).replacing("\t", with: "    "))" }
-            }
+            let shown = StyledText.escaped(code: code)
+            let isOpen = Terminal.isInteractive(STDOUT_FILENO) && shown.last?.isNewline != true
+            Terminal.write(isOpen ? shown + "\n" : shown)
+            guard shown != code else { return }
+            Terminal.note(
+                "Control characters are shown as escapes. With '-o json' you get the exact code.")
         }
     }
 

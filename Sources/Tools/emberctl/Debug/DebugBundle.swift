@@ -7,7 +7,8 @@ import Synchronization
 /// leader, repeats no request, and notes what it could not get.
 ///
 /// It asks only for the paths that are listed here. None of them shows a password, a token, a hash
-/// or a key, so `/v1/raft/snapshot` and the keys of slots must never be among them.
+/// or a key, so `/v1/raft/snapshot` and the keys of slots must never be among them. Texts in which
+/// a client may have named a key are redacted.
 final class DebugBundle: Sendable {
     struct Report: Encodable {
         struct Gap: Encodable {
@@ -139,7 +140,7 @@ final class DebugBundle: Sendable {
 
     private func save(_ name: String, _ read: () throws -> String) {
         let text: String
-        do { text = try read() } catch { return note(name, error) }
+        do { text = Self.redacted(try read()) } catch { return note(name, error) }
         state.withLock { state in
             do { try archive.add("ember-debug/\(name)", text) } catch {
                 (state.failure, state.waiting) = (error, [])
@@ -151,5 +152,33 @@ final class DebugBundle: Sendable {
         state.withLock {
             $0.report.missing.append(Report.Gap(name: name, reason: "\(error)".inOurTerms))
         }
+    }
+}
+
+extension DebugBundle {
+    /// What follows these, up to the end of its string, is the pattern of a key operation: in an
+    /// operation, and in the audit or its log line.
+    private static let patternMarks = [#""pattern": ""#, " pattern="]
+    /// The rest of such a log line is the script's own text.
+    private static let scriptMark = "message of a script"
+
+    /// Indented JSON or a log, without patterns and without the messages of scripts.
+    static func redacted(_ text: String) -> String {
+        text.utf8.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+            .map { String(decoding: redacted(line: Array($0)), as: UTF8.self) }
+            .joined(separator: "\n")
+    }
+
+    private static func redacted(line: [UInt8]) -> [UInt8] {
+        func end(of mark: String) -> Int? { line.firstRange(of: Array(mark.utf8))?.upperBound }
+        if let start = end(of: scriptMark), line.first != UInt8(ascii: " ") {
+            return Array(line[..<start]) + Array(" (redacted)".utf8)
+        }
+        guard let start = patternMarks.compactMap(end).min() else { return line }
+        var next = start
+        while next < line.count, line[next] != UInt8(ascii: "\"") {
+            next += line[next] == UInt8(ascii: "\\") ? 2 : 1
+        }
+        return Array(line[..<start]) + Array("(redacted)".utf8) + Array(line.dropFirst(next))
     }
 }

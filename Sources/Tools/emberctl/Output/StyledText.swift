@@ -83,6 +83,11 @@ struct StyledText: ExpressibleByStringInterpolation, Hashable, Sendable {
         }
     }
 
+    /// The same escapes for a whole file, whose tabs and line ends stay.
+    static func escaped(code: String) -> String {
+        code.map { ["\t", "\n", "\r\n"].contains($0) ? String($0) : escaped(String($0)) }.joined()
+    }
+
     private static func escaped(_ text: String) -> String {
         guard text.unicodeScalars.contains(where: isUnsafe) else { return text }
         return text.unicodeScalars.map { scalar in
