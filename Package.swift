@@ -203,7 +203,7 @@ let node: [Target] = [
         "ClusterService",
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "KeyImport", "ClusterEngine",
-            "DataPath", "SecretHashing", "KeyBackup", "LuaSandbox",
+            "DataPath", "SecretHashing", "KeyBackup", "LuaSandbox", "AccessControl",
         ]),
     Layer.node.target(
         "NodeDriver",

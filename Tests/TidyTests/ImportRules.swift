@@ -45,7 +45,7 @@ enum ImportRules {
         "ClusterService": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
             "Keyspace", "KeyImport", "ClusterEngine", "Synchronization", "DataPath",
-            "SecretHashing", "KeyBackup", "LuaSandbox",
+            "SecretHashing", "KeyBackup", "LuaSandbox", "AccessControl",
         ],
         // What an I/O thread decides, without the thread.
         "DataPath": [

@@ -93,6 +93,10 @@ package struct ChangePlan: Hashable, Sendable {
         case keepsDefaultUser
         /// The client uses the token of this name, and a backup has another one.
         case keepsToken(String)
+        /// The rules of a user give keys, but not the commands that find their nodes.
+        case userCannotFindNodes
+        /// The rules of a user allow `FLUSHALL` or `FLUSHDB`.
+        case userErasesAllKeys
     }
 
     /// What would stop an import after it has begun.

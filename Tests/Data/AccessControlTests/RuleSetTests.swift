@@ -66,6 +66,19 @@ import Testing
         }
     }
 
+    @Test(arguments: [
+        ("~app:* +@read +@write", true, true), ("~* +@all", false, true),
+        ("~a +@read +@write -@dangerous +@handshake", false, false),
+        ("~a +@all -flushall -cluster", true, true), ("(~a +flushall|async) +command", true, true),
+        ("~a +get +cluster +command", false, false), ("+ping", false, false),
+    ])
+    func `a review finds rules that cannot connect, and rules that can erase everything`(
+        text: String, lacksDiscovery: Bool, erasesAllKeys: Bool
+    ) throws {
+        let rules = try RuleSet(parsing: text.split(separator: " ").map(String.init))
+        #expect(rules.lacksDiscovery == lacksDiscovery && rules.erasesAllKeys == erasesAllKeys)
+    }
+
     @Test func `rules have limits`() {
         for rules in [(0..<65).map { "(~\($0))" }, (0..<10_000).map { "~\($0)" }] {
             let error = #expect(throws: RuleError.self) { try RuleSet(parsing: rules) }

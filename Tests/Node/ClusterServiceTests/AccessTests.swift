@@ -55,6 +55,14 @@ import Testing
         #expect(shown.contains("<hash>") && !shown.contains(word))
     }
 
+    @Test func `the plan for a user warns of its new rules`() async throws {
+        let outcome = try await service.outcome(on: ChangeTerms(isDryRun: true)) {
+            try await $0.changeUser(named: "app") { $0.rules = ["~app:*", "+@read", "+@write"] }
+        }
+        guard case .planned(let plan, _) = outcome else { throw ClusterError.internal("no plan") }
+        #expect(plan.warnings == [.userCannotFindNodes, .userErasesAllKeys])
+    }
+
     @Test func `a password is accepted while its user has it and is on`() async throws {
         try await put("ann", role: .viewer)
         let ann = try #require(login(check("ann", "pw")))

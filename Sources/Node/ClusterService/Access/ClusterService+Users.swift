@@ -1,5 +1,6 @@
 // Changes of users and tokens. Each returns when all members have applied it, or names the others.
 
+import AccessControl
 import ClusterEngine
 package import EmberCluster
 
@@ -60,8 +61,15 @@ extension ClusterService {
             if let refusal = user.refusal { throw refusal }
             if user == known { return await outcome(count: 0) }
             try requireClusterSecret()
+            let command = ClusterCommand.changeAccess(.putUsers(withDefault([user], in: state)))
+            if let view = dryRunView {
+                let step = ChangePlan.Step.change(ChangeSummary(command, in: state.id))
+                var plan = try Self.plan(command, as: step, in: view)
+                if known?.hasSameRules(as: user) != true { plan.warnings += user.warnings }
+                throw endDryRun(with: plan)
+            }
             do throws(ClusterError) {
-                try await commit(.changeAccess(.putUsers(withDefault([user], in: state))))
+                try await commit(command)
                 return await outcome(count: known == nil ? 1 : 0)
             } catch {
                 // The condition may be the client's own.
@@ -158,5 +166,14 @@ extension ClusterService {
             return view.state.nodes.map(\.id).filter { $0 != view.selfID }
         }
         return nodes
+    }
+}
+
+extension User {
+    /// An admin may do everything anyway.
+    fileprivate var warnings: [ChangePlan.Warning] {
+        let rules = RuleSet(stored: rules)
+        return (rules.lacksDiscovery ? [.userCannotFindNodes] : [])
+            + (rules.erasesAllKeys && role != .admin ? [.userErasesAllKeys] : [])
     }
 }

@@ -100,6 +100,12 @@ extension ChangePlan.Warning {
         case .keepsDefaultUser:
             "the user 'default' of the backup needs no password, and would open this cluster; it "
                 + "is left out"
+        case .userCannotFindNodes:
+            "client libraries cannot connect to a cluster without CLUSTER SLOTS and COMMAND; add "
+                + "+@handshake as the last rule"
+        case .userErasesAllKeys:
+            "the user can erase all keys by FLUSHALL or FLUSHDB, whatever its key patterns are; "
+                + "add -@dangerous before +@handshake"
         case .keepsToken(let name):
             "you use the token '\(name)', so it stays; the backup's token of that name is left out"
         case .losesLatestWrites: "writes that the new primary has not received are lost"

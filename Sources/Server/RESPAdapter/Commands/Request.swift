@@ -3,6 +3,7 @@ import ClusterService
 import EmberCluster
 import Keyspace
 import RESPCodec
+import Synchronization
 
 /// What every handler gets: the arguments, the server, and who has sent them. It gives no access to
 /// the connection. The arguments are valid only during the call of the handler.
@@ -85,6 +86,20 @@ struct Request {
         let id = try nodeID(at: position)
         guard let node = view.state.nodes[id] else { throw unknownNode(at: position) }
         return node
+    }
+
+    /// Writes a request of any client as an array. Its arguments are keys and values, so a user
+    /// that may not read all keys gets only the name.
+    func write(commandOfOthers words: [[UInt8]], into reply: inout ReplyWriter) {
+        let readsAllKeys = sender.details.withLock { $0.rights.readsAllKeys }
+        reply.array(words.count)
+        for (position, word) in words.enumerated() {
+            if position == 0 || readsAllKeys {
+                word.withUnsafeBytes { reply.bulk($0) }
+            } else {
+                reply.bulk(text: redactedText)
+            }
+        }
     }
 
     func unknownNode(at position: Int) -> CommandError {

@@ -18,8 +18,7 @@ enum SlowLogCommands {
             reply.integer(entry.id)
             reply.integer(entry.unixSeconds)
             reply.integer(entry.microseconds)
-            reply.array(entry.arguments.count)
-            for argument in entry.arguments { argument.withUnsafeBytes { reply.bulk($0) } }
+            request.write(commandOfOthers: entry.arguments, into: &reply)
             reply.bulk(text: entry.address)
             reply.bulk(text: entry.clientName)
         }

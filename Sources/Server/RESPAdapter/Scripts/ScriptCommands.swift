@@ -151,8 +151,7 @@ enum ScriptCommands {
             reply.bulk("name")
             running.command[1].withUnsafeBytes { reply.bulk($0) }
             reply.bulk("command")
-            reply.array(running.command.count)
-            for argument in running.command { argument.withUnsafeBytes { reply.bulk($0) } }
+            request.write(commandOfOthers: running.command, into: &reply)
             reply.field("duration_ms", running.startedAt.duration(to: now).wholeMilliseconds)
         } else {
             reply.null()

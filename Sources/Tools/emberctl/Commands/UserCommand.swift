@@ -152,7 +152,7 @@ struct UserOptions: ParsableArguments {
         completion: .list(["none", "viewer", "operator", "admin"]))
     var role: String?
 
-    @Option(help: "All its rules for keys and commands, such as '~app:* +@read'.")
+    @Option(help: "All its rules for keys and commands, such as '~app:* +get +@handshake'.")
     var rules: String?
 
     @Option(
