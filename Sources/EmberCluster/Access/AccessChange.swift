@@ -69,6 +69,7 @@ extension ClusterState {
     private mutating func removeUsers(_ names: Set<String>) throws(ClusterError) {
         guard !names.contains(User.defaultName) else { throw .defaultUserStays }
         users.removeAll { names.contains($0.name) }
+        if Mutant.tokensOutliveUser.isPlanted { return }
         tokens.removeAll { names.contains($0.user) }
     }
 

@@ -171,6 +171,13 @@ public enum Mutant: String, CaseIterable, Sendable {
     case predecessorForgotten = "D18-predecessor-forgotten"
     case layoutIgnoresZones = "D18-layout-ignores-zones"
 
+    // Users, tokens and the audit.
+    case replayRevivesUsers = "D16-replay-revives-users"
+    case unappliedChangeConfirmed = "D16-unapplied-change-confirmed"
+    case absentNodeNotNamed = "D16-absent-node-not-named"
+    case tokensOutliveUser = "D16-tokens-outlive-user"
+    case auditBatchRepeated = "D16-audit-batch-repeated"
+
     // Function libraries.
     case loadReplacesLibrary = "D21-load-replaces-library"
     case functionNamedTwice = "D21-function-named-twice"

@@ -212,6 +212,9 @@ package struct Scenario: Sendable {
         Scenario(name: "functions", summary: "libraries change while nodes join and fail") {
             .changingFunctions(&$0)
         },
+        Scenario(name: "users", summary: "credentials are revoked while nodes join and fail") {
+            .changingUsers(&$0)
+        },
         Scenario(name: "meetings", summary: "lone nodes meet, all at once, while others fail") {
             random in
             var plan = Plan(nodeCount: 2 + random.below(4))

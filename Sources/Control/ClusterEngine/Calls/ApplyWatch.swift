@@ -1,4 +1,4 @@
-import EmberCluster
+@_spi(Mutants) import EmberCluster
 import RaftConsensus
 
 /// Finds out which members have applied an entry. It keeps both sides of the exchange.
@@ -61,7 +61,8 @@ struct ApplyWatch: Sendable {
 
     /// Removes the requests that the published view satisfies, and forgets the late ones.
     mutating func takeSatisfied(at now: Instant) -> [Request] {
-        let published = published
+        var published = published
+        if Mutant.unappliedChangeConfirmed.isPlanted { published = LogIndex(.max) }
         defer { requests.removeAll { $0.index <= published || $0.deadline <= now } }
         return requests.filter { $0.index <= published }
     }

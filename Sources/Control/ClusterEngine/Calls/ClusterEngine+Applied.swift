@@ -1,7 +1,7 @@
 // A change of users or functions must hold on every node when its caller gets the answer. So the
 // caller's node asks each member to catch up, and names those that do not confirm it in time.
 
-import EmberCluster
+@_spi(Mutants) import EmberCluster
 import GossipProtocol
 import RaftConsensus
 import WireCodec
@@ -47,7 +47,9 @@ extension ClusterEngine {
 
     mutating func endApplyWaits(at now: Instant) {
         for wait in applyWatch.takeEnded(at: now) {
-            outbox.answer(wait.caller, .success(.lagging(wait.awaited.union(wait.absent).sorted())))
+            var lagging = wait.awaited.union(wait.absent)
+            if Mutant.absentNodeNotNamed.isPlanted { lagging = wait.awaited }
+            outbox.answer(wait.caller, .success(.lagging(lagging.sorted())))
         }
     }
 }

@@ -1,5 +1,5 @@
 package import ClusterEngine
-package import EmberCluster
+@_spi(Mutants) package import EmberCluster
 import RaftConsensus
 import SecretHashing
 import Synchronization
@@ -110,7 +110,8 @@ package final class AccessGate: Sendable {
     /// A node replays its log after a restart or a join. What was revoked must not hold again
     /// meanwhile, so it keeps what it knew, or what its disk says.
     private static func decisions(in view: ClusterView, after known: Decisions?) -> Decisions? {
-        let state = view.remembered ?? view.state
+        var state = view.remembered ?? view.state
+        if Mutant.replayRevivesUsers.isPlanted { state = view.state }
         // The Raft id of a member is the index of its admission.
         let isAdmitted =
             view.remembered != nil || view.raft.applied.rawValue >= view.raft.selfID.rawValue

@@ -50,6 +50,7 @@ extension World {
                 node.volume.keys.capacity = plan.keyDiskByteCount
                 return try SimKeyLogThread(persistence, for: keys, of: node, in: self)
             }
+            if plan.userClients > 0 { process.published.access.configure(hasClusterSecret: true) }
             if isSynchronous { attachReplicas(to: process) }
             if plan.hasMessages {
                 process.messageThread = SimMessageThread(of: node, process, in: self)

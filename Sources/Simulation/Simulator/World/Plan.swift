@@ -33,6 +33,8 @@ package struct Plan: Sendable {
     package var topologyClients = 2
     /// Clients that load and delete function libraries.
     package var functionClients = 0
+    /// Admins that grant and revoke passwords and tokens.
+    package var userClients = 0
     /// Clients that read and write keys.
     package var dataClients = 2
     /// Clients that follow `ASK`. With them, scripts open and close slots.

@@ -94,6 +94,7 @@ extension World {
         for node in nodes { node.backUp() }
         startTopologyClients()
         startFunctionClients()
+        startUserClients()
         startDataClients()
         startOpenSlotWorkload()
         startKeyJobs()

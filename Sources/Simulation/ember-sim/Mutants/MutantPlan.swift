@@ -35,6 +35,9 @@ enum MutantPlan {
         case .silentFounderIgnored, .promiseNotAwaited, .survivorsIgnored, .removedNodeReturns,
             .predecessorForgotten, .layoutIgnoresZones:
             ["founders"]
+        case .replayRevivesUsers, .unappliedChangeConfirmed, .absentNodeNotNamed,
+            .tokensOutliveUser, .auditBatchRepeated:
+            ["users"]
         case .loadReplacesLibrary, .functionNamedTwice, .snapshotLacksFunctions,
             .functionsFollowTopology:
             ["functions"]
