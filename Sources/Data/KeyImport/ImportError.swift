@@ -146,15 +146,15 @@ extension LeftOut: CustomStringConvertible {
 
     package var description: String {
         switch kind {
-            case .type(let type): "keys of type \(type.name)"
-            case .otherType(let name): "keys of type \(name)"
-            case .command(let name): "changes by the unknown command \(name)"
-            case .database(let number): "keys in database \(number)"
-            case .functions(let reason): "functions that this cluster refuses (\(reason))"
-            case .moduleData: "data of modules"
-            case .appendedBytes(let count):
-                "\(count) bytes behind its RDB data, such as the commands of an append-only file"
-            }
+        case .type(let type): "keys of type \(type.name)"
+        case .otherType(let name): "keys of type \(name)"
+        case .command(let name): "changes by the unknown command \(name)"
+        case .database(let number): "keys in database \(number)"
+        case .functions(let reason): "functions that this cluster refuses (\(reason))"
+        case .moduleData: "data of modules"
+        case .appendedBytes(let count):
+            "\(count) bytes behind its RDB data, such as the commands of an append-only file"
+        }
     }
 
     /// A sentence with the example, for admins. Empty without one.

@@ -72,7 +72,11 @@ where Element.ID: Comparable & Sendable {
             return
         }
         precondition(element.id == id, "value \(element.id) set under id \(id)")
-        if isPresent { elements[position] = element } else { elements.insert(element, at: position) }
+        if isPresent {
+            elements[position] = element
+        } else {
+            elements.insert(element, at: position)
+        }
     }
 
     private func lowerBound(of id: Element.ID) -> Int {

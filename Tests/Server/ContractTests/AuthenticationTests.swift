@@ -94,7 +94,8 @@ extension RunningAPI {
                     for token in ["admin", "operator", "viewer"] {
                         let reply = try await api.send(.get(path).with(token: token))
                         let text = "\(try reply.json())"
-                        #expect(text.contains(token == "admin" ? "secret" : "(redacted)"), "\(path)")
+                        #expect(
+                            text.contains(token == "admin" ? "secret" : "(redacted)"), "\(path)")
                         #expect(token == "admin" || !text.contains("secret"), "\(path)")
                     }
                 }

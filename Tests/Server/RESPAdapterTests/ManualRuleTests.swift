@@ -35,7 +35,8 @@ import Testing
 
     /// By the file and the name of the user.
     private static let promises: [String: Promise] = [
-        "acl.md root": Promise(allowed: handshake + ["ACL SETUSER x", "FUNCTION FLUSH"], refused: []),
+        "acl.md root": Promise(
+            allowed: handshake + ["ACL SETUSER x", "FUNCTION FLUSH"], refused: []),
         "acl.md shop": application("shop"), "emberctl.md app": application("app"),
         "openapi.json app": application("app"),
         "acl.md exporter": Promise(
@@ -92,7 +93,8 @@ import Testing
                     try await admin.expectInline("SET secret 4111-4111", begins: "+OK")
                 }
                 for line in promise.refused {
-                    #expect(try await user.askInline(line).hasPrefix("-NOPERM"), "\(recipe): \(line)")
+                    #expect(
+                        try await user.askInline(line).hasPrefix("-NOPERM"), "\(recipe): \(line)")
                 }
             }
         }

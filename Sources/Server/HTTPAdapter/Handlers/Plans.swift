@@ -3,6 +3,7 @@
 import APIDocuments
 import ClusterService
 import EmberCluster
+import KeyImport
 
 extension PlanDocument {
     init(_ change: ChangePlan) {

@@ -78,7 +78,8 @@ enum ClientControlCommands {
             return { $0.details.withLock { $0.user.hasSameBytes(as: text) } }
         case "addr": return { $0.address == text }
         case "laddr": return { $0.localAddress == text }
-        case "name" where !text.isEmpty: return { $0.details.withLock { $0.name.hasSameBytes(as: text) } }
+        case "name" where !text.isEmpty:
+            return { $0.details.withLock { $0.name.hasSameBytes(as: text) } }
         case "skipme" where request.has("yes", at: position): return { $0 !== sender }
         case "skipme" where request.has("no", at: position): return { _ in true }
         default: throw .syntax

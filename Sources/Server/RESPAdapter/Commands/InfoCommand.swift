@@ -76,7 +76,8 @@ struct InfoCommand {
         case .replication:
             info.section("Replication")
             let view = server.published.view.lastKnown
-            ReplicationPicture(view, server.service.replicas.status, isTLS: isTLS).writeInfo(to: &info)
+            ReplicationPicture(view, server.service.replicas.status, isTLS: isTLS).writeInfo(
+                to: &info)
         case .cpu: writeCPU(to: &info)
         case .modules: info.section("Modules")
         case .cluster:

@@ -9,6 +9,7 @@
 // revoked one is closed.
 
 import AccessControl
+import ClusterEngine
 import ClusterService
 import DataPath
 import EmberCluster

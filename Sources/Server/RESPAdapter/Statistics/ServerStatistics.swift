@@ -94,7 +94,7 @@ final class ServerStatistics: Sendable {
     }
 
     /// The error replies with this first word since the start.
-    func errorCount(_ code: String) -> UInt64 { errors.withLock { $0[code] ?? 0 } }
+    func errorCount(_ code: String) -> UInt64 { errors.withLock { $0.byCode[code] ?? 0 } }
 
     func totals(of keyspace: NodeKeyspace) -> RESPServerTotals {
         RESPServerTotals(
