@@ -140,7 +140,7 @@ private func counts(_ value: String?) -> [Int] {
             #expect(get.calls == 3 && get.histogram.total == 3 && get.kind == .read)
             let totals = node.server.totals
             #expect(totals.keyspace.misses == 3 && totals.keyspace.expiredKeys == 1)
-            #expect(totals.errors == ["ERR": 1])
+            #expect(totals.errors.byServerCode == ["ERR": 1])
         }
     }
 

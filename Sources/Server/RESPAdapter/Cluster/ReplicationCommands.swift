@@ -11,7 +11,8 @@ enum ReplicationCommands {
 
     static func role(_ request: Request, into reply: inout ReplyWriter) {
         let status = request.server.service.replicas.status
-        ReplicationPicture(request.view, status, isTLS: request.sender.isTLS).writeRole(
+        ReplicationPicture(request.view, status, isTLS: request.sender.isTLS)
+            .writeRole(
             into: &reply)
     }
 
