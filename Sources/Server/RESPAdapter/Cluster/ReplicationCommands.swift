@@ -13,7 +13,7 @@ enum ReplicationCommands {
         let status = request.server.service.replicas.status
         ReplicationPicture(request.view, status, isTLS: request.sender.isTLS)
             .writeRole(
-            into: &reply)
+                into: &reply)
     }
 
     /// `WAIT numreplicas timeout`: how many replicas have what was written before. A timeout of 0
