@@ -7,14 +7,8 @@ import Testing
 @Suite struct IdentityTests {
     private let twin = "\u{212A}im"
 
-    private static var fixture: ClusterFixture {
-        var fixture = ClusterFixture.alone()
-        fixture.level = .highest
-        return fixture
-    }
-
     @Test func `an equivalent name is not that of a user or a library`() async throws {
-        try await SecuredCluster.run(in: Self.fixture) { cluster, admin in
+        try await SecuredCluster.run { cluster, admin in
             try await admin.setUser("Kim", "+ping role=admin")
             let kim = try await cluster.client(of: "Kim")
             let table = cluster.nodes[0].control.published.access.table
@@ -34,7 +28,8 @@ import Testing
     }
 
     @Test func `a change to equivalent rules takes effect`() async throws {
-        try await SecuredCluster.run(in: Self.fixture) { cluster, admin in
+        try await SecuredCluster.run { cluster, admin in
+            cluster.apply(.raiseLevel(.seventh, seen: cluster.index))
             try await admin.setUser("u", "~Kim +exists")
             let user = try await cluster.client(of: "u")
             try await user.expect("EXISTS", "Kim", is: ":0\r\n")

@@ -79,9 +79,7 @@ import Testing
     @Test func `each set of rules allows and forbids what its page says`() async throws {
         let recipes = try Self.recipes()
         #expect(recipes.keys.sorted() == Self.promises.keys.sorted())
-        var fixture = SecuredCluster.lone
-        fixture.level = .highest
-        try await SecuredCluster.run(in: fixture) { cluster, admin in
+        try await SecuredCluster.run { cluster, admin in
             try await admin.expectInline("CONFIG SET slowlog-log-slower-than 0", begins: "+OK")
             for (recipe, promise) in Self.promises {
                 try await admin.setUser("u", "role=none " + #require(recipes[recipe]))
