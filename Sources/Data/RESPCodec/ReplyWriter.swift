@@ -95,6 +95,18 @@ public struct ReplyWriter: ~Copyable {
         return !hasOverflowed && total <= Self.smallByteCount || admitsLargeRemoval(total)
     }
 
+    /// The same for an array of strings of these sizes, which is still to be written.
+    package mutating func admitsRemoval(ofStrings byteCounts: some Sequence<Int>) -> Bool {
+        // More than the head and the end of a string, or the head of the array.
+        let framing = 16
+        var total = framing
+        for byteCount in byteCounts {
+            if count + total > byteLimit { hasOverflowed = true }
+            total += byteCount + framing
+        }
+        return admitsRemoval(adding: total)
+    }
+
     @inline(never)
     private mutating func admitsLargeRemoval(_ byteCount: Int) -> Bool {
         if !hasOverflowed, byteCount <= spareByteCount?() ?? .max { return true }

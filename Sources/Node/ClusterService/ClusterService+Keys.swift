@@ -26,14 +26,15 @@ extension ClusterService {
 
     /// Runs work on the store for a request; see ``SlotKeys/perform(_:)``.
     ///
+    /// - Parameter isShort: Such work does not wait behind scans and backups.
     /// - Throws: ``ClusterError/notReady(_:)`` while Redis clients get `-BUSY`. So requests do not
     ///   pile up behind a script.
     package func withKeys<Value: Sendable>(
-        _ work: @escaping @Sendable () -> Value
+        isShort: Bool = false, _ work: @escaping @Sendable () -> Value
     ) async throws(ClusterError) -> Value {
         let scripts = published.serving.scripts
         guard scripts.slow.busy(at: now(), scripts.settings) == nil else { throw .slowScript }
-        return await keys.perform(work)
+        return await isShort ? keys.read(work) : keys.perform(work)
     }
 
     /// Fills one page from as many primaries as it takes. Slots without an owner are left out.

@@ -67,6 +67,8 @@ package protocol SlotKeys: Sendable {
 
     /// Runs work on the store, on a thread that may wait for a partition.
     func perform<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value
+    /// The same for a short read, which does not wait behind scans and backups.
+    func read<Value: Sendable>(_ body: @escaping @Sendable () -> Value) async -> Value
     /// Runs a short read of the store, and waits for it. Nil if a slow script is in its way.
     func unlessStalled<Value: Sendable>(_ read: @escaping @Sendable () -> Value) -> Value?
 }
@@ -75,6 +77,11 @@ extension SlotKeys {
     /// For a store without scripts.
     package func perform<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value {
         work()
+    }
+
+    /// For a store without scripts.
+    package func read<Value: Sendable>(_ body: @escaping @Sendable () -> Value) async -> Value {
+        body()
     }
 
     /// For a store without scripts.

@@ -195,6 +195,28 @@ import Testing
         }
     }
 
+    @Test func `many channels come and go in turns, and not within a transaction`() async throws {
+        var fixture = ClusterFixture.alone()
+        let names = (0...16 << 10).map { "{a}\($0)" }
+        try await withNode(fixture) { node, client in
+            func expectConfirmations(endingWith count: Int) async throws {
+                var last = ""
+                for _ in names { last = try await client.reply() }
+                #expect(last.hasSuffix(":\(count)\r\n"))
+            }
+            _ = try await client.ask("HELLO", "3")
+            try await client.send(words: ["SSUBSCRIBE"] + names)
+            try await expectConfirmations(endingWith: names.count)
+            try await client.expect("MULTI", is: "+OK\r\n")
+            try await client.expect("SUNSUBSCRIBE", is: "+QUEUED\r\n")
+            try await client.expect("EXEC", shows: "send this command outside of MULTI")
+            fixture.slots = []
+            fixture.revision += 1
+            node.publish(fixture)
+            try await expectConfirmations(endingWith: 0)
+        }
+    }
+
     @Test func `the confirmations of long names need not fit into one reply`() async throws {
         try await withNode(configure: { $0.replyByteLimit = 1 << 20 }) { _, client in
             for number in 0..<40 {

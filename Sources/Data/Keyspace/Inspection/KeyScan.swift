@@ -208,7 +208,7 @@ extension StorePartition {
     }
 
     /// It depends on the hash seed, and does not reveal it.
-    fileprivate func fingerprint(opening: Revision) -> UInt64 {
+    func fingerprint(opening: Revision) -> UInt64 {
         withUnsafeBytes(of: opening) { own in
             withUnsafeBytes(of: ~opening) { UInt64(hash(of: own)) << 32 | UInt64(hash(of: $0)) }
         }

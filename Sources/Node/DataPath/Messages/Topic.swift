@@ -22,7 +22,9 @@ package struct Topic: Hashable, Sendable {
     }
 
     /// About the memory of one subscription, in bytes.
-    package var cost: Int { name.count + 192 }
+    package var cost: Int { Self.cost(ofNameWith: name.count) }
+
+    package static func cost(ofNameWith byteCount: Int) -> Int { byteCount + 192 }
 
     package func hash(into hasher: inout Hasher) {
         hasher.combine(kind.rawValue)

@@ -44,7 +44,7 @@ extension ControlHandlers {
         _ = try request.query("consistency")
         return .later { () async throws(Problem) in
             let count = try await result(
-                of: await service.withKeys { service.keys.keyCount(in: slot) })
+                of: await service.withKeys(isShort: true) { service.keys.keyCount(in: slot) })
             let document = SlotDocument(slot, reading.view, keyCount: count)
             return try reply(document, from: reading, taggedBy: reading.view.state.revision)
         }

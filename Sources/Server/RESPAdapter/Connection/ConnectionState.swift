@@ -91,6 +91,8 @@ struct ConnectionState: ~Copyable {
     /// The subscriptions, and the sum of their costs.
     var topics = TopicTable<Void>()
     var topicCost = 0
+    /// The names of the present request that earlier turns have subscribed or unsubscribed.
+    var takenNameCount = 0
     /// Whether ``topics`` has any.
     var isSubscribed = false
     var announcement = Announcement.done

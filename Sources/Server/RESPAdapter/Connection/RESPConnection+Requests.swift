@@ -144,6 +144,7 @@ extension RESPConnection {
     @inline(__always)
     func dispatch(_ id: CommandID, _ frame: CommandFrame) {
         guard state.pointee.access.isUnrestricted || permits(id, frame) else {
+            state.pointee.takenNameCount = 0
             return releaseWaiter()
         }
         if state.pointee.isInTransaction || state.pointee.options.asking != nil

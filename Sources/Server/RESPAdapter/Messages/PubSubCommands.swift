@@ -54,23 +54,33 @@ enum PubSubCommands {
 
     private static func subscribe(_ kind: Topic.Kind) -> ServerCommand.Handler {
         .client { request, client, reply throws(CommandError) in
-            if kind == .shardChannel {
-                guard !client.isInExec else {
-                    throw .line("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client")
-                }
-                guard admitsSlot(of: request, client, into: &reply) else { return }
+            guard kind != .shardChannel || !client.isInExec else {
+                throw .line("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client")
             }
-            try client.subscriber.subscribe(to: topics(kind, of: request), into: &reply)
+            try client.subscriber.takeNames(of: request) { positions throws(CommandError) in
+                guard kind != .shardChannel || admitsSlot(of: request, client, into: &reply) else {
+                    return false
+                }
+                let topics = try topics(kind, at: positions, of: request)
+                try client.subscriber.subscribe(to: topics, into: &reply)
+                return true
+            }
         }
     }
 
     private static func unsubscribe(_ kind: Topic.Kind) -> ServerCommand.Handler {
         .client { request, client, reply throws(CommandError) in
             guard request.count > 1 else {
-                return client.subscriber.unsubscribe(fromAll: kind, into: &reply)
+                return try client.subscriber.unsubscribe(fromAll: kind, into: &reply)
             }
-            if kind == .shardChannel, !admitsSlot(of: request, client, into: &reply) { return }
-            try client.subscriber.unsubscribe(from: topics(kind, of: request), into: &reply)
+            try client.subscriber.takeNames(of: request) { positions throws(CommandError) in
+                guard kind != .shardChannel || admitsSlot(of: request, client, into: &reply) else {
+                    return false
+                }
+                let topics = try topics(kind, at: positions, of: request)
+                client.subscriber.unsubscribe(from: topics, into: &reply)
+                return true
+            }
         }
     }
 
@@ -117,19 +127,24 @@ enum PubSubCommands {
 
     // MARK: Arguments
 
+    /// The first turn checks all names, so that a request which is too large changes nothing.
     private static func topics(
-        _ kind: Topic.Kind, of request: Request
+        _ kind: Topic.Kind, at positions: Range<Int>, of request: Request
     ) throws(CommandError) -> [Topic] {
-        var (topics, cost) = ([Topic](), 0)
+        if positions.lowerBound == 1 { try checkNames(of: request) }
+        return positions.map { Topic(kind, request.frame[$0]) }
+    }
+
+    private static func checkNames(of request: Request) throws(CommandError) {
+        var cost = 0
         for position in 1..<request.count {
-            guard request.frame[position].count <= Topic.nameByteLimit else {
+            let byteCount = request.frame[position].count
+            guard byteCount <= Topic.nameByteLimit else {
                 throw .line("ERR a channel or pattern has at most \(Topic.nameByteLimit) bytes")
             }
-            topics.append(Topic(kind, request.frame[position]))
-            cost += topics[position - 1].cost
+            cost += Topic.cost(ofNameWith: byteCount)
             guard cost <= Subscriber.costLimit else { throw Subscriber.limitError }
         }
-        return topics
     }
 
     /// Whether this node has the slot of the request's channels. If not, the error is written, or

@@ -26,6 +26,8 @@ final class PushQueue: @unchecked Sendable {
     private var nextRound = Instant.zero
     /// The number of the topology at the last check of the sharded channels.
     private var checkedTopology: UInt64 = 0
+    /// Subscriptions whose slots have left, and that have not ended yet.
+    private var moved: [(client: UInt64, channels: ArraySlice<Topic>)] = []
 
     init(_ limits: PushLimits, on eventLoop: any EventLoop, executor: EventLoopExecutor) {
         (self.limits, self.eventLoop, self.executor) = (limits, eventLoop, executor)
@@ -59,9 +61,28 @@ final class PushQueue: @unchecked Sendable {
     func dropMovedChannels(_ gate: ServingGate) {
         guard gate.routing.owned.number != checkedTopology else { return }
         checkedTopology = gate.routing.owned.number
-        for connection in connections.values where connection.state.pointee.isSubscribed {
-            Subscriber(connection).dropMovedChannels(gate)
+        let isDropping = !moved.isEmpty
+        // What is left from an earlier topology is found again, unless its slot is back.
+        moved = connections.compactMap { id, connection in
+            guard connection.state.pointee.isSubscribed else { return nil }
+            let channels = Subscriber(connection).movedChannels(gate)
+            return channels.isEmpty ? nil : (id, channels[...])
         }
+        if !isDropping { dropSomeChannels() }
+    }
+
+    private func dropSomeChannels() {
+        var room = Subscriber.removalsPerTurn
+        while room > 0, let (id, channels) = moved.popLast() {
+            if let connection = connections[id] {
+                Subscriber(connection).drop(channels.prefix(room))
+            }
+            if channels.count > room { moved.append((id, channels.dropFirst(room))) }
+            room -= channels.count
+        }
+        guard !moved.isEmpty else { return }
+        // A task that is due at once would run before the sockets are read.
+        eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(1)) { self.dropSomeChannels() }
     }
 
     private func writeWhenDue() {

@@ -17,7 +17,12 @@ struct Subscriber {
 
     /// Subscriptions of one kind that end before other clients have their turn. They take some
     /// milliseconds, and a client may have 650,000.
-    private static let removalsPerTurn = 1_024
+    static let removalsPerTurn = 1_024
+    /// The same for the names of one request. It is parsed again in each turn, so these are more.
+    static let namesPerTurn = 16 << 10
+    private static let transactionError = CommandError.line(
+        "ERR more than \(namesPerTurn) subscriptions would change; send this command outside of MULTI"
+    )
 
     private let connection: RESPConnection
     private var state: UnsafeMutablePointer<ConnectionState> { connection.state }
@@ -27,6 +32,26 @@ struct Subscriber {
     init(_ connection: RESPConnection) { self.connection = connection }
 
     // MARK: Commands
+
+    /// Takes the names of a request in turns, so that other clients are served in between.
+    ///
+    /// - Parameter step: Gets the positions of this turn. It returns false if the request is
+    ///   refused, or waits.
+    func takeNames(
+        of request: Request, by step: (Range<Int>) throws(CommandError) -> Bool
+    ) throws(CommandError) {
+        let done = exchange(&state.pointee.takenNameCount, with: 0)
+        let positions = (1 + done..<request.count).prefix(Self.namesPerTurn)
+        let isLast = positions.upperBound == request.count
+        guard isLast || !state.pointee.isInExec else { throw Self.transactionError }
+        guard try step(positions) else {
+            if state.pointee.isPostponed { state.pointee.takenNameCount = done }
+            return
+        }
+        guard !isLast else { return }
+        state.pointee.takenNameCount = done + positions.count
+        continueInNextTurn()
+    }
 
     /// The topics have one kind. The confirmations leave when the other nodes know them.
     func subscribe(to topics: [Topic], into reply: inout ReplyWriter) throws(CommandError) {
@@ -59,7 +84,9 @@ struct Subscriber {
         connection.keepAsPushes(reply)
     }
 
-    func unsubscribe(fromAll kind: Topic.Kind, into reply: inout ReplyWriter) {
+    func unsubscribe(fromAll kind: Topic.Kind, into reply: inout ReplyWriter) throws(CommandError) {
+        guard !state.pointee.isInExec || state.pointee.topics.count(of: kind) <= Self.namesPerTurn
+        else { throw Self.transactionError }
         let topics = state.pointee.isInExec ? topics(of: kind) : topicsOfTurn(kind)
         if topics.isEmpty { confirm(nil, kind, isSubscription: false, into: &reply) }
         unsubscribe(from: topics, into: &reply)
@@ -85,18 +112,20 @@ struct Subscriber {
 
     // MARK: Changes of the cluster
 
-    /// Ends the subscriptions to channels whose slot has left this node's shard, and notifies the
-    /// client. Call it only between two batches.
-    func dropMovedChannels(_ gate: ServingGate) {
-        let moved = topics(of: .shardChannel).filter { !gate.hasChannels(of: keySlot($0.name)) }
-        guard !moved.isEmpty else { return }
+    /// The subscriptions to channels whose slot has left this node's shard.
+    func movedChannels(_ gate: ServingGate) -> [Topic] {
+        topics(of: .shardChannel).filter { !gate.hasChannels(of: keySlot($0.name)) }
+    }
+
+    /// Ends such subscriptions, and notifies the client. Call it only between two batches.
+    func drop(_ moved: some Sequence<Topic>) {
         var notices = ReplyWriter(version: state.pointee.options.version)
-        for topic in moved {
+        for topic in moved where state.pointee.topics[topic] != nil {
             remove(topic)
             confirm(topic.name, .shardChannel, isSubscription: false, into: &notices)
         }
         publishCounts()
-        pushes.append(notices.bytes)
+        if !notices.isEmpty { pushes.append(notices.bytes) }
     }
 
     /// Whether the rules allow the commands that would make all these subscriptions.

@@ -46,6 +46,12 @@ package struct KeyspaceSlotKeys: SlotKeys {
         }
     }
 
+    package func read<Value: Sendable>(_ body: @escaping @Sendable () -> Value) async -> Value {
+        await withCheckedContinuation { continuation in
+            reads.async { continuation.resume(returning: body()) }
+        }
+    }
+
     /// A script can begin at any moment, so the caller never locks a partition by itself.
     package func unlessStalled<Value: Sendable>(_ read: @escaping @Sendable () -> Value) -> Value? {
         let scripts = published.serving.scripts.slow

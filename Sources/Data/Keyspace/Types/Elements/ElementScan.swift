@@ -1,5 +1,13 @@
-// `HSCAN`, `SSCAN` and `ZSCAN` share this code.
+// `HSCAN`, `SSCAN` and `ZSCAN` share this code. Their cursor has two parts:
+//
+//      bits 0-31   position in the table of the elements
+//      bits 32-52  fingerprint of the hash seed, so that Lua and JavaScript keep all bits
+//
+// Each process orders the elements by a seed of its own. So after a move or a failover the new
+// primary begins the value again. A replica does not, or a client that reads from several nodes in
+// turn would never reach the end.
 
+import EmberCluster
 import RESPCodec
 
 /// Decides which elements one request returns, and counts them.
@@ -31,11 +39,14 @@ extension StorePartition {
         step: (Entry, _ cursor: UInt64, inout ElementScan, inout ReplyWriter) -> UInt64
     ) {
         // As in Redis, a missing key is answered before the options are read.
-        guard var cursor = ScanOptions.cursor(call.arguments[2], into: &reply),
+        guard let given = ScanOptions.cursor(call.arguments[2], into: &reply),
             let place = find(call, 1, as: type, into: &reply)
         else { return }
         guard let entry = place.entry else { return reply.raw("*2\r\n$1\r\n0\r\n*0\r\n") }
         guard let options = ScanOptions(call.arguments, over: type, into: &reply) else { return }
+        let own = fingerprint(opening: 0) >> 43
+        let keepsPosition = given >> 32 == own || role == .replica && given != 0
+        var cursor = keepsPosition ? given & 0xFFFF_FFFF : 0
         var scan = ElementScan(options: options)
         var budget = ScanBudget(keys: options.count)
         let mark = reply.count
@@ -44,6 +55,7 @@ extension StorePartition {
             cursor = step(entry, cursor, &scan, &reply)
             budget.spend(keys: scan.seen)
         } while cursor != 0 && !budget.isSpent
+        if cursor != 0 { cursor |= (keepsPosition ? given >> 32 : own) << 32 }
         scan.options.finishReply(
             since: mark, cursor: cursor, count: scan.admitted * (scan.includesValues ? 2 : 1),
             into: &reply)

@@ -93,19 +93,13 @@ extension StorePartition {
         propagate(change, ofFields: changed, call)
     }
 
-    /// Whether the reply can take the values of the fields. It is composed as a trial.
+    /// Whether the reply can take the values of the fields.
     private func admitsRemoval(
         _ request: FieldRequest, of hash: Entry?, _ call: KeyspaceCall,
         into reply: inout ReplyWriter
     ) -> Bool {
-        let mark = reply.count
-        defer { reply.truncate(to: mark) }
-        reply.array(request.count)
-        for position in request.names {
-            let field = namedField(of: hash, call, at: position)
-            if let field { reply.bulk(field.value) } else { reply.null() }
-        }
-        return reply.admitsRemoval()
+        let sizes = request.names.map { namedField(of: hash, call, at: $0)?.value.count ?? 0 }
+        return reply.admitsRemoval(ofStrings: sizes)
     }
 
     private mutating func changeExpiry(
