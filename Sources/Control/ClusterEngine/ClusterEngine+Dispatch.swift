@@ -88,7 +88,7 @@ extension ClusterEngine {
         case .lease(let lease): leaseAsked(lease, as: id, by: peer, at: now)
         case .join(let admission, _):
             // It is in already: its first request was answered, but the answer got lost.
-            self.request(.admission(admission.by(peer, at: state)), for: origin, at: now)
+            self.request(.admission(admission.by(peer)), for: origin, at: now)
         case .standing: standingAsked(as: id, by: peer, at: now)
         case .topology(let request): topologyAsked(request, id: id, by: peer, at: now)
         case .findClone, .formation: break

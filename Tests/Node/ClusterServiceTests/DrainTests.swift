@@ -150,8 +150,7 @@ import Testing
     }
 
     @Test func `the last shard keeps its slots`() async throws {
-        var draft = ViewDraft.one
-        let control = ScriptedControl(draft)
+        let control = ScriptedControl(.one)
         await #expect {
             try await drain(1, control)
         } throws: { error in

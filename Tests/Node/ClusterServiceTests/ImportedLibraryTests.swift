@@ -8,8 +8,7 @@ import Testing
     private let service: ClusterService
 
     init() {
-        var draft = ViewDraft.halfAssigned
-        service = ClusterService(ScriptedControl(draft))
+        service = ClusterService(ScriptedControl(.halfAssigned))
     }
 
     private var functions: [String] {

@@ -10,8 +10,7 @@ import Testing
     private let move = MigrationRequest(.move(slots(0, 9), from: nil, to: shard(2)))
 
     init() {
-        var draft = ViewDraft.three
-        control = ScriptedControl(draft)
+        control = ScriptedControl(.three)
         service = ClusterService(control)
     }
 

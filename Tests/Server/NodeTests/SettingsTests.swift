@@ -163,7 +163,7 @@ import Testing
 
     @Test func `a mistyped option gets a guess, and a limit of memory may have a unit`() {
         func problems(_ arguments: String...) -> [String] {
-            SettingSources(arguments: ["--data-dir", "/tmp/d"] + arguments, environment: [:])
+            SettingSources(arguments: ["--data-dir", "/tmp/d"] + arguments, environment: [])
                 .problems
         }
         #expect(

@@ -348,8 +348,7 @@ import Testing
     }
 
     @Test func `FCALL follows the libraries of the cluster`() async throws {
-        var fixture = ClusterFixture.alone()
-        try await SecuredCluster.run(in: fixture) { cluster, client in
+        try await SecuredCluster.run { cluster, client in
             for step in [1, 10] {
                 let code = """
                     #!lua name=counters

@@ -163,7 +163,8 @@ extension ClusterEngine {
             return calls.postpone(id, by: .milliseconds(50), because: refusal, at: now)
         }
         // The first entry sets the level.
-        let level = if case .found(_, _, let level) = command.action { level } else { knownLevel }
+        var level = knownLevel
+        if case .found(_, _, let first, _) = command.action { level = first }
         let entry = command.dated(level >= .seventh ? clock.wallTime(at: now) : nil)
         do {
             let position = try raft.propose(entry, byteCount: entry.wireBytes.count)

@@ -5,7 +5,7 @@
 // every member a question that all versions answer, and reads the level from the stream of each
 // answer.
 
-package import EmberCluster
+import EmberCluster
 import RaftConsensus
 import WireCodec
 

@@ -123,10 +123,17 @@ extension Problem {
     /// Only this node has the answer.
     ///
     /// - Parameter trouble: A clause about the node, without its subject.
-    init(needing node: NodeID, _ trouble: String) {
+    init(needing node: NodeID, _ trouble: String, blocker: BlockerCode = .nodeUnreachable) {
         self.init(.nodeUnreachable, "Only node \(node) has the answer, and it \(trouble).")
-        block(.nodeUnreachable, "node:\(node)", "it \(trouble)")
+        block(blocker, "node:\(node)", "it \(trouble)")
         retryAfter = .seconds(1)
+    }
+
+    fileprivate init(needingNewer node: NodeID) {
+        self.init(
+            needing: node,
+            "runs an older release that cannot send it over the bus; repeat this after its upgrade",
+            blocker: .olderRelease)
     }
 }
 

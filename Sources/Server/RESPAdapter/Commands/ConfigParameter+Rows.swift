@@ -1,5 +1,7 @@
 // The kinds of rows in the table of `ConfigParameter`, with Redis' reasons for a bad value.
 
+import EmberCluster
+
 /// Why a parameter does not take a value.
 struct ParameterError: Error {
     let reason: String

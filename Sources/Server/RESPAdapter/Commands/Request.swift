@@ -4,6 +4,7 @@ import EmberCluster
 import Keyspace
 import RESPCodec
 import Synchronization
+import Synchronization
 
 /// What every handler gets: the arguments, the server, and who has sent them. It gives no access to
 /// the connection. The arguments are valid only during the call of the handler.

@@ -169,8 +169,8 @@ struct OperationCommand: ParsableCommand {
 
         func run() throws {
             let updated = try steering.apply(options.client(), options.output) {
-                if let rate = keysPerSecond {
-                    let body = KeyOperationChangeDocument(keys_per_second: rate.count)
+                if let rate = keysPerSecond?.count {
+                    let body = KeyOperationChangeDocument(keys_per_second: rate)
                     let limit = rate == 0 ? "no limit" : "at most \(Format.count(rate)) keys/s"
                     return (
                         try APIRequest("PATCH", "/v1/key_operations/\($0.id)", json: body),
