@@ -24,7 +24,7 @@ extension World {
                 on: node.volume, at: node.place, knowing: node.highestLevel, using: &node.random)
             let opened = try NodeStore.openLog(
                 on: node.volume, generation: stored.identity.generation)
-            let plan = plan.drawn(forProcessOf: node, at: stored.level)
+            let plan = plan.drawn(forProcessOf: node, at: stored.level ?? .oldest)
             var settings = plan.settings
             settings.featureLevels.removeAll { $0 > node.highestLevel }
             settings.zone = zone(of: node)
