@@ -118,6 +118,8 @@ extension MemoryShortage: CustomStringConvertible {
             switch outcome {
             case .refuses: "it would refuse keys, and the writes of clients"
             case .mayRefuse: "unless keys of the same name make room, it refuses writes"
+            case .evictsImported where policy.hasPrefix("volatile"):
+                "with \(policy) it would evict some of these keys, or refuse some without expiry"
             case .evictsImported: "with \(policy) it would evict some of these keys"
             case .evictsOthers: "with \(policy) it could evict keys that it has now"
             }

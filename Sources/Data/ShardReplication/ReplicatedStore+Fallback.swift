@@ -120,10 +120,12 @@ extension ReplicatedStore {
     ) throws(LinkEnd) {
         let writes = units.withUnsafeBytes(DivergedWrites.init)
         guard !writes.text.isEmpty else { return }
-        var commands = keyspace.commands(creatingKeysOf: writes, byteLimit: Self.divergedByteLimit)
-        let total = min(byteCount, 1 << 62) + UInt64(commands.count + writes.text.count)
-        if !disk.hasRoom(for: Int(clamping: total)) { commands = [] }
-        guard disk.setAside(writes: writes.text, commands: commands, as: number) else {
+        let keys = keyspace.commands(creatingKeysOf: writes, byteLimit: Self.divergedByteLimit)
+        let total = min(byteCount, 1 << 62) + UInt64(keys.commands.count + writes.text.count)
+        let fits = disk.hasRoom(for: Int(clamping: total))
+        var text = writes.text
+        if !fits || !keys.hasAll { text += "# Some keys were too large to be set aside.\n".utf8 }
+        guard disk.setAside(writes: text, commands: fits ? keys.commands : [], as: number) else {
             throw .noRoom(for: byteCount)
         }
     }

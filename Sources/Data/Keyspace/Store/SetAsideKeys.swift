@@ -135,20 +135,27 @@ extension EmbeddedKeyspace {
     ///
     /// - Parameter byteLimit: A key is left out if it would take the sum beyond this. One short
     ///   write may touch a value of gigabytes.
-    package func commands(creatingKeysOf writes: DivergedWrites, byteLimit: Int) -> [UInt8] {
+    /// - Returns: Also whether no key was left out.
+    package func commands(
+        creatingKeysOf writes: DivergedWrites, byteLimit: Int
+    ) -> (commands: [UInt8], hasAll: Bool) {
         var keys = SetAsideKeys()
+        var hasAll = true
         for name in writes.keys {
             let slot = keySlot(name)
             withPartition(of: slot) { partition in
                 let table = partition.contents.tables[layout.place(of: slot)]
                 let found = name.withUnsafeBytes { table.find($0, hash: partition.hash(of: $0)) }
-                guard let entry = found?.entry, entry.byteCount <= byteLimit - keys.byteCount
-                else { return }
+                guard let entry = found?.entry else { return }
+                guard entry.byteCount <= byteLimit - keys.byteCount else {
+                    hasAll = false
+                    return
+                }
                 keys.add(entry, expiry: partition.contents.expiries.when(entry))
             }
         }
         var commands: [UInt8] = []
         keys.write(to: &commands)
-        return commands
+        return (commands, hasAll)
     }
 }
