@@ -1,5 +1,6 @@
 import EmberCluster
 import Keyspace
+import RESPCodec
 import Testing
 
 /// What a store keeps for a reader of a slot has a bound, also while that reader does nothing.
@@ -52,6 +53,37 @@ import Testing
         }
         #expect(replica.keyspace.keyCount(in: slot) == 51)
         #expect(replica.keyspace.digest(of: slot).digest == store.keyspace.digest(of: slot).digest)
+    }
+
+    @Test func `a base gets more room each time, so it ends under steady writes`() {
+        let store = makeStore()
+        store.keyspace.setUsualCatchUp(byteCount: 1_000)
+        var cursor = SlotCursor()
+        for _ in 0..<2_000 where !cursor.isAtEnd {
+            store.keyspace.copyKeys(of: slot, from: &cursor, byteLimit: 1) { _ in }
+            _ = store.send("SET", "{t}hot", String(value.prefix(2_000)))
+        }
+        #expect(cursor.isAtEnd)
+    }
+
+    @Test(arguments: [true, false])
+    func `the writes of a script end a copy only if they stay`(isUndone: Bool) {
+        let store = makeStore()
+        store.keyspace.setUsualCatchUp(byteCount: 1_000)
+        var (cursor, part) = (SlotCursor(), [UInt8]())
+        _ = store.keyspace.copyKeys(of: slot, from: &cursor, byteLimit: 1, into: &part)
+        let unit = ScriptUnit(store.keyspace.partitions)
+        let now = store.now
+        var reply = ReplyWriter(capacity: 256)
+        unit.hold(.slot(slot))
+        withCommandFrame(["SET", "{t}hot", value].map { Array($0.utf8) }) { frame in
+            guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return }
+            unit.execute(KeyspaceCall(id, frame, slot: slot, now: now), into: &reply)
+        }
+        isUndone ? unit.undo() : unit.commit()
+        unit.release()
+        _ = store.keyspace.copyKeys(of: slot, from: &cursor, byteLimit: 1, into: &part)
+        #expect((cursor.outrunByteCount == nil) == isUndone)
     }
 
     @Test func `keys that come and go leave nothing in a snapshot`() {

@@ -10,7 +10,7 @@ struct CatchUpLimits {
     /// Beyond this, no rate limit delays the copy.
     let urgent: Int
     /// Beyond this, the copy is given up. A new one is then smaller than the effects.
-    let outrun: Int
+    fileprivate(set) var outrun: Int
 
     /// - Parameters:
     ///   - usual: See ``usualByteCount``.
@@ -25,11 +25,17 @@ struct CatchUpLimits {
 
 extension StorePartition {
     /// The limits for a copy that begins now.
-    func catchUpLimits(of slot: HashSlot) -> CatchUpLimits {
-        CatchUpLimits(
+    ///
+    /// - Parameter restartsOfBase: Nil unless the copy is a base of the key log. A base must end,
+    ///   and each attempt stays on the disk. So it gets twice the room with each one.
+    func catchUpLimits(of slot: HashSlot, restartsOfBase: Int?) -> CatchUpLimits {
+        var limits = CatchUpLimits(
             usual: usualCatchUpByteCount,
             slotByteCount: contents.tables[layout.place(of: slot)].byteCount,
-            memoryLimit: memory.limitOfStore, evicts: clock.eviction.policy.evicts)
+            memoryLimit: memory.limitOfStore,
+            evicts: clock.eviction.policy.evicts && restartsOfBase == nil)
+        limits.outrun <<= min(restartsOfBase ?? 0, 16)
+        return limits
     }
 }
 

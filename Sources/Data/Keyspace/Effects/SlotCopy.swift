@@ -17,6 +17,9 @@ package struct SlotCursor: Sendable {
     fileprivate var snapshot: SlotSnapshot?
     /// Whether the receiver may have a part of the slot.
     fileprivate var hasBegun = false
+    fileprivate var isOfBase = false
+    /// How often the slot has begun again.
+    fileprivate var restartCount = 0
     package fileprivate(set) var isAtEnd = false
     /// Set, and no part is made, if too many effects have waited for a copy without generations.
     /// Its receiver must drop the slot. A copy with generations begins the slot again by itself.
@@ -85,14 +88,15 @@ extension EmbeddedKeyspace {
         }
     }
 
-    /// Like the other `copyKeys`, with generations. `deliver` gets the units, if there are any,
-    /// before anybody can change the keys: so the place in the stream is right.
+    /// Like the other `copyKeys`, for a base of the key log. `deliver` gets the units, if there are
+    /// any, before anybody can change the keys: so the place in the stream is right.
     package func copyKeys(
         of slot: HashSlot, from cursor: inout SlotCursor, byteLimit: Int,
         deliver: (UnsafeRawBufferPointer) -> Void
     ) {
         withPartition(of: slot) { partition in
             var stream: [UInt8] = []
+            cursor.isOfBase = true
             partition.copy(slot, &cursor, byteLimit, withGeneration: true, into: &stream)
             if !stream.isEmpty { stream.withUnsafeBytes { deliver($0) } }
         }
@@ -116,10 +120,13 @@ extension StorePartition {
         }
         if cursor.snapshot?.state != .running {
             if withGeneration { copyGeneration(of: slot, isDue: cursor.hasBegun, into: &stream) }
+            if cursor.snapshot != nil { cursor.restartCount += 1 }
             (cursor.snapshot, cursor.hasBegun) = (nil, false)
             guard keyCount(in: slot) > 0 else { return cursor.isAtEnd = true }
             cursor.snapshot = snapshot(of: slot, as: .commands, byteLimit: byteLimit)
-            cursor.snapshot?.catchUp = CatchUp(limits: catchUpLimits(of: slot))
+            let limits = catchUpLimits(
+                of: slot, restartsOfBase: cursor.isOfBase ? cursor.restartCount : nil)
+            cursor.snapshot?.catchUp = CatchUp(limits: limits)
         }
         guard let snapshot = cursor.snapshot else { return }
         let pieces = nextPieces(of: snapshot)
@@ -173,9 +180,14 @@ extension StorePartition {
                 $0 += parts.0
                 $0 += parts.1
             }
-            if let byteCount = snapshot.catchUp?.byteCount, snapshot.catchUp?.isOutrun == true {
-                end(snapshot, as: .outrun(byteCount: byteCount))
-            }
+        }
+        // Effects that may still be undone are judged at the end of their unit.
+        if undoLog == nil { endOutrunCopies() }
+    }
+
+    mutating func endOutrunCopies() {
+        for snapshot in snapshots where snapshot.catchUp?.isOutrun == true {
+            end(snapshot, as: .outrun(byteCount: snapshot.catchUp?.byteCount ?? 0))
         }
     }
 }

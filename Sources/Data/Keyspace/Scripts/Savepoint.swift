@@ -102,6 +102,7 @@ package final class Savepoint {
         if !copyMarks.isEmpty { copyMarks = [] }
         unit.forEachPartitionInScope { partition in
             partition.undoLog = nil
+            if partition.savesKeys { partition.endOutrunCopies() }
             partition.watches.endJournal(undoing: undoing)
             partition.contents.pins.removeUndoPins()
             log.removeAll(freeing: partition.lazyFree)
