@@ -49,12 +49,9 @@ final class TopologyChecker: Checker {
 extension ClusterState {
     /// Of nodes, shards and slots alone: what ``revision`` counts the changes of.
     var topologyHash: UInt64 {
-        var hash = TraceHash()
-        hash.add(
-            ClusterState(
-                id: id, revision: revision, nodes: Array(nodes), shards: Array(shards),
-                slots: slots, quarantine: [], tombstones: [], jobs: [], seal: nil
-            ).wireBytes)
-        return hash.value
+        ClusterState(
+            id: id, revision: revision, nodes: Array(nodes), shards: Array(shards), slots: slots,
+            quarantine: [], tombstones: [], jobs: [], seal: nil
+        ).topologyHash64
     }
 }
