@@ -147,7 +147,7 @@ extension ClusterEngine {
         topologyHint = TopologyHint(revision: state.revision, hash: state.topologyHash64)
         gossip.setTopologyHint(topologyHint, at: now)
         addresses.list(state.nodes)
-        timings.keep(state.nodes)
+        timings.keep(state.nodes, at: now)
         endDecidedPause(at: now)
         outbox.invalidateView()
         clock.wake(at: now)

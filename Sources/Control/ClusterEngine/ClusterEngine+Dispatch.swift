@@ -29,7 +29,7 @@ extension ClusterEngine {
         followAddress(of: peer, at: now)
         acquaint(with: peer, at: now)
         if message.isOfMember, isOutdated(peer) || hasDied(peer) { return }
-        noteTiming(of: peer)
+        noteTiming(of: peer, at: now)
         switch message {
         case .hello: break
         case .raft(let from, let to, let body):

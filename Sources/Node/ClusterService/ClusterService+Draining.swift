@@ -85,11 +85,14 @@ extension ClusterView {
         let moves = state.balancingPlan(excluding: [shard.id], leaving: untouched)
             .moves.filter { $0.source == shard.id }
         guard !moves.isEmpty else {
+            let advice =
+                state.provisionalShards.isEmpty
+                ? "add a node first" : "wait until the new nodes have their roles"
             throw .blocked([
                 Blocker(
                     code: .lastNode, subject: "node:\(id)",
                     message: preview.isPrimaryPresent
-                        ? "no replica and no other shard can take over; add a node first"
+                        ? "no replica and no other shard can take over; \(advice)"
                         : "the node does not answer, and its keys are nowhere else; if it is gone "
                             + "for good, take its slots away with DELETE /v1/slots/assignments")
             ])

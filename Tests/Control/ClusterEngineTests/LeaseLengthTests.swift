@@ -111,6 +111,15 @@ import WireCodec
         expectFailover(in: cluster, within: .seconds(13))
     }
 
+    @Test func `a length that was corrected is not waited for any more`() throws {
+        let cluster = try replicated(longAt: [0], isOld: true)
+        lead(1, in: cluster)
+        cluster.ownSettings = { _, _ in }
+        cluster.restart(0)
+        cluster.run(for: .seconds(12))
+        expectFailover(in: cluster, within: .seconds(4))
+    }
+
     @Test func `the founder's length is the cluster's, and a slow election is reported`() {
         let cluster = VirtualCluster(nodes: 2, seed: 2) { node, settings in
             settings.leaseLength = .seconds(node == 0 ? 2 : 3)

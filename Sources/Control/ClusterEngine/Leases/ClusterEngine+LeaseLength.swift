@@ -17,7 +17,7 @@ extension ClusterEngine {
     /// The longest lease that this node grants or holds now.
     package var leaseLength: Duration {
         if Mutant.ownLeaseLengthCounts.isPlanted { return settings.leaseLength }
-        return state.settings.leaseLength ?? timings.shortestLease
+        return state.settings.leaseLength ?? timings.leaseLengths.lowerBound
     }
 
     /// The leader counts as missing after this time without a word of it.
@@ -26,30 +26,33 @@ extension ClusterEngine {
     /// How long the lease may last that the peer gets for its request.
     ///
     /// - Parameter peer: Nil for this node.
-    func leaseLength(for peer: PeerIdentity?) -> Duration {
+    func leaseLength(for peer: PeerIdentity?, at now: Instant) -> Duration {
         // An older binary counts by a length that nobody else knows.
         guard let peer, peer.timing == nil, state.settings.leaseLength == nil else {
             return leaseLength
         }
-        return timings.longestLease
+        return timings.longestLease(at: now)
     }
 
     /// The longest lease that a former leader may have granted.
     ///
     /// - Parameter entries: Those of the log that are not applied. This leader will commit them.
-    func inheritedLeaseLength(after entries: some Sequence<RaftEntry<ClusterCommand>>) -> Duration {
+    func inheritedLeaseLength(
+        after entries: some Sequence<RaftEntry<ClusterCommand>>, at now: Instant
+    ) -> Duration {
         if Mutant.ownLeaseLengthCounts.isPlanted { return settings.leaseLength }
         var decided = state
         decided.apply(entries)
         if Mutant.formerLeaseForgotten.isPlanted { decided.settings.formerLease = nil }
-        return decided.settings.longestLease ?? timings.longestLease
+        return decided.settings.longestLease ?? timings.longestLease(at: now)
     }
 
     /// A member has spoken, and its stream has said its settings.
-    mutating func noteTiming(of peer: PeerIdentity) {
+    mutating func noteTiming(of peer: PeerIdentity, at now: Instant) {
         if Mutant.peerLeaseLengthIgnored.isPlanted { return }
-        timings.heard(peer, among: state.nodes)
-        if levels.recorded ?? .oldest < .seventh { granter.inherit(timings.longestLease) }
+        timings.heard(peer, among: state.nodes, at: now)
+        guard raft.isLeader, levels.recorded ?? .oldest < .seventh else { return }
+        granter.inherit(timings.longestLease(at: now))
     }
 
     /// Takes the former length out of the log when its leases have ended.

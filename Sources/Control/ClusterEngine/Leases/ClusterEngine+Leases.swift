@@ -109,7 +109,7 @@ extension ClusterEngine {
             key.shard == lease.shard, state.shards[key.shard]?.epoch == lease.epoch
         else { return keepIfEarly(lease, as: id, by: peer) }
         let request = LeaseGranter.Request(
-            id: id, key: key, lease: lease, peer: peer, length: leaseLength(for: peer))
+            id: id, key: key, lease: lease, peer: peer, length: leaseLength(for: peer, at: now))
         guard isUpToDate(request) else { return refuse(request, at: now) }
         guard isNamed(request) else {
             if isEarly(lease) { return keepIfEarly(lease, as: id, by: peer) }
@@ -204,7 +204,7 @@ extension ClusterEngine {
     mutating func beganToGrant(at now: Instant) {
         granter = LeaseGranter(settings: settings, leadsSince: now)
         let entries = raft.entries(from: applied.next, through: raft.lastIndex)
-        granter.inherit(inheritedLeaseLength(after: entries))
+        granter.inherit(inheritedLeaseLength(after: entries, at: now))
         for entry in entries {
             if case .command(let command) = entry.payload { appended(command, at: entry.index) }
         }

@@ -7,25 +7,26 @@ import EmberCluster
 extension FindingRules {
     static let timingCodes: [Finding.Code] = [.leaseMismatch, .leaseTooShort]
 
+    /// One finding names all nodes, because one change can put them all in conflict.
     func timingConflicts(_ code: Finding.Code) -> [Finding] {
-        (answers ?? []).compactMap { answer in
-            guard let failure = answer.report.failures.first(where: { $0.check == code.rawValue })
-            else { return nil }
-            let subject = "node:\(answer.node)"
-            let evidence = "\(name(answer.node)): \(failure.message)"
-            guard code == .leaseMismatch else {
-                return Finding(
-                    code, of: subject, evidence,
-                    remedy:
-                        "raise lease_ms, or restart the node with a lower --election-timeout-ms",
-                    [.shell("emberctl config set lease_ms=MILLISECONDS")])
-            }
-            return Finding(
-                code, of: subject, evidence,
-                remedy: "raise the feature level to \(FeatureLevel.seventh.number), which gives "
-                    + "all nodes one length; until then, give them the same --lease-ms",
-                [.request(method: "GET", path: "/v1/cluster/feature_level")])
+        let conflicts = (answers ?? []).sorted { $0.node < $1.node }.compactMap { answer in
+            answer.report.failures.first { $0.check == code.rawValue }
+                .map { (node: answer.node, message: $0.message) }
         }
+        guard let first = conflicts.first else { return [] }
+        var evidence = "\(name(first.node)): \(first.message)"
+        let others = conflicts.dropFirst().map(\.node)
+        if !others.isEmpty { evidence += "; likewise \(names(others))" }
+        guard code == .leaseMismatch else {
+            let remedy = "raise lease_ms, or restart these nodes with a lower --election-timeout-ms"
+            let raise = Finding.Command.shell("emberctl config set lease_ms=MILLISECONDS")
+            return [Finding(code, of: cluster, evidence, remedy: remedy, [raise])]
+        }
+        let remedy =
+            "raise the feature level to \(FeatureLevel.seventh.number), which gives all nodes one "
+            + "length; until then, give them the same --lease-ms"
+        let level = Finding.Command.request(method: "GET", path: "/v1/cluster/feature_level")
+        return [Finding(code, of: cluster, evidence, remedy: remedy, [level])]
     }
 }
 
