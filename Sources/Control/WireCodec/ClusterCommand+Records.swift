@@ -33,21 +33,7 @@ extension ClusterCommand {
     /// The kinds that are followed by a record.
     func encodeRecord(into writer: inout WireWriter) {
         switch self {
-        case .found(let founder, let address, let level, let lease):
-            writer.uint8(32)
-            writer.record { writer in
-                writer.value(founder)
-                writer.value(address)
-                writer.value(level)
-                if let lease { writer.leaseLength(lease) }
-            }
-        case .raiseLevel(let level, let seen, let lease):
-            writer.uint8(33)
-            writer.record { writer in
-                writer.value(level)
-                writer.varint(seen)
-                if let lease { writer.leaseLength(lease) }
-            }
+        case .found, .raiseLevel: encodeLevelRecord(into: &writer)
         case .expireLeases(let revision):
             writer.uint8(48)
             writer.record { $0.varint(revision) }
@@ -103,6 +89,28 @@ extension ClusterCommand {
             .steerKeyJob:
             encodeJobRecord(into: &writer)
         default: preconditionFailure("\(name) has no record")
+        }
+    }
+
+    /// The kinds that set the feature level.
+    private func encodeLevelRecord(into writer: inout WireWriter) {
+        switch self {
+        case .found(let founder, let address, let level, let lease):
+            writer.uint8(32)
+            writer.record { writer in
+                writer.value(founder)
+                writer.value(address)
+                writer.value(level)
+                if let lease { writer.leaseLength(lease) }
+            }
+        case .raiseLevel(let level, let seen, let lease):
+            writer.uint8(33)
+            writer.record { writer in
+                writer.value(level)
+                writer.varint(seen)
+                if let lease { writer.leaseLength(lease) }
+            }
+        default: preconditionFailure("\(name) sets no level")
         }
     }
 
