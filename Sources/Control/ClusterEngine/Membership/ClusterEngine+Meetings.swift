@@ -47,7 +47,9 @@ extension ClusterEngine {
         _ introduction: Introduction, in id: UInt64, at now: Instant
     ) {
         guard let intent = meetings[id]?.intent else { return }
-        if introduction.isTooOld { return endMeeting(id, .failure(.clusterTooOld)) }
+        if introduction.identity.cluster != local.cluster, introduction.isTooOld {
+            return endMeeting(id, .failure(.clusterTooOld))
+        }
         meetings.update(id) { $0.introduced(introduction) }
         switch JoinRule.verdict(left: self.introduction(intent, at: now), right: introduction) {
         case .leftJoins: confirm(with: introduction.identity, at: now)
