@@ -120,7 +120,7 @@ package struct ServingGate {
         return ReplyLease(until: term.leaseDeadline, primarySince: routing.primarySince)
     }
 
-    /// Whether commands for some slots wait, because these change hands or one of their keys leaves.
+    /// Whether commands for some slots wait, because these change hands or a key leaves them.
     package var hasPausedSlots: Bool {
         mayRead && (routing.hasPausedSlots || !routing.claimed.isEmpty)
     }

@@ -49,7 +49,7 @@ package struct ReplyLease: Hashable, Sendable {
     /// No other node is the primary while the lease lasts, unless this node has returned the lease;
     /// then the successor has all its writes.
     ///
-    /// - Parameter refreshedGate: Called when the lease has ended, because it may have been renewed.
+    /// - Parameter refreshedGate: Called when the lease has ended, to see if it was renewed.
     package func isUnbroken(at now: Instant, _ refreshedGate: () -> ServingGate) -> Bool {
         now < until || refreshedGate().replyLease?.primarySince == primarySince
     }

@@ -21,7 +21,7 @@ struct Subscriber {
     /// The same for the names of one request. It is parsed again in each turn, so these are more.
     static let namesPerTurn = 16 << 10
     private static let transactionError = CommandError.line(
-        "ERR more than \(namesPerTurn) subscriptions would change; send this command outside of MULTI"
+        "ERR more than \(namesPerTurn) subscriptions change; send this command outside of MULTI"
     )
 
     private let connection: RESPConnection
