@@ -130,35 +130,32 @@ package final class ClientSession {
         // The transaction is over, so its commands see none.
         let watched = exchange(&self.watched, with: Watches())
         self.transaction = nil
-        let admission = execute(
+        let reason = execute(
             transaction, by: verdict, watching: watched, thread, isOverdue, into: &reply)
-        guard admission == .postponed else {
-            return thread.keyspace.release(watched.keys)
-        }
+        guard let reason else { return thread.keyspace.release(watched.keys) }
         self.transaction = transaction
         self.watched = watched
-        thread.wait(for: .service)
+        thread.wait(for: reason)
     }
 
+    /// - Returns: Nil unless nothing is written, and `EXEC` must be tried again.
     private func execute(
         _ transaction: Transaction, by verdict: ServingGate.Verdict, watching watched: Watches,
         _ thread: some CommandThread, _ isOverdue: () -> Bool, into reply: inout ReplyWriter
-    ) -> Admission {
+    ) -> RequestWait? {
         if case .refuse(let refusal) = verdict {
             reply.refuse(refusal)
-            return .refused
+            return nil
         }
-        guard mayExecute(transaction, watching: watched, thread, into: &reply) else {
-            return .refused
-        }
+        guard mayExecute(transaction, watching: watched, thread, into: &reply) else { return nil }
         let memory = admitGrowth(of: transaction, thread, into: &reply)
-        guard memory == .admitted else { return memory }
+        guard memory == .admitted else { return memory.wait }
         var run = TransactionRun(transaction, reply)
-        guard run.admitScripts(thread) else { return .postponed }
+        guard run.admitScripts(thread) else { return .service }
         defer { run.executeOthers(thread, isOverdue: isOverdue, into: &reply) }
         return thread.keyspace.withUnit(transaction.scope, watching: watched.keys) { unit in
             let admission = Self.admitKeys(of: transaction, by: verdict, in: unit, thread, &reply)
-            guard admission == .admitted else { return admission }
+            guard admission == .admitted else { return admission.wait }
             if !watched.areUnchanged(in: unit, thread) {
                 reply.nullArray()
             } else if transaction.hasWrites, unit.lacksReplicas {
@@ -167,10 +164,10 @@ package final class ClientSession {
                     EXECABORT Transaction discarded because of: NOREPLICAS Not enough good \
                     replicas to write.
                     """)
-            } else {
-                run.executeOnKeys(in: unit, thread, isOverdue: isOverdue, into: &reply)
+            } else if !run.executeOnKeys(in: unit, thread, isOverdue: isOverdue, into: &reply) {
+                return .links
             }
-            return .admitted
+            return nil
         }
     }
 

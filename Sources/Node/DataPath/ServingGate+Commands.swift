@@ -25,7 +25,7 @@ extension ServingGate {
                 CommandTable.standard[call.command], call.arguments, by: route, asking)
             let admission = execute(
                 call, as: request, by: route, isDiskFull: isDiskFull, in: keyspace, into: &reply)
-            if admission == .postponed { return .service }
+            return admission.wait
         case .readCopy:
             if keyspace.readCopy(call, into: &reply) { break }
             reply.refuse(refusal(ofCopyAt: call.command.isKeyed ? .slot(call.slot) : .anywhere))

@@ -30,6 +30,9 @@ enum WriteRoom: Hashable, Sendable {
 }
 
 extension ServingGate {
+    /// The effects that one unit of deletions may have on a full disk: some thousand keys.
+    private static let deletionByteLimit = 256 << 10
+
     func room(for write: WriteSize) -> WriteRoom {
         if write.use == .deletes, disk.admitsDeletions { return .enough }
         if write.byteCount < byteLimit(for: write.use) { return .enough }
@@ -43,6 +46,8 @@ extension ServingGate {
     }
 
     private func byteLimit(for use: DiskUse) -> Int {
-        use == .grows ? writeByteLimit : max(writeByteLimit, disk.consumerByteLimit)
+        guard use != .grows else { return writeByteLimit }
+        let least = use == .deletes && disk.admitsDeletions ? Self.deletionByteLimit : 0
+        return max(writeByteLimit, disk.consumerByteLimit, least)
     }
 }

@@ -13,6 +13,8 @@ package enum Admission: Hashable, Sendable {
     case refused
     /// Nothing is written. The request must be tried again in a moment.
     case postponed
+
+    var wait: RequestWait? { self == .postponed ? .service : nil }
 }
 
 extension ServingGate {

@@ -25,11 +25,9 @@ package struct Transaction {
     /// Whether a command reads or writes keys without naming them, as `FLUSHALL` does.
     private var touchesAllKeys = false
     /// Whether a command may change keys.
-    package var hasWrites: Bool { writeCount > 0 }
+    package private(set) var hasWrites = false
     /// The most that one of its writes asks of the disk.
     private var diskUse = DiskUse.deletes
-    private var writeCount = 0
-    private var hasWritingScripts = false
     private var flushes = false
     /// Whether a command may write keys of slots that it does not name.
     private var writesAllKeys: Bool { flushes || scriptsSpanSlots }
@@ -80,9 +78,7 @@ package struct Transaction {
         request.writesAllKeys = writesAllKeys
         request.hasScripts = hasScripts
         guard hasWrites, !isAborted else { return request }
-        // A script is undone if it turns out to need room. Other writes would stay without it.
-        let use = hasWritingScripts && writeCount > 1 ? .grows : diskUse
-        request.write = WriteSize(byteCount: bytes.count + uncompressedByteCount, use)
+        request.write = WriteSize(byteCount: bytes.count + uncompressedByteCount, diskUse)
         return request
     }
 
@@ -134,7 +130,7 @@ package struct Transaction {
         if spec.isCostly { costlyCount += 1 }
         flushes = flushes || id.touchesAllKeys && id.isWrite
         if id.isWrite {
-            writeCount += 1
+            hasWrites = true
             diskUse = max(diskUse, id.diskUse)
         }
         mayNeedMemory = mayNeedMemory || id.mayNeedMemory
@@ -150,8 +146,8 @@ package struct Transaction {
         if traits.mayWrite { mayExceedBudget = true }
         if traits.has(.allowCrossSlotKeys) { hasCrossSlotScripts = true }
         guard traits.mayWrite else { return }
-        writeCount += 1
-        hasWritingScripts = true
+        // The disk judges the writes of a script one by one.
+        hasWrites = true
     }
 
     /// Frees the commands. As in Redis, their slots still count at `EXEC`.

@@ -43,10 +43,11 @@ struct TransactionRun {
         return admission != .postponed
     }
 
+    /// - Returns: False if a slow script has given way. All is undone then, and must run again.
     mutating func executeOnKeys(
         in unit: borrowing KeyspaceUnit, _ thread: some CommandThread, isOverdue: () -> Bool,
         into reply: inout ReplyWriter
-    ) {
+    ) -> Bool {
         defer { reply.byteLimit = byteLimit }
         let runner = thread.scriptThread?.scriptRunner
         if transaction.needsSavepoint {
@@ -62,19 +63,27 @@ struct TransactionRun {
         var failure: [UInt8]?
         reply.array(transaction.count)
         transaction.forEach { id, frame in
-            guard failure == nil else { return }
+            guard failure == nil, runner?.hasGivenWay != true else { return }
             guard Self.isInUnit(id, thread) else { return skip(id, frame, thread, into: &reply) }
             let mark = reply.count
             let isWhole = execute(id, frame, in: unit, gate, thread, isOverdue, into: &reply)
+            guard runner?.hasGivenWay != true else { return }
             thread.didExecute(id, frame, reply: .init(rebasing: reply.bytes[mark...]))
             if !isWhole, savepoint?.canUndo == true { failure = Array(reply.bytes[mark...]) }
         }
-        guard let savepoint else { return }
-        if failure == nil, savepoint.canUndo { failure = Self.refusalOfReplies(&reply) }
-        guard let failure else { return savepoint.commit(in: unit) }
-        savepoint.undo(in: unit)
-        runner?.discardMessages()
-        abort(because: failure, since: start, into: &reply)
+        guard runner?.hasGivenWay != true else {
+            undo(in: unit, runner, since: start, &reply)
+            return false
+        }
+        if failure == nil, savepoint?.canUndo == true { failure = Self.refusalOfReplies(&reply) }
+        if let failure {
+            undo(in: unit, runner, since: start, &reply)
+            reply.raw("-EXECABORT Transaction discarded because of: ")
+            failure.dropFirst().withUnsafeBytes { reply.raw($0) }
+        } else {
+            savepoint?.commit(in: unit)
+        }
+        return true
     }
 
     /// Leaves a gap for a command of the server.
@@ -134,15 +143,16 @@ struct TransactionRun {
         return Array(reply.bytes[mark...])
     }
 
-    /// Replaces all replies by one error. The commands of the server are not executed.
-    private mutating func abort(
-        because error: [UInt8], since start: Int, into reply: inout ReplyWriter
+    /// Takes writes, messages and replies back. The commands of the server are not executed.
+    private mutating func undo(
+        in unit: borrowing KeyspaceUnit, _ runner: ScriptRunner?, since start: Int,
+        _ reply: inout ReplyWriter
     ) {
+        savepoint?.undo(in: unit)
+        runner?.discardMessages()
         gaps = []
         reply.version = version
         reply.truncate(to: start)
-        reply.raw("-EXECABORT Transaction discarded because of: ")
-        error.dropFirst().withUnsafeBytes { reply.raw($0) }
     }
 
     /// Fills the gaps that the first pass has left, and sends the messages of scripts in between.

@@ -79,6 +79,7 @@ import Testing
     ) async throws {
         let remove = shebang + "return redis.call('DEL', KEYS[1])"
         let replace = shebang + "redis.call('DEL', KEYS[1]) redis.pcall('SET', KEYS[1], 2)"
+        let add = shebang + "redis.pcall('SET', KEYS[1], 2)"
         let circle = shebang + "for i = 1, 999 do redis.call('RPOPLPUSH', KEYS[1], KEYS[1]) end"
         try await withNode { node, client in
             try await client.expect("MSET", "{k}1", "1", "{k}2", "1", is: "+OK\r\n")
@@ -88,14 +89,25 @@ import Testing
             try await client.expect("EVAL", replace, "1", "{k}1", is: Self.refusal)
             try await client.expect("EVAL", circle, "1", "q", is: Self.refusal)
             try await client.expect("EVAL", remove, "1", "{k}1", is: ":1\r\n")
-            // The other write would stay if the script were undone.
             try await client.expect("MULTI", is: "+OK\r\n")
             try await client.expect("DEL", "{k}2", is: "+QUEUED\r\n")
-            try await client.expect("EVAL", replace, "1", "{k}1", is: "+QUEUED\r\n")
-            try await client.expect("EXEC", is: Self.refusal)
+            try await client.expect("EVAL", add, "1", "{k}1", is: "+QUEUED\r\n")
+            try await client.expect("EXEC", begins: "-EXECABORT")
             try await client.expect("MULTI", is: "+OK\r\n")
+            try await client.expect("DEL", "{k}1", is: "+QUEUED\r\n")
             try await client.expect("EVAL", remove, "1", "{k}2", is: "+QUEUED\r\n")
-            try await client.expect("EXEC", is: "*1\r\n:1\r\n")
+            try await client.expect("EXEC", is: "*2\r\n:0\r\n:1\r\n")
+        }
+    }
+
+    @Test func `a short script removes many keys when only deletions have room`() async throws {
+        try await withNode { node, client in
+            let each = "for i = 1, 2000 do redis.call(ARGV[1], KEYS[1] .. i, i) end"
+            try await client.expect("EVAL", each, "1", "{k}", "SADD", is: "$-1\r\n")
+            node.control.published.effects.admit(
+                DiskAdmission(requestByteLimit: 0, admitsDeletions: true))
+            try await client.expect("EVAL", each, "1", "{k}", "SREM", is: "$-1\r\n")
+            try await client.expect("DBSIZE", is: ":0\r\n")
         }
     }
 

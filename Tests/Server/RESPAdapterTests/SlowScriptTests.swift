@@ -48,21 +48,28 @@ import TransportSecurity
         Issue.record("\(words) is still executed")
     }
 
-    @Test func `a script gives way to a step that waits for its keys, and no later step begins`()
-        async throws
-    {
+    @Test(arguments: [false, true])
+    func `a script gives way to a step that waits for its keys, and no later step begins`(
+        isInTransaction: Bool
+    ) async throws {
         try await withNode(configure: soonBusy) { node, client in
             let scripts = node.control.published.serving.scripts.slow
             try #require(scripts.beginStep(at: node.control.now()))
             let script = "redis.call('SET', KEYS[1], 1) " + loop
-            try await start(["EVAL", script, "1", "k"], by: client, at: node)
+            let words = ["EVAL", script, "1", "k"]
+            if isInTransaction {
+                try await client.expect("MULTI", is: ok)
+                try await client.expect("INCR", "k", is: "+QUEUED\r\n")
+                try await client.expect("EVAL", script, "1", "k", is: "+QUEUED\r\n")
+            }
+            try await start(isInTransaction ? ["EXEC"] : words, by: client, at: node)
             let first = try #require(scripts.oldest)
             try await client.wait { !scripts.isRunning(first) }
             scripts.endStep()
             #expect(scripts.unlessStalling(at: first.startedAt) { true } == nil)
             try await client.wait { scripts.isStalling(at: node.control.now()) }
             node.control.published.serving.scripts.settings.limitMilliseconds = 1
-            #expect(try await client.reply().hasPrefix(stopped))
+            #expect(try await client.reply().contains("the script was stopped"))
             try await client.expect("EXISTS", "k", is: ":0\r\n")
         }
     }

@@ -38,6 +38,7 @@ final class ScriptRun: ScriptHost {
     var mayRepeat: Bool
     /// In Unix milliseconds.
     let now: Int64
+    private let mayGiveWay: Bool
     private let commands: CommandTable
     private let watch: ScriptWatch
     private let tracker: Tracker
@@ -63,6 +64,7 @@ final class ScriptRun: ScriptHost {
         (gate, now, commands) = (thread.gate, thread.wallMilliseconds, thread.commands)
         (unit, watch, tracker) = (runner.unit, runner.watch, thread.tracker)
         isInTransaction = runner.isInTransaction
+        mayGiveWay = runner.mayGiveWay
     }
 
     // MARK: Lua's host
@@ -100,7 +102,7 @@ final class ScriptRun: ScriptHost {
     }
 
     func poll() -> ScriptVerdict {
-        let verdict = watch.poll(mayGiveWay: !isInTransaction && unit.canUndo)
+        let verdict = watch.poll(mayGiveWay: mayGiveWay && unit.canUndo)
         if verdict == .abort { interruption = .waits(.links) }
         return verdict
     }
@@ -157,7 +159,8 @@ final class ScriptRun: ScriptHost {
         return false
     }
 
-    /// On a full disk a script may drain keys. If it goes on to add some, it is undone.
+    /// On a full disk a script may drain keys. If it goes on to add some, it is undone, and its
+    /// transaction with it.
     private func admitToDisk(_ write: WriteSize, into reply: inout ReplyWriter) -> Bool {
         let isDiskFull = gate.writeByteLimit == 0
         guard isDiskFull || !hasWritten else { return true }
@@ -170,7 +173,7 @@ final class ScriptRun: ScriptHost {
         case .afterRewrite: return wait(for: .service, into: &reply)
         case .exhausted: reply.refuse(.diskFull)
         }
-        if hasWritten { interruption = .refused(Array(reply.bytes)) }
+        if hasWritten || isInTransaction { interruption = .refused(Array(reply.bytes)) }
         return false
     }
 

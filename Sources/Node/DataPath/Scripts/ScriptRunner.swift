@@ -24,6 +24,10 @@ package final class ScriptRunner {
     private var transactionMayWrite = false
     /// False while a transaction has other commands, which a client would repeat with a script.
     private(set) var mayRepeat = true
+    /// False while a transaction has writes that cannot be undone with a script.
+    private(set) var mayGiveWay = true
+    /// Whether a script of the present transaction has given way to another thread.
+    private(set) var hasGivenWay = false
     /// The messages of scripts that have ended. They leave after their unit.
     private var messages: ArraySlice<ScriptRun.Message> = []
 
@@ -112,6 +116,7 @@ package final class ScriptRunner {
     ) {
         (transactionMayWrite, transactionLacksMemory) = (transaction.hasWrites, lacksMemory)
         mayRepeat = transaction.count == 1
+        mayGiveWay = mayRepeat || savepoint != nil || !transaction.hasWrites
         unit.join(held, savepoint: savepoint)
     }
 
@@ -119,6 +124,8 @@ package final class ScriptRunner {
     func endTransaction() {
         guard transactionLacksMemory.take() != nil else { return }
         mayRepeat = true
+        mayGiveWay = true
+        hasGivenWay = false
         unit.leave()
         watch.end(keepingTime: false)
     }
@@ -252,6 +259,7 @@ package final class ScriptRunner {
         if !isInTransaction { unit.release() }
         watch.end(keepingTime: isInTransaction)
         switch run.interruption {
+        case .waits where isInTransaction: hasGivenWay = true
         case .waits(let reason): thread.wait(for: reason)
         case .refused(let error): error.withUnsafeBytes { reply.raw($0) }
         case nil: if !isInTransaction { publishMessages(thread) }
