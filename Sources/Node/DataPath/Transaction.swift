@@ -36,7 +36,9 @@ package struct Transaction {
     private(set) var mayOutgrowRequest = false
     private var mayExceedBudget = false
     /// Whether a write may be refused while it runs, so that the others must be undone.
-    var needsSavepoint: Bool { mayExceedBudget && count > 1 }
+    var needsSavepoint: Bool { mayExceedBudget && count > 1 || hasWrites && isHuge }
+    /// Whether its fast commands alone can take seconds, so that the time limit holds for them too.
+    var isHuge: Bool { ranges.count > 1 << 21 }
     /// Bytes of the compressed values that the commands restore.
     private(set) var uncompressedByteCount = 0
 

@@ -104,8 +104,9 @@ struct TransactionRun {
         into reply: inout ReplyWriter
     ) -> Bool {
         let mark = reply.count
-        guard Self.admits(id, frame, thread, isOverdue, into: &reply) else { return true }
-        if savepoint != nil, id.isKeyspaceWrite, id.mayTakeLong, isOverdue() {
+        guard admits(id, frame, thread, isOverdue, into: &reply) else { return true }
+        let isSlow = id.mayTakeLong || transaction.isHuge
+        if savepoint != nil, id.isKeyspaceWrite, isSlow, isOverdue() {
             reply.error("ERR the transaction has taken too long; split it into smaller ones")
             return false
         }
@@ -172,7 +173,7 @@ struct TransactionRun {
             guard !Self.isInUnit(id, thread) else { return }
             if let scripts { scripts.scriptRunner.publishMessages(upTo: messageEnds[gap], scripts) }
             let mark = reply.count
-            if Self.admits(id, frame, thread, isOverdue, into: &reply) {
+            if admits(id, frame, thread, isOverdue, into: &reply) {
                 thread.executeOther(id, frame, into: &reply)
                 Self.checkSize(of: id, since: mark, &reply)
             }
@@ -189,7 +190,7 @@ struct TransactionRun {
 
     /// Writes an error and returns false if the client has lost its right to the command, or
     /// the transaction cannot afford it any more.
-    private static func admits(
+    private func admits(
         _ id: CommandID, _ frame: CommandFrame, _ thread: some CommandThread,
         _ isOverdue: () -> Bool, into reply: inout ReplyWriter
     ) -> Bool {
@@ -197,7 +198,8 @@ struct TransactionRun {
             reply.error(text: refusal)
             return false
         }
-        if id.isWrite || thread.commands[id].flags.contains(.fast) { return true }
+        if id.isWrite { return true }
+        if thread.commands[id].flags.contains(.fast), !transaction.isHuge { return true }
         // A script may write, and has a time limit of its own.
         if thread.commands.script(of: id) != nil { return true }
         if reply.count > reply.byteLimit {

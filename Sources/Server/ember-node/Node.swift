@@ -271,7 +271,7 @@ struct Node {
         resp.port = UInt16(settings.port)
         resp.tls = tlsListening(separatePort: settings.tlsPort)
         resp.connectionLimit = descriptors.clients
-        resp.replyByteLimit = max(1 << 20, min(resp.heldInputLimit, resp.memoryLimit ?? .max))
+        resp.replyByteLimit = max(1 << 20, resp.heldInputLimit)
         resp.leaseLength = settings.engine.leaseLength
         resp.version = Self.version
         resp.stopNode = { _ = kill(getpid(), SIGTERM) }

@@ -79,6 +79,9 @@ import Testing
         try await withNode(configure: { $0.transactionTimeLimit = .zero }) { _, client in
             let reply = try await exec(["SET k 1", "CLIENT SETNAME n", "COPY k {k}2"], on: client)
             #expect(reply.hasPrefix("-EXECABORT") && reply.contains("has taken too long"))
+            // Such a sum can have thousands of digits.
+            let sums = ["HSET k f 1e4000", "HINCRBYFLOAT k f 1"]
+            #expect(try await exec(sums, on: client).hasPrefix("-EXECABORT"))
             try await client.expect("DBSIZE", is: ":0\r\n")
             try await client.expect("CLIENT", "GETNAME", is: "$-1\r\n")
         }
@@ -101,6 +104,16 @@ import Testing
             let script = "local v = ('x'):rep(1e5) for i = 1, 99 do redis.call('SET', 'k', v) end"
             try await client.expect("EVAL", script, "1", "k", begins: "-MISCONF")
             try await client.expect("STRLEN", "k", is: ":409600\r\n")
+        }
+    }
+
+    @Test func `the limit of a reply follows maxmemory`() async throws {
+        try await withNode { _, client in
+            try await client.expect("SET", "k", value, is: "+OK\r\n")
+            try await client.expect("CONFIG", "SET", "maxmemory", "1mb", is: "+OK\r\n")
+            try await client.expect("MGET", "k", "k", "k", "k", "k", begins: Self.tooLarge)
+            try await client.expect("CONFIG", "SET", "maxmemory", "0", is: "+OK\r\n")
+            try await client.expect("MGET", "k", "k", "k", "k", "k", begins: "*5")
         }
     }
 

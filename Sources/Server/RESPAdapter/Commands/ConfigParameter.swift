@@ -85,7 +85,7 @@ struct ConfigParameter: Sendable {
         .number(["maxmemory"], 0...1 << 50, isMemory: true) {
             $0.keyspace.memoryLimit ?? 0
         } set: {
-            $0.keyspace.limitMemory(to: $1 == 0 ? nil : $1)
+            $0.limitMemory(to: $1 == 0 ? nil : $1)
         },
         .choice("maxmemory-policy") {
             $0.keyspace.eviction.policy

@@ -76,6 +76,7 @@ final class IOThread: @unchecked Sendable {
             if !server.monitors.isEmpty { slowNanoseconds = .min }
             timer.restart()
             guard progress == 0 else { return }
+            reply.byteLimit = server.replyByteLimit.load(ordering: .relaxed)
             replyLease = gate.replyLease
             primarySince = gate.routing.primarySince
             acknowledgesWrite = false
@@ -112,9 +113,6 @@ final class IOThread: @unchecked Sendable {
         executor = EventLoopExecutor(eventLoop)
         state = .allocate(capacity: 1)
         state.initialize(to: State(server))
-        // A reply begins behind those of its batch.
-        state.pointee.reply.byteLimit =
-            server.settings.outputPauseBytes + server.settings.replyByteLimit
         state.pointee.reply.spareByteCount = { [weak server] in server?.spareReplyBytes ?? .max }
         waits = WaitQueues(server, on: eventLoop, state: state)
         pushes = PushQueue(server.pushLimits, on: eventLoop, executor: executor)

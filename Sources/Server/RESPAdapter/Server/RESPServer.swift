@@ -58,9 +58,9 @@ package final class RESPServer: Sendable {
     ) async throws(RESPServerError) -> RESPServer {
         if let problem = settings.problems.first { throw RESPServerError(description: problem) }
         keyspace.setEviction(EvictionSettings(policy: settings.evictionPolicy))
-        if let limit = settings.memoryLimit { keyspace.limitMemory(to: limit) }
         let context = ServerContext(
             settings, service: service, keyspace: keyspace, logger: logger)
+        context.limitMemory(to: settings.memoryLimit)
         context.scripts.settings = settings.scripts
         service.published.parseParameters(with: ClusterParameters.parse)
         let group = MultiThreadedEventLoopGroup(numberOfThreads: settings.threads)

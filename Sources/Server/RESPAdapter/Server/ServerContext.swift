@@ -39,6 +39,8 @@ final class ServerContext: Sendable {
     let keepAlive = KeepAlive()
     /// Redis' `timeout`: a client that is idle for longer is disconnected. 0 means never.
     let idleSecondsMax = Atomic<Int>(0)
+    /// The limit for the replies of the I/O threads. It follows `maxmemory`.
+    let replyByteLimit = Atomic<Int>(.max)
     let defragmenter: Defragmenter
     let topology = TopologyReplies()
     let clusterInfo = PreparedText { view, published in
@@ -81,6 +83,14 @@ final class ServerContext: Sendable {
     }
 
     var scripts: ScriptRegistry { serving.scripts }
+
+    /// Sets `maxmemory`, in bytes; nil lifts it. A reply may take as much, and at least 1 MiB.
+    func limitMemory(to byteCount: Int?) {
+        keyspace.limitMemory(to: byteCount)
+        let limit = min(settings.replyByteLimit, max(1 << 20, byteCount ?? .max))
+        // A reply begins behind those of its batch.
+        replyByteLimit.store(settings.outputPauseBytes + limit, ordering: .relaxed)
+    }
 
     /// The memory of the process. It is measured at most ten times a second, as in Redis.
     func processMemory() -> ProcessMemory {

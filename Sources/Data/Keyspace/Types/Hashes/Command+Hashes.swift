@@ -22,7 +22,8 @@ extension Command {
         ) { $0.hincrby($1, into: &$2) },
         Command(
             "hincrbyfloat", 4, [.write, .denyOOM, .fast],
-            keys: [.at(1, [.readWrite, .access, .update])], [.write, .hash, .fast]
+            keys: [.at(1, [.readWrite, .access, .update])], [.write, .hash, .fast],
+            mayTakeLong: true
         ) { $0.hincrbyfloat($1, into: &$2) },
         Command(
             "hdel", -3, [.write, .fast], keys: [.at(1, [.readWrite, .delete])],

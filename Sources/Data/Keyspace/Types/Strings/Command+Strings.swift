@@ -91,7 +91,8 @@ extension Command {
         ) { $0.setrange($1, into: &$2) },
         Command(
             "incrbyfloat", 3, [.write, .denyOOM, .fast],
-            keys: [.at(1, [.readWrite, .access, .update])], [.write, .string, .fast]
+            keys: [.at(1, [.readWrite, .access, .update])], [.write, .string, .fast],
+            mayTakeLong: true
         ) { $0.incrbyfloat($1, into: &$2) },
         Command(
             "msetnx", -3, [.write, .denyOOM],
