@@ -195,7 +195,8 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
     @discardableResult
     func commit() -> Bool {
         if writtenByteCount.load(ordering: .acquiring) == journal.journaled { return true }
-        return !admission.isStalled && writeJournal()
+        // A stalled writer takes the base that replaces its batch.
+        return (!admission.isStalled || mayRewrite) && writeJournal()
     }
 
     func requestRewriteStep() { ports.send(.rewriteMayContinue) }
