@@ -22,6 +22,8 @@ enum AmplificationTarget: FuzzTarget {
     static let memoryLimit = 1_024
     static let timeLimit: UInt32 = _isDebugAssertConfiguration() ? 900 : 120
     static let weight = 2
+    /// A build for debugging is fifty times slower, so it runs only the beginning of a case.
+    private static let unitCount = _isDebugAssertConfiguration() ? 4 : 24
 
     /// Executes the commands in `ARGV`, each behind its length, as often as `ARGV[1]` says.
     private static let source = """
@@ -40,7 +42,7 @@ enum AmplificationTarget: FuzzTarget {
     static func run(_ random: inout SplitMix64) throws(Flaw) {
         let node = MeasuredNode(&random)
         var requests = LargeRequests(&random)
-        for _ in 0..<24 {
+        for _ in 0..<unitCount {
             let form = random.below(4)
             let commands = (0...(form < 2 ? 0 : random.below(3))).map { _ in requests.next() }
             for command in commands { requests.fillKeys(of: command, in: node) }
