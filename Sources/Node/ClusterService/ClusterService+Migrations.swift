@@ -68,7 +68,7 @@ extension ClusterService {
         if let shard = leaving.intersection(absent).min() {
             throw .notReady("the primary of shard \(shard) does not answer")
         }
-        let untouched = absent.union(state.provisionalShards.subtracting(weights.keys))
+        let untouched = view.shardsLeftOut(ofRebalanceBy: weights)
         let takers = state.shards.filter { !excluded.union(untouched).contains($0.id) }
         guard takers.contains(where: { weights[$0.id] != 0 }) else {
             throw .blocked([
@@ -301,6 +301,11 @@ extension MigrationPlan {
 }
 
 extension ClusterView {
+    /// The shards that a rebalance with these weights neither gives slots nor takes any from.
+    func shardsLeftOut(ofRebalanceBy weights: [ShardID: Int]) -> Set<ShardID> {
+        absentShards.union(state.provisionalShards.subtracting(weights.keys))
+    }
+
     /// Shards whose primary does not answer. Their slots cannot move, and they can get none.
     var absentShards: Set<ShardID> {
         Set(state.shards.filter { !health(of: $0.primary).isPresent }.map(\.id))

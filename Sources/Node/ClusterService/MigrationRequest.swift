@@ -99,13 +99,15 @@ extension ClusterService {
             if let measure { load = try await weighSlots(measure) }
             plan = try Self.balance(
                 by: weights, of: load, excluding: excluded, tolerance: tolerance, in: view)
-            let absent = view.absentShards.sorted()
-            if !absent.isEmpty {
-                warnings.append(.uneven("the plan leaves out \(absent.names), with no primary up"))
+            let untouched = view.shardsLeftOut(ofRebalanceBy: weights)
+            if !untouched.isEmpty {
+                let reason = "a primary is down, or waits for its role"
+                warnings.append(
+                    .uneven("the plan leaves out \(untouched.sorted().names): \(reason)"))
             }
             guard let measure, let load else { break }
             warnings += view.state.projected(after: plan).overloads(
-                by: load, weights: weights, leaving: excluded.union(absent), tolerance: tolerance
+                by: load, weights: weights, leaving: excluded.union(untouched), tolerance: tolerance
             ).map { .uneven($0.clause(of: measure)) }
         case .reviewed(let slots, _): plan = try Self.moves(of: slots, in: view.state)
         }

@@ -118,7 +118,9 @@ import Testing
         #expect(entries == Array(repeating: .guarded(condition, .removeNode(node(3))), count: 2))
     }
 
-    @Test func `commands of Redis are refused only if they stop writes`() async throws {
+    @Test func `commands of Redis are refused only if they stop writes, or drop a live last copy`()
+        async throws
+    {
         let client = Caller(
             principal: Principal(name: "ann", role: .admin), address: "h:1", action: "CLUSTER")
         var draft = Self.six.synchronous
@@ -134,6 +136,10 @@ import Testing
         }
         var orphaned = Self.six
         orphaned.health[2] = .dead
+        await #expect(throws: ClusterError.self) {
+            try await service(orphaned).acting(for: client).forgetNode(node(5))
+        }
+        orphaned.health[5] = .dead
         try await service(orphaned).acting(for: client).forgetNode(node(5))
         try await strict.unassign(slots(0, 9))
     }
@@ -208,6 +214,13 @@ import Testing
         try await expectWarning(nil, service(ViewDraft(replicas: [2, 2])), sync)
         let async = perform(.configure(SettingsChange(durability: .async)))
         try await expectWarning("could lose writes", service(Self.six.synchronous), async)
+    }
+
+    @Test func `a lease that may end during an election is a warning`() async throws {
+        for (length, text) in [(500, "three election timeouts"), (3_000, nil)] {
+            let change = SettingsChange(leaseLength: .milliseconds(length))
+            try await expectWarning(text, service(Self.six), perform(.configure(change)))
+        }
     }
 
     @Test func `failovers are not paused under a shard that waits for one`() async throws {

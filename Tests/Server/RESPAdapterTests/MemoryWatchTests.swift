@@ -17,6 +17,11 @@ struct MemoryWatchTests {
                 == [.roomy, .nearlyFull, .full, .full, .nearlyFull, .roomy])
     }
 
+    @Test func `a store with room for smaller writes is full only while it refuses`() {
+        #expect(
+            levels([(920, 1), (920, 2), (920, 2), (920, 2)]) == [.full, .full, .full, .roomy])
+    }
+
     @Test func `a store above its limit is full before any write`() {
         #expect(levels([(1_500, 0), (900, 0)]) == [.full, .roomy])
     }

@@ -5,23 +5,21 @@ import ClusterEngine
 import EmberCluster
 
 extension ClusterService {
-    /// Redis' commands have no way to name an override, and `redis-cli --cluster` forgets failed
-    /// nodes as a matter of course. So they are refused only if a shard would stop taking writes.
-    private static let overridesOfRedis: Set<Blocker.Code> = [.losesKeys]
-
     /// Whether this is the first run of a client's request. The node's own changes have their own
     /// rules.
     private var checksHarm: Bool { receipt == nil && (context != nil || !caller.isNode) }
 
     /// Ends a dry run with the plan. For a real request, checks what the plan would harm.
     ///
+    /// - Parameter implied: The overrides of a command of Redis, which has no way to name any.
     /// - Throws: ``ClusterError/blocked(_:)`` with the harm that the client has not overridden.
     func review(
+        implying implied: Set<Blocker.Code> = [],
         _ plan: () async throws(ClusterError) -> ChangePlan
     ) async throws(ClusterError) {
         if dryRunView != nil { throw endDryRun(with: try await plan()) }
         guard checksHarm else { return }
-        let overrides = context?.overrides ?? Self.overridesOfRedis
+        let overrides = context?.overrides ?? implied
         let blockers = try await plan().overriding(overrides).blockers.flatMap(\.overridable)
         guard blockers.isEmpty else { throw .blocked(blockers) }
     }
@@ -37,7 +35,12 @@ extension ClusterService {
         var attemptsLeft = 3
         while true {
             let view = view
-            try await review { () throws(ClusterError) in try plan(view) }
+            // `redis-cli --cluster` forgets failed nodes, and resets those that it has emptied.
+            let isLiveCopy =
+                view.state.role(of: node) == .replica && view.health(of: node).isPresent
+            try await review(implying: isLiveCopy ? [] : [.losesKeys]) { () throws(ClusterError) in
+                try plan(view)
+            }
             let condition = checksHarm ? view.state.condition(onShardOfReplica: node) : nil
             do {
                 try await commit(command.expecting(condition))

@@ -58,6 +58,10 @@ extension Impact {
         } else if old.requiresReplicas, !new.requiresReplicas {
             add(nil, "a shard without a replica in sync would keep its writes on one node only")
         }
+        let usual = ClusterSettings.defaultLeaseLength
+        if let length = new.leaseLength, length < old.leaseLength ?? usual {
+            add(nil, "if a lease is shorter than three election timeouts, an election stops writes")
+        }
         if old.failsOver, !new.failsOver {
             add(nil, "a shard whose primary fails would not be served until an operator acts")
         }
@@ -110,9 +114,13 @@ private struct ShardChange {
 
     private var former: Impact.ShardState? { before.shards[shard.id] }
 
+    private var sources: [Impact.ShardState] {
+        if let former, former.slots == shard.slots { return [former] }
+        return before.shards.filter { !$0.slots.intersection(shard.slots).isEmpty }
+    }
+
     var harms: [ShardHarm] {
         guard shard.primary != nil else { return outage.map { [$0] } ?? [] }
-        let sources = before.shards.filter { !$0.slots.intersection(shard.slots).isEmpty }
         if let refusal = shard.writeRefusal, sources.contains(where: \.takesWrites) {
             return [.refusesWrites(refusal)]
         }

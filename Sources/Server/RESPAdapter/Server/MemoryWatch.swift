@@ -15,10 +15,14 @@ struct MemoryWatch {
     /// A write that is refused below this part of the limit is too large; the store is not full.
     private static let refusalPercentMin = 90
 
+    /// Below ``NodeMemory/fullPercent``, a store is full only while refusals go on: until so many
+    /// observations have found none. That is too short for a single one to become an outage.
+    private static let quietCountLimit = 2
+
     private(set) var level = Level.roomy
     private var refusalCount: UInt64 = 0
-    /// The free bytes at the last refusal.
-    private var roomAtRefusal = 0
+    /// The free bytes at the last refusal, and the observations since then.
+    private var lastRefusal = (room: 0, quietCount: 0)
 
     /// - Parameters:
     ///   - limit: In bytes. Nil without one, and for a cache, which is meant to be full.
@@ -33,12 +37,16 @@ struct MemoryWatch {
         let (room, percent) = (limit - byteCount, limit / 100)
         // Each level ends a hundredth below its start, so that it does not come and go.
         let threshold = NodeMemory.fullPercent - (level == .roomy ? 0 : 1)
+        let isNearlyFull = byteCount > percent * threshold
         if room <= 0 || hasRefused && byteCount > percent * Self.refusalPercentMin {
             level = .full
-            roomAtRefusal = max(0, room)
-        } else if level != .full || room > roomAtRefusal + percent {
-            level = byteCount > percent * threshold ? .nearlyFull : .roomy
+            lastRefusal = (max(0, room), 0)
+            return
         }
+        lastRefusal.quietCount += 1
+        let isRecent = isNearlyFull || lastRefusal.quietCount < Self.quietCountLimit
+        if level == .full, isRecent, room <= lastRefusal.room + percent { return }
+        level = isNearlyFull ? .nearlyFull : .roomy
     }
 }
 
