@@ -55,7 +55,16 @@ extension RealProcesses {
                 let id = "memory_nearly_full:node:\(try await clients[3].id)"
                 try await eventually(
                     "another node knows of the memory",
-                    holds: { try await clients[1].get(list).text.contains(id) })
+                    holds: {
+                        try await clients[1].get(list + "?code=memory_nearly_full").text.contains(
+                            id)
+                    })
+                try await eventually(
+                    "the refused writes are the only finding of it",
+                    holds: {
+                        let text = try await clients[1].get(list).text
+                        return text.contains("(-OOM)") && !text.contains(id)
+                    })
             }
         }
 

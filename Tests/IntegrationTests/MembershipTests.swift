@@ -106,7 +106,8 @@ extension RealProcesses {
             try await eventually(
                 "the slots are assigned",
                 holds: {
-                    let reply = try await entry.send("PUT", "/v1/slots/assignments", body)
+                    let reply = try await entry.send(
+                        "PUT", "/v1/slots/assignments?override=loses_keys", body)
                     if reply.status == 200 { return true }
                     let isRetryable = try reply.json["retryable"].bool == true
                     #expect(isRetryable, "\(reply.text)")

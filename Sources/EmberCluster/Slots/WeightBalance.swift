@@ -26,10 +26,10 @@ extension ClusterState {
             func rank(_ holding: SlotHolding) -> (Double, Int, Double) {
                 (weight(holding), holding.shard == owner ? 1 : 0, -load[holding.slots])
             }
-            guard staying.count > 1, let keeper = staying.max(by: { rank($0) < rank($1) })?.shard
+            guard staying.count > 1, let target = staying.max(by: { rank($0) < rank($1) })?.shard
             else { break }
-            if keeper != owner { moves.append(SlotMove(SlotSet(slot), from: owner, to: keeper)) }
-            staying.removeAll { $0.shard == keeper }
+            if target != owner { moves.append(SlotMove(SlotSet(slot), from: owner, to: target)) }
+            staying.removeAll { $0.shard == target }
             alone.insert(slot)
             total -= load[slot]
         }

@@ -81,7 +81,7 @@ import Testing
 
     @Test func `the cluster, Raft and the process are on the page`() async throws {
         let page = try await Self.page()
-        #expect(Self.value(#"ember_cluster_health{state="failing"}"#, in: page) == "0")
+        #expect(Self.value(#"ember_cluster_health{state="degraded"}"#, in: page) == "0")
         #expect(Self.value(#"ember_cluster_health{state="failing"}"#, in: page) == "1")
         #expect(Self.value(#"ember_cluster_slots{state="unassigned"}"#, in: page) == "384")
         #expect(Self.value("ember_raft_is_leader", in: page) == "1")

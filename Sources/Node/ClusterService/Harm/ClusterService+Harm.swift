@@ -3,6 +3,7 @@
 
 import ClusterEngine
 import EmberCluster
+import GossipProtocol
 
 extension ClusterService {
     /// Whether this is the first run of a client's request. The node's own changes have their own
@@ -20,8 +21,11 @@ extension ClusterService {
         if dryRunView != nil { throw endDryRun(with: try await plan()) }
         guard checksHarm else { return }
         let overrides = context?.overrides ?? implied
-        let blockers = try await plan().overriding(overrides).blockers.flatMap(\.overridable)
-        guard blockers.isEmpty else { throw .blocked(blockers) }
+        let errors = try await plan().overriding(overrides).blockers
+        let harms = errors.flatMap(\.overridable)
+        guard !harms.isEmpty else { return }
+        // An override would not help against any other blocker, so that one comes first.
+        throw errors.first { $0.overridable.isEmpty && !$0.isRetryable } ?? .blocked(harms)
     }
 
     /// Commits an entry that takes a member from its shard, unless that does harm.

@@ -54,7 +54,7 @@ struct Provocation {
         case .replicasMissing:
             cluster.apply(.unassignSlots(state.slots.slots(of: shards[2]), from: nil))
             return ("shard:\(shards[1])", false)
-        case .mixedTLS: cluster.apply(.announceTLS(nodes[0], TLSPorts(resp: 7_101, http: 8_101)))
+        case .mixedTLS: cluster.apply(.announceTLS(nodes[1], TLSPorts(resp: 7_102, http: 8_102)))
         case .noPromotableReplica:
             cluster.apply(.describeNode(nodes[3], NodeDescription(promotion: .mustNot)))
             return (shard, true)
