@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 extension RealProcesses {
-    /// Data directories as the last release wrote them (DESIGN D14). `Fixtures/VERSION.tar.xz` holds
+    /// Data directories as releases wrote them (DESIGN D14). `Fixtures/VERSION.tar.xz` holds
     ///
     ///     alone/6          a founder with slots 0-99 and 200-16383 and keys of six types, stopped
     ///     cluster/1 to 3   three members, killed; slot 16001 had just lost its owner

@@ -64,7 +64,7 @@ extension ClusterEngine {
         precondition(entry.index == applied.next, "applying \(entry.index) after \(applied)")
         applied = entry.index
         granter.applied(through: applied)
-        // An entry without a time of its own is as new as it seems only once this node has caught up.
+        // An entry without a time may be old, unless this node has caught up since its start.
         var time = recovery.isComplete ? clock.wallTime(at: now) : nil
         switch entry.payload {
         case .noOp:

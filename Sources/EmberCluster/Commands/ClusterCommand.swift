@@ -4,7 +4,8 @@
 /// reason*.
 public enum ClusterCommand: Hashable, Sendable {
     /// Begins a state that is built by hand: its founder, with an empty shard that is named after
-    /// it. A node writes ``found(founder:address:at:lease:)``, and refuses a log that begins like this.
+    /// it. A node writes ``found(founder:address:at:lease:)``, and refuses a log that begins with
+    /// this entry.
     case form(founder: NodeID, address: NodeAddress)
     /// Adds a member to a state that is built by hand, with a shard that is named after it. A node
     /// writes ``admitNode(_:)``.

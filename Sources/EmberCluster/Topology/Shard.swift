@@ -91,7 +91,7 @@ extension ShardID {
     }
 
     /// The id of a shard that is made without a join; see ``ClusterCommand/addNode(_:)``. A node
-    /// that comes back gets the same one, which is wrong when the shard has another primary by then.
+    /// that comes back gets the same one, which is wrong if the shard has another primary by then.
     public init(ofFirstPrimary node: NodeID) {
         self.init(high: ~node.high, middle: node.middle, low: node.low)
     }

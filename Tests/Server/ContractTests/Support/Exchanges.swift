@@ -37,7 +37,7 @@ enum Exchanges {
     static let unknown = String(repeating: "e", count: 40)
     static let job = JobID(high: 0x0199_A2C4_7D10_7C3E, low: 0x9B52_1F0C_6B0D_5E11)
     /// Of the automatic failover that some exchanges record.
-    static let failover = JobID(high: UInt64(StubCluster.created) << 16 | 0x7000, low: 1 << 63 | 9)
+    static let failover = JobID(high: UInt64(StubCluster.created) << 16 | 0x7000, low: 1 << 63 | 8)
     static let joinBody = #"{"address":"127.0.0.1:7005"}"#
     static let manifest =
         #"{"nodes":[{"address":"127.0.0.1:7001"},{"address":"127.0.0.1:7002","bus_port":17002}]}"#
@@ -91,7 +91,7 @@ enum Exchanges {
             .replicate(StubCluster.nodeIDs[3], StubCluster.shardIDs[0], expecting: nil))
     }
 
-    /// The third entry after the initial ones.
+    /// The second entry after the initial ones.
     static func failOver(_ cluster: StubCluster) {
         replicate(cluster)
         let replica = StubCluster.nodeIDs[3]
@@ -170,7 +170,7 @@ enum Exchanges {
         ]
     }()
 
-    /// The third entry after the initial ones, too.
+    /// The second entry after the initial ones, too.
     static func skip(_ cluster: StubCluster) {
         replicate(cluster)
         cluster.apply(
