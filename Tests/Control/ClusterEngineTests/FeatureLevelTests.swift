@@ -62,6 +62,15 @@ import Testing
             })
     }
 
+    @Test func `a node that finds itself below the oldest level ends, and records none`() {
+        let fifth = FeatureLevel(number: 5, release: "0.5.0")
+        let cluster = VirtualCluster(
+            nodes: 1, seed: 6, ownSettings: { $1.featureLevels = [fifth] })
+        cluster.run(for: .seconds(1))
+        #expect(cluster.events.contains { $0.event == .levelUnknown(fifth) })
+        #expect(cluster.nodes[0].disk.level == nil)
+    }
+
     @Test func `a member that does not answer holds the level back`() throws {
         let cluster = VirtualCluster.bootstrapped(3, seed: 3)
         cluster.kill(2)

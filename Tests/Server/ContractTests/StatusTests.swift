@@ -107,6 +107,16 @@ import Testing
         }
     }
 
+    @Test func `an operation names the user who has asked for it`() async throws {
+        try await RunningAPI.run { api in
+            api.cluster.addUsers()
+            let request = Request.post(
+                "/v1/nodes", Exchanges.joinBody, ["Authorization": "Bearer admin"])
+            let made = try await api.send(request).json()
+            #expect(made["created_by"]?.string == "rest:admin@127.0.0.1")
+        }
+    }
+
     @Test func `a cancelled operation is no success`() async throws {
         try await RunningAPI.run { api in
             Exchanges.start(.join(JoinTarget(host: "h", respPort: 1, busPort: 2)), api.cluster)

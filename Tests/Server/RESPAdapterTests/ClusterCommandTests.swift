@@ -196,7 +196,7 @@ import WireCodec
         try await withNode(
             .alone(slots: []),
             script: { (call) throws(ClusterError) -> EngineAnswer in
-                guard case .propose(.assignSlots) = call else { throw .noLeader }
+                guard case .propose(.assignSlots) = call.withoutOrigin else { throw .noLeader }
                 let owner = ShardID(ofFirstPrimary: ClusterFixture.second)
                 return .applied(.refused(.slotBusy(HashSlot(7)!, owner: owner)), revision: 0)
             }

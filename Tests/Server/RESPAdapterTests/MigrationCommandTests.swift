@@ -39,7 +39,7 @@ import Testing
     /// Answers as the log does.
     private static let starting: ScriptedControlPlane.Script = {
         (call) throws(ClusterError) -> EngineAnswer in
-        switch call {
+        switch call.withoutOrigin {
         case .propose(.createJob(let job)): .applied(.job(job.id), revision: 0)
         default: try await ScriptedControlPlane.agreeing(call)
         }

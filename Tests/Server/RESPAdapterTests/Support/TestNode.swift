@@ -28,10 +28,7 @@ final class ScriptedControlPlane: ControlPlane {
     ) async throws(ClusterError) -> EngineAnswer {
         // The published view is always the newest.
         if call == .readIndex { return .readable(0) }
-        // Scripts and tests look at the change, not at who has asked for it.
-        var call = call
-        if case .propose(.requested(_, let change)) = call { call = .propose(change) }
-        received.withLock { [call] in $0.append(call) }
+        received.withLock { $0.append(call.withoutOrigin) }
         return try await script(call)
     }
 
@@ -52,6 +49,13 @@ final class ScriptedControlPlane: ControlPlane {
             .forward:
             throw .unsupported("not scripted")
         }
+    }
+}
+
+extension EngineCall {
+    /// Most tests look at a change, and not at who has asked for it.
+    var withoutOrigin: EngineCall {
+        if case .propose(.requested(_, let change)) = self { .propose(change) } else { self }
     }
 }
 
