@@ -59,6 +59,8 @@ extension ClusterEngine {
         case .reply(let id, .quiesced(let member)):
             memberQuiesced(member, to: id, of: peer.node, peer.boot, at: now)
         case .reply(let id, .queried(let answer)): primaryAnswered(id, by: peer.node, with: answer)
+        case .reply(let id, .introduced(let introduction)):
+            introduced(introduction.withLevel(by: peer), answering: id, at: now)
         case .reply(let id, .caughtUp): applyWatch.answered(id, by: peer.node)
         case .reply(let id, .forwarded(let reply)):
             endForward(id, of: peer, with: .success(.forwarded(.answered(reply))))

@@ -199,9 +199,8 @@ extension ClusterEngine {
             deliver(calls.refused(id, error, at: now))
             deliver(transfers.refused(id, error, at: now))
             meetingRefused(id, error)
-        case .introduced(let introduction): introduced(introduction, answering: id, at: now)
         case .joined, .leased, .standing, .topology, .superseded, .clone, .withdrawn, .quiesced,
-            .queried, .caughtUp, .forwarded, .report, .formation:
+            .queried, .caughtUp, .forwarded, .report, .formation, .introduced:
             break
         }
     }
