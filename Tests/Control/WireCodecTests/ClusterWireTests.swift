@@ -15,12 +15,12 @@ import WireSpecimens
             Set(values.map { $0.wireBytes[0] }).sorted()
         }
         #expect(
-            kinds(draw.commands()) == Array(0...17) + Array(21...24) + Array(31...47)
+            kinds(draw.commands()) == Array(0...17) + Array(21...24) + Array(31...48)
                 + Array(50...55) + [57, 59, 61, 68, 70, 80, 81])
         #expect(kinds(draw.busMessages().map(\.1)) == Array(0...7))
         #expect(
             kinds(draw.requests().map(\.1)) == Array(0...14) + Array(20...23) + [28, 30, 38, 40])
-        #expect(kinds(draw.replies().map(\.1)) == Array(0...16) + [22, 23, 28, 30, 38, 40])
+        #expect(kinds(draw.replies().map(\.1)) == Array(0...16) + [22, 23, 28, 30, 38, 40, 48])
         #expect(kinds(draw.refusals()) == Array(0...7) + Array(9...14))
         #expect(kinds(draw.outcomes()) == Array(0...3))
     }
@@ -32,10 +32,6 @@ import WireSpecimens
         let limit = ForwardedReply.bodyByteLimit
         #expect(try ForwardedReply(wireBytes: bytes(limit)).body.count == limit)
         #expect(throws: WireError.self) { try ForwardedReply(wireBytes: bytes(limit + 1)) }
-    }
-
-    @Test func `a refusal that named no clusters is still read`() throws {
-        #expect(try JoinRefusal(wireBytes: [8, 3]) == .bothHaveSeveralNodes)
     }
 
     /// Otherwise equal states would have several forms.

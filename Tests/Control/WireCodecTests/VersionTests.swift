@@ -77,7 +77,7 @@ import WireSpecimens
     }
 
     @Test func `fields at the end of a record are skipped`() throws {
-        let raise = ClusterCommand.raiseLevel(.seventh, seen: 1)
+        let raise = ClusterCommand.raiseLevel(.seventh, seen: 1, lease: .seconds(1))
         var bytes = raise.wireBytes + [1, 2, 3]
         bytes[1] += 3
         #expect(try ClusterCommand(wireBytes: bytes) == raise)

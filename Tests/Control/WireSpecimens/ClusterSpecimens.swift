@@ -37,10 +37,10 @@ extension Draw {
         FeatureLevel(number: int(2...FeatureLevel.numberLimit), release: bool() ? "0.2.0" : "")
     }
 
-    /// Of a joiner with any binary.
-    private mutating func leveledAdmission() -> NodeAdmission {
-        var admission = admission()
-        admission.level = int(2...FeatureLevel.numberLimit)
+    /// Of a joiner whose binary knows this level.
+    private mutating func admission(at level: Int) -> NodeAdmission {
+        var admission = self.admission()
+        admission.level = level
         return admission
     }
 
@@ -237,7 +237,7 @@ extension Draw {
             .labelNode(node(), zone: zone()), .preferVoting(node(), voting()),
             .readmitNode(node(), nonce: generator.next()),
             .admitProcess(process(), after: boot()),
-            .admitNode(admission()),
+            .admitNode(admission(at: FeatureLevel.unnamed.number)),
             .withdrawNode(node(), nonce: generator.next()),
             .arriveNode(node(), nonce: generator.next()),
             .obstructJob(jobID(), list(0...2) { $0.obstacle() }),
@@ -245,7 +245,7 @@ extension Draw {
             .found(founder: node(), address: address(), at: .seventh, lease: leaseLength()),
             .raiseLevel(.seventh, seen: counter(), lease: leaseLength()),
             .expireLeases(before: counter()),
-            .raiseLevel(level(), seen: counter()), .admitNode(leveledAdmission()),
+            .raiseLevel(level(), seen: counter()), .admitNode(admission(at: 7)),
             .replicate(
                 node(), shardID(), expecting: optional { ShardEpoch(rawValue: $0.counter()) }),
             .setInSync(shardID(), primarySince: counter(), inSyncMembers()),
