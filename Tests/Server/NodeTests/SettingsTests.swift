@@ -116,7 +116,8 @@ import Testing
         #expect(settings.resp.memoryLimit == 1 << 30)
         let few = read(data, environment: ["EMBER_MAX_MEMORY=7"]).problems
         #expect(few.count == 1 && few[0].contains("EMBER_MAX_MEMORY"), "\(few)")
-        #expect(read(data + ["--max-memory", "1gb"]).problems.count == 1)
+        #expect(read(data + ["--max-memory", "1gb"]).settings.resp.memoryLimit == 1 << 30)
+        #expect(read(data + ["--max-memory", "1 gig"]).problems.count == 1)
     }
 
     @Test func `two listeners cannot have one port`() {
@@ -161,7 +162,7 @@ import Testing
         }
     }
 
-    @Test func `a mistyped option gets a guess, and a limit of memory may have a unit`() {
+    @Test func `a mistyped option gets a guess`() {
         func problems(_ arguments: String...) -> [String] {
             SettingSources(arguments: ["--data-dir", "/tmp/d"] + arguments, environment: [])
                 .problems
@@ -170,8 +171,6 @@ import Testing
             problems("--maxmemory", "1") == [
                 "unknown option --maxmemory; did you mean --max-memory?"
             ])
-        var faults: [String] = []
-        #expect(SettingType<Int?>.byteLimit(1...1 << 50).parse("4gb", &faults) == 4 << 30)
     }
 
     @Test func `an unknown variable is worth a warning and stops nothing`() {
