@@ -43,7 +43,7 @@ import Testing
             allowed: handshake + ["CONFIG GET *", "SLOWLOG GET", "SLOWLOG LEN", "LATENCY LATEST"],
             refused: harmful + clusterChanges + reads + ["SCAN 0", "RANDOMKEY", "SLOWLOG RESET"]),
         "acl.md tool": Promise(
-            allowed: handshake + clusterChanges + ["DBSIZE", "MIGRATE 127.0.0.1 7001 k 0 1"],
+            allowed: handshake + clusterChanges + ["DBSIZE", "MIGRATE 127.0.0.1 7001 absent 0 1"],
             refused: harmful + reads),
         "kubernetes.md app": Promise(
             allowed: handshake + ["SET k v", "EVAL return 0"], refused: harmful + clusterChanges),

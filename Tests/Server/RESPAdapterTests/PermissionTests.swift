@@ -112,9 +112,9 @@ import Testing
             "CLUSTER MIGRATION CANCEL ALL", "CONFIG SET slowlog-max-len 7", "SHUTDOWN",
         ]
         let forAdmins = [
+            "FUNCTION LOAD x", "FUNCTION RESTORE x", "FUNCTION DELETE x", "FUNCTION FLUSH",
             "ACL SETUSER u role=admin", "ACL DELUSER u", "CONFIG SET requirepass x", "SYNC",
             "MIGRATE example.org 7001 k 0 1", "MIGRATE 127.0.0.1 6379 k 0 1",
-            "FUNCTION LOAD x", "FUNCTION RESTORE x", "FUNCTION DELETE x", "FUNCTION FLUSH",
         ]
         // All commands that answer later change the cluster, except for `SAVE`.
         for command in ServerCommand.all where command.spec.fullName != "save" {

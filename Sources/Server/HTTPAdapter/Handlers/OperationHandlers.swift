@@ -57,7 +57,7 @@ extension ControlHandlers {
         @Sendable func answer(
             _ job: Job, _ document: OperationDocument, _ reading: Reading
         ) throws(Problem) -> HTTPResponse {
-            let status = wait > .zero ? try outcome(of: job) : 200
+            let status = wait > .zero ? try outcome(of: job, for: request) : 200
             if let text = picture(document.picture, for: request, status: status, from: reading) {
                 return text
             }
@@ -116,7 +116,7 @@ extension ControlHandlers {
     /// 200 if the job has succeeded, and 202 while it runs.
     ///
     /// - Throws: 424 with the operation, so that `curl -f` and generated clients see the failure.
-    private func outcome(of job: Job) throws(Problem) -> Int {
+    private func outcome(of job: Job, for reader: HTTPRequest? = nil) throws(Problem) -> Int {
         var problem: Problem
         switch job.status {
         case .running: return 202
@@ -128,7 +128,7 @@ extension ControlHandlers {
             problem = Problem(.operationFailed, cause.detail)
             problem.blockers = cause.blockers
         }
-        problem.operation = document(of: job, in: service.view)
+        problem.operation = document(of: job, in: service.view, for: reader)
         throw problem.at(service.view)
     }
 
