@@ -14,7 +14,8 @@ import Testing
             let table = cluster.nodes[0].control.published.access.table
             #expect(table.login(certificateName: "Kim") != nil)
             #expect(table.login(certificateName: equivalent) == nil)
-            try await admin.expect("AUTH", equivalent, SecuredCluster.password, begins: "-WRONGPASS")
+            try await admin.expect(
+                "AUTH", equivalent, SecuredCluster.password, begins: "-WRONGPASS")
             try await admin.expect("ACL", "SETUSER", equivalent, "off", begins: "-ERR")
             try await admin.expect("ACL", "DELUSER", equivalent, is: ":0\r\n")
             #expect(try await admin.ask("CLIENT", "KILL", "USER", equivalent) != ":1\r\n")
@@ -33,7 +34,8 @@ import Testing
             try await admin.setUser("u", "~Kim +exists")
             let user = try await cluster.client(of: "u")
             try await user.expect("EXISTS", "Kim", is: ":0\r\n")
-            try await admin.expect("ACL", "SETUSER", "u", "resetkeys", "~\(equivalent)", is: "+OK\r\n")
+            try await admin.expect(
+                "ACL", "SETUSER", "u", "resetkeys", "~\(equivalent)", is: "+OK\r\n")
             try await user.expect("EXISTS", "Kim", begins: "-NOPERM")
             try await user.expect("EXISTS", equivalent, is: ":0\r\n")
         }
