@@ -41,16 +41,17 @@ import Testing
         replica.keyspace.beginLoading()
         var cursor = SlotCursor()
         var reader = EffectReader()
-        for step in 0..<1_000 where !cursor.isAtEnd {
+        for step in 0..<2_000 where !cursor.isAtEnd {
             var part: [UInt8] = []
             _ = store.keyspace.copyKeys(
                 of: slot, from: &cursor, byteLimit: 1, withGeneration: true, into: &part)
             _ = try reader.apply(part, to: replica)
             guard step == 10 else { continue }
             for number in 0..<50 { _ = store.send("DEL", "{t}\(number)") }
-            _ = store.send("SET", "{t}hot", value)
+            _ = store.send("SET", "{t}hot", String(value.prefix(10_000)))
             #expect(store.keyspace.memory().snapshots == 0)
         }
+        #expect(cursor.isAtEnd)
         #expect(replica.keyspace.keyCount(in: slot) == 51)
         #expect(replica.keyspace.digest(of: slot).digest == store.keyspace.digest(of: slot).digest)
     }

@@ -35,7 +35,7 @@ import Testing
             if let setting = proof.setting {
                 try await client.expect("CONFIG", "SET", proof.name, setting, is: "+OK\r\n")
             }
-            try await client.expect("CONFIG", "GET", proof.name, shows: "\n\(proof.reported)\r\n")
+            try await client.expect("CONFIG", "GET", proof.name, shows: "\r\n\(proof.reported)\r\n")
             try await proof.check(node, client)
         }
     }
@@ -116,7 +116,7 @@ import Testing
             var fixture = ClusterFixture.alone()
             fixture.leaseLength = .seconds(4)
             node.publish(fixture)
-            try await client.expectInline("CONFIG GET cluster-node-timeout", shows: "\n4000\r\n")
+            try await client.expectInline("CONFIG GET cluster-node-timeout", shows: "\r\n4000\r\n")
         },
         fixed("cluster-enabled", "yes", "CLUSTER KEYSLOT k", shows: ":7629"),
         Proof(name: "cluster-allow-pubsubshard-when-down", reported: "yes") { node, client in
