@@ -99,16 +99,18 @@ import Testing
     {
         try await withFormedCluster { api in
             api.uploads.info.withLock { $0 = "maxmemory:1\nmaxmemory_policy:allkeys-lru" }
-            func upload(_ fields: String) -> Request {
+            func upload(to slot: Int, evicts: Bool) -> Request {
                 .post(
                     "/v1/imports",
                     #"{"upload":{"name":"a","byte_count":10,"key_count":1,"#
-                        + #""slots":[9000]}\#(fields)}"#
+                        + #""slots":[\#(slot)]},"allow_eviction":\#(evicts)}"#
                 )
             }
-            // The primary has keys in another slot.
-            try await expect(upload(""), blockedBy: "no_memory", at: api)
-            try await expect(upload(#","allow_eviction":true"#), blockedBy: "no_memory", at: api)
+            // Only the primary of the first slot has other keys.
+            try await expect(upload(to: 5_000, evicts: true), blockedBy: "no_memory", at: api)
+            try await expect(upload(to: 9_000, evicts: false), blockedBy: "no_memory", at: api)
+            try await expect(
+                upload(to: 9_000, evicts: true), blockedBy: nil, warning: "would evict", at: api)
         }
     }
 
