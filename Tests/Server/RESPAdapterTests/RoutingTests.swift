@@ -45,7 +45,7 @@ import Testing
         fixture.health = [ClusterFixture.second: .dead]
         fixture.slots = [(ClusterFixture.second, 0, 16_383)]
         try await withNode(fixture) { node, client in
-            try await client.expect("GET", "foo", is: "-CLUSTERDOWN Hash slot not served\r\n")
+            try await client.expect("GET", "foo", is: "-CLUSTERDOWN The cluster is down\r\n")
             fixture.health = [:]
             node.publish(fixture)
             try await client.expect("GET", "foo", is: "-MOVED 12182 127.0.0.1:7002\r\n")

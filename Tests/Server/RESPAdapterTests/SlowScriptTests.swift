@@ -27,9 +27,14 @@ import TransportSecurity
 
     private func waitUntilBusy(_ node: TestNode) async throws {
         let scripts = node.control.published.serving.scripts
+        try await wait { scripts.slow.busy(at: node.control.now(), scripts.settings) != nil }
+    }
+
+    /// It sends nothing, because a script may keep the node from answering.
+    private func wait(until isSo: () -> Bool) async throws {
         let end = ContinuousClock.now.advanced(by: .seconds(60))
-        while scripts.slow.busy(at: node.control.now(), scripts.settings) == nil {
-            try #require(ContinuousClock.now < end, "the script does not begin")
+        while !isSo() {
+            try #require(ContinuousClock.now < end, "the script does not get that far")
             await Task.yield()
         }
     }
@@ -64,10 +69,10 @@ import TransportSecurity
             }
             try await start(isInTransaction ? ["EXEC"] : words, by: client, at: node)
             let first = try #require(scripts.oldest)
-            try await client.wait { !scripts.isRunning(first) }
+            try await wait { !scripts.isRunning(first) }
             scripts.endStep()
             #expect(scripts.unlessStalling(at: first.startedAt) { true } == nil)
-            try await client.wait { scripts.isStalling(at: node.control.now()) }
+            try await wait { scripts.isStalling(at: node.control.now()) }
             node.control.published.serving.scripts.settings.limitMilliseconds = 1
             #expect(try await client.reply().contains("the script was stopped"))
             try await client.expect("EXISTS", "k", is: ":0\r\n")
