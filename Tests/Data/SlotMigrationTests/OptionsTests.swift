@@ -87,14 +87,18 @@ import Testing
         for number in 0..<4 { world.set("{t}\(number)", String(repeating: "x", count: 300_000)) }
         let slot = keySlot("{t}").index
         let slow = MigrationOptionsChange(rateLimit: 1_000)
-        _ = try #require(world.move(slots(slot...slot), from: 0, slow))
+        let job = try #require(world.move(slots(slot...slot), from: 0, slow))
         for _ in 0..<20 { world.pass() }
-        #expect(moved(in: world).isEmpty)
+        #expect(world.movers[0].sender?.phase == .copying(slot: 0))
         for round in 0..<100 {
             world.set("{t}hot", "\(round)" + String(repeating: "y", count: 10_000))
             world.pass()
         }
-        #expect(moved(in: world).count == 1)
+        // The slot is whole, and the next step waits for the rate again.
+        #expect(world.movers[0].sender?.phase == .copying(slot: 1))
+        #expect(keyspace.memory().snapshots == 0)
+        world.commit(.steerMigration(job, MigrationOptionsChange(rateLimit: 0)))
+        #expect(world.finish())
         #expect(world.movers[0].totals.failureCount == 0)
         #expect(world.mistakes == [])
     }
