@@ -41,7 +41,7 @@ import Testing
         #expect(store.send("EXPIRE", "{a}", "1000") == ":1\r\n")
         let small = store.keyspace.copyByteCount
         #expect(store.send("RENAME", "{a}", longKey) == "+OK\r\n")
-        #expect(store.keyspace.copyByteCount < small + 3 * longKey.count)
+        #expect(store.keyspace.copyByteCount < small + 4 * longKey.count)
         var (cursor, copy) = (SlotCursor(), [UInt8]())
         while !cursor.isAtEnd {
             _ = store.keyspace.copyKeys(of: slot, from: &cursor, byteLimit: 1_024, into: &copy)

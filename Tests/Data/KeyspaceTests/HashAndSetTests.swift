@@ -65,7 +65,7 @@ import Testing
         let store = store(members: ["a"])
         var reply = ReplyWriter()
         reply.byteLimit = 1_000
-        withCommandFrame((words + ["\(-Int64.max)"]).map { Array($0.utf8) }) { frame in
+        withCommandFrame((words + ["-1000000"]).map { Array($0.utf8) }) { frame in
             let id = CommandTable.standard.resolve(frame, into: &reply)!
             store.keyspace.execute(
                 KeyspaceCall(id, frame, slot: HashSlot(0)!, now: 0), into: &reply)

@@ -87,8 +87,8 @@ import Testing
         let limit = store.keyspace.bytesUsed()
         store.keyspace.limitMemory(to: limit)
         var replies: [String] = []
-        for number in 0..<30 {
-            let consumer = "\(number)" + String(repeating: "c", count: 10_000)
+        for number in 0..<300 {
+            let consumer = "\(number)" + String(repeating: "c", count: 1_000)
             replies.append(store.send(line: command.replacing("#", with: consumer)))
         }
         #expect(replies.first != refusal && replies.last == refusal)

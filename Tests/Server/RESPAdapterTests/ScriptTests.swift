@@ -318,8 +318,9 @@ import Testing
             let mixed = try await execute(["INCR", "b"], ["PING"], count + ["b"], ["INCR", "b"])
             #expect(mixed == "*4\r\n:1\r\n+PONG\r\n:2\r\n:3\r\n")
             let keyless = try await execute(count + ["b"], count + ["bar"], count + ["foo"])
-            // A client that followed a redirect would repeat the other two.
-            #expect(keyless.hasPrefix("*3\r\n:4\r\n:1\r\n-ERR Script attempted to access a non"))
+            // The other two are undone, and the owner of the last key could not run them.
+            #expect(keyless.hasPrefix("-EXECABORT") && keyless.contains("a non local key"))
+            try await client.expect("GET", "b", is: "$1\r\n3\r\n")
             #expect(try await execute(count + ["foo"]) == "*1\r\n" + movedFoo)
             #expect(try await execute(["GET", "b"], count + ["bar"]).contains(otherSlot))
             let digest = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db"
