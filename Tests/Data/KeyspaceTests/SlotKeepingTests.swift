@@ -32,13 +32,13 @@ import Testing
         }
 
         mutating func give(_ slots: SlotSet, to node: NodeID) {
-            let shard = ShardID(ofFirstPrimary: node)
+            let shard = state.nodes[node]!.shard
             apply(.assignSlots([SlotAssignment(shard: shard, slots: slots)]))
         }
 
         mutating func take(_ slots: SlotSet, from node: NodeID) {
             apply(.unassignSlots(slots, from: nil))
-            apply(.releaseSlots(ShardID(ofFirstPrimary: node), upTo: index))
+            apply(.releaseSlots(state.nodes[node]!.shard, upTo: index))
         }
 
         mutating func owned(isListed: Bool = true) -> OwnedSlots {
