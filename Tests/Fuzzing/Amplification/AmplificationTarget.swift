@@ -76,7 +76,10 @@ enum AmplificationTarget: FuzzTarget {
         _ unit: [Request], of commands: [Request], isCompound: Bool, _ node: MeasuredNode
     ) throws(Flaw) {
         let size = unit.reduce(0) { $0 + $1.byteCount } + node.byteCount(namedBy: commands)
-        let digest = isCompound ? node.digest : nil
+        // Before the first write, a read may remove an expired key or store a count. That stays.
+        _ = node.keyspace.expireSome(now: node.wallMilliseconds, limit: 100_000)
+        let storesCount = commands.contains { $0.name == "pfcount" }
+        let digest = isCompound && !storesCount ? node.digest : nil
         var reply = ""
         let cost = node.measure { reply = node.send(unit) }
         let limit = MeasuredNode.byteLimit
