@@ -1,5 +1,6 @@
 import ClusterEngine
 import EmberCluster
+import RaftConsensus
 import Testing
 
 /// How the feature level rises, and what it keeps out (DESIGN D14).
@@ -62,12 +63,22 @@ import Testing
             })
     }
 
-    @Test func `a node that finds itself below the oldest level ends, and records none`() {
-        let fifth = FeatureLevel(number: 5, release: "0.5.0")
-        let cluster = VirtualCluster(
-            nodes: 1, seed: 6, ownSettings: { $1.featureLevels = [fifth] })
-        cluster.run(for: .seconds(1))
-        #expect(cluster.events.contains { $0.event == .levelUnknown(fifth) })
+    @Test(arguments: [FeatureLevel.unnamed, FeatureLevel(number: 5, release: "0.5.0")])
+    func `a node whose log is below the oldest level ends, and records none`(level: FeatureLevel) {
+        let cluster = VirtualCluster(nodes: 1, seed: 6)
+        let (founder, address) = (cluster.id(0), cluster.nodes[0].address)
+        let first: ClusterCommand =
+            level == .unnamed
+            ? .form(founder: founder, address: address)
+            : .found(founder: founder, address: address, at: level)
+        var disk = VirtualCluster.Disk(identity: cluster.nodes[0].disk.identity)
+        disk.hardState = HardState(term: Term(1))
+        disk.entries = [
+            RaftEntry(index: LogIndex(1), term: Term(1), payload: .command(first), byteCount: 90)
+        ]
+        cluster.restore(0, from: disk, inPlace: true)
+        cluster.run(for: .seconds(3))
+        #expect(cluster.events.contains { $0.event == .levelUnknown(level) })
         #expect(cluster.nodes[0].disk.level == nil)
     }
 
