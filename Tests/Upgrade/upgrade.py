@@ -23,6 +23,10 @@ from bench import Server, Trouble, free_ports, pipelines, wait_until  # noqa: E4
 SLOTS = 16_384
 OLD_LEVEL, NEW_LEVEL = 6, 7
 LIBRARY = "#!lua name=greeter\nredis.register_function('greet', function() return 'hello' end)"
+# A busy machine must not cause failovers: with async durability they may lose writes.
+TIMING = [
+    "--election-timeout-ms", "1000", "--lease-ms", "5000", "--probe-interval-ms", "1000",
+    "--probe-timeout-ms", "900"]
 # Their slots are in all three shards.
 TAGS = "abcdef"
 # By type: the command that adds the number n to a key, and the one that reads the numbers.
@@ -159,7 +163,8 @@ class Node:
     def start(self, program):
         self.stop()
         self.server = Server(
-            self.name, [program, "--data-dir", self.folder / self.name, "--port", str(self.port)],
+            self.name,
+            [program, "--data-dir", self.folder / self.name, "--port", str(self.port), *TIMING],
             self.folder)
 
     def stop(self):
