@@ -7,6 +7,10 @@ import NodeDriver
 import RaftConsensus
 import Synchronization
 import Testing
+import WireCodec
+
+/// The store refuses a snapshot that does not begin with a known format.
+private let snapshotBytes = [ClusterState.format, 2]
 
 @Suite struct LogWriterTests {
     private let directory: TemporaryDirectory
@@ -95,7 +99,7 @@ import Testing
             let point = SnapshotPoint(
                 index: LogIndex(4), term: Term(1),
                 configuration: RaftConfiguration(voters: [RaftID(1)]))
-            let snapshot = SnapshotToInstall(point: point, bytes: [1, 2])
+            let snapshot = SnapshotToInstall(point: point, bytes: snapshotBytes)
             writer.enqueue([.snapshot(snapshot, dropThrough: LogIndex(3))])
             writer.enqueue([.write(write(6))])
             writer.stop()
@@ -103,7 +107,7 @@ import Testing
         let data = try DataDirectory(directory("a"))
         let again = try data.openLog(generation: 1).recovered
         #expect(again.snapshot?.point.index == LogIndex(4))
-        #expect(again.snapshot?.bytes == [1, 2])
+        #expect(again.snapshot?.bytes == snapshotBytes)
         #expect(again.entries.map(\.index.rawValue).suffix(2) == [5, 6])
         #expect(reports.all.flatMap { $0 } == Array(1...6))
     }
@@ -143,7 +147,7 @@ import Testing
             writer.enqueue([.write(write(1))])
             while reports.all.isEmpty { usleep(1_000) }
             try withoutDescriptors {
-                let snapshot = SnapshotToInstall(point: point, bytes: [1, 2])
+                let snapshot = SnapshotToInstall(point: point, bytes: snapshotBytes)
                 writer.enqueue([.snapshot(snapshot, dropThrough: LogIndex(0)), .write(write(2))])
                 while !rooms.withLock({ $0.contains(.noDescriptor) }) { usleep(1_000) }
                 #expect(reports.all == [[1]])
@@ -153,7 +157,7 @@ import Testing
         }
         let data = try DataDirectory(directory("a"))
         let again = try data.openLog(generation: 1).recovered
-        #expect(again.snapshot?.bytes == [1, 2])
+        #expect(again.snapshot?.bytes == snapshotBytes)
         #expect(again.entries.last?.index == LogIndex(2))
     }
 
