@@ -117,6 +117,14 @@ import Testing
         }
     }
 
+    @Test func `a command of a script has the limit of a reply`() async throws {
+        try await withNode(configure: smallReplies) { _, client in
+            try await client.expect("SADD", "k", value, is: ":1\r\n")
+            let script = "return #redis.call('SRANDMEMBER', 'k', -9)"
+            try await client.expect("EVAL", script, "1", "k", begins: Self.tooLarge)
+        }
+    }
+
     @Test func `a script whose reply is too large is undone`() async throws {
         try await withNode(configure: smallReplies) { _, client in
             try await client.expect("RPUSH", "k", value, value, is: ":2\r\n")

@@ -54,6 +54,8 @@ final class ScriptRun: ScriptHost {
     var interruption: Interruption?
     /// Whether a limit of Lua or of the reply has ended the script after a write.
     var isStopped = false
+    /// For the reply of each command, which is composed beside the memory of Lua.
+    var replyByteLimit = Int.max
     private(set) var hasWritten = false
     private var hasRead = false
     private(set) var messages: [Message] = []
@@ -84,6 +86,7 @@ final class ScriptRun: ScriptHost {
             return .proceed
         }
         if id.isWrite, !watch.beginWriting() { return ScriptWatch.killed }
+        reply.byteLimit = min(reply.byteLimit, replyByteLimit)
         thread.willCall()
         execute(id, frame, at: routing, isMessage: isMessage, into: &reply)
         thread.didCall(id, frame, reply: reply.bytes)

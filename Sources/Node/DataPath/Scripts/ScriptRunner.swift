@@ -221,6 +221,8 @@ package final class ScriptRunner {
             return
         }
         run.thread.willRun(id, frame)
+        // A transaction whose replies are full has no limit left, but its scripts may still read.
+        run.replyByteLimit = max(1 << 20, reply.byteLimit)
         let request = ScriptRequest(
             frame, keyCount: keyCount, version: reply.version,
             replyByteLimit: max(0, reply.byteLimit - reply.count))
