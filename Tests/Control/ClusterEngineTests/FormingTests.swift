@@ -191,7 +191,8 @@ import WireCodec
             apply(.releaseSlots(owner, upTo: index))
             apply(.assignSlots([SlotAssignment(shard: own, slots: SlotSet(slot))]))
         } else {
-            apply(.failOver(Self.takeover(of: old)))
+            let successor = try #require(state.processes[old.replicas[0]])
+            apply(.failOver(Self.takeover(of: old, by: successor)))
         }
         let alive = Set(state.nodes.map(\.id)).subtracting([former.id])
         for _ in 0..<4 {
@@ -200,13 +201,12 @@ import WireCodec
         #expect(Set(members.map { state.nodes[cluster.id($0)]?.shard }).count == 1)
     }
 
-    private static func takeover(of shard: Shard) -> Failover {
+    private static func takeover(of shard: Shard, by successor: NodeProcess) -> Failover {
         let account = FailoverAccount(
             mode: .unsafe, cause: .requested, fence: .expired, candidates: [], beganAt: 0)
         return Failover(
-            shard: shard.id, primarySince: shard.primarySince,
-            successor: NodeProcess(id: shard.replicas[0], boot: 1, place: .unknown),
-            inSync: [InSyncMember(node: shard.replicas[0], boot: 1)], account: account)
+            shard: shard.id, primarySince: shard.primarySince, successor: successor,
+            inSync: [InSyncMember(node: successor.id, boot: successor.boot)], account: account)
     }
 
     @Test func `a wiped replica names the primary that it waits for, and a way on`() {

@@ -126,8 +126,9 @@ import WireCodec
             if node == 1 { settings.raft.electionTimeout = .seconds(1) }
         }
         cluster.run(for: .seconds(1))
-        #expect(cluster.meet(0, 1) != nil)
-        cluster.run(for: .seconds(1))
+        // The cluster of the node that is asked survives.
+        #expect(cluster.meet(1, 0) != nil)
+        cluster.run(for: .seconds(3))
         #expect(cluster.nodes[1].engine?.leaseLength == .seconds(2))
         #expect(cluster.conflict(0) == nil)
         #expect(cluster.conflict(1) == .shortLease(.seconds(2), electionTimeout: .seconds(1)))
