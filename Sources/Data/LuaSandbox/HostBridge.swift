@@ -36,11 +36,17 @@ struct HostBridge: ~Copyable {
         guard let host else { preconditionFailure("a command outside of a script") }
         reply.removeAll()
         reply.version = version
-        reply.byteLimit = ember_lua_available(sandbox)
+        let available = ember_lua_available(sandbox)
+        reply.byteLimit = available
         let verdict = host.call(command, reply: &reply)
         if reply.hasOverflowed {
             reply.replaceOverflow(since: 0, isOfWrite: false)
-            if case .proceed = verdict { ember_lua_stop_for_memory(sandbox) }
+            // The host may have a lower limit than the memory of Lua.
+            if case .proceed = verdict, reply.byteLimit < available {
+                ember_lua_stop(sandbox, "ERR the script was stopped: a reply to it is too large")
+            } else if case .proceed = verdict {
+                ember_lua_stop_for_memory(sandbox)
+            }
         }
         obey(verdict)
         return ember_lua_bytes(reply.bytes)

@@ -121,7 +121,7 @@ import Testing
         try await withNode(configure: smallReplies) { _, client in
             try await client.expect("SADD", "k", value, is: ":1\r\n")
             let script = "return #redis.call('SRANDMEMBER', 'k', -9)"
-            try await client.expect("EVAL", script, "1", "k", begins: Self.tooLarge)
+            try await client.expect("EVAL", script, "1", "k", begins: "-ERR the script was stopped")
         }
     }
 
