@@ -42,8 +42,7 @@ extension ClusterEngine {
                 recovery.noteCommitted(through: request.commit)
             }
             raft.receive(body, from: from, at: now)
-        case .gossipSync(let sync):
-            gossip.receive(sync, at: now)
+        case .gossipSync(let sync): gossip.receive(sync, at: now)
         case .request(let id, let request):
             requested(request, as: id, by: peer, at: now)
         case .reply(let id, .leased(let standing, let length)):
