@@ -81,7 +81,6 @@ extension ClusterState {
     mutating func audit(_ batch: [AuditRecord], _ index: Revision) -> ApplyOutcome {
         guard var last = batch.last else { return .unchanged }
         for known in last.kind == .change ? auditedChanges : auditedRefusals {
-            if Mutant.auditBatchRepeated.isPlanted { break }
             (last.id, last.revision) = (known.id, known.revision)
             if known == last { return .unchanged }
         }

@@ -176,7 +176,6 @@ public enum Mutant: String, CaseIterable, Sendable {
     case unappliedChangeConfirmed = "D16-unapplied-change-confirmed"
     case absentNodeNotNamed = "D16-absent-node-not-named"
     case tokensOutliveUser = "D16-tokens-outlive-user"
-    case auditBatchRepeated = "D16-audit-batch-repeated"
 
     // Function libraries.
     case loadReplacesLibrary = "D21-load-replaces-library"

@@ -36,7 +36,7 @@ enum MutantPlan {
             .predecessorForgotten, .layoutIgnoresZones:
             ["founders"]
         case .replayRevivesUsers, .unappliedChangeConfirmed, .absentNodeNotNamed,
-            .tokensOutliveUser, .auditBatchRepeated:
+            .tokensOutliveUser:
             ["users"]
         case .loadReplacesLibrary, .functionNamedTwice, .snapshotLacksFunctions,
             .functionsFollowTopology:
