@@ -8,8 +8,8 @@ import time
 
 import glide
 import redis
-from bench import REPOSITORY, Cluster, Trouble, acknowledge_failovers, main
-from failovers import await_health
+from bench import REPOSITORY, Cluster, Trouble, acknowledge_failovers, main, wait_until
+from failovers import await_health, is_whole
 
 KEY = "greeting"
 ERRORS = redis.RedisError, redis.exceptions.RedisClusterException, glide.GlideError
@@ -29,6 +29,13 @@ def primary_port(cluster):
     slot = node.execute_command("CLUSTER", "KEYSLOT", KEY)
     ranges = node.execute_command("CLUSTER", "SLOTS")
     return next(primary[1] for first, last, primary, *_ in ranges if first <= slot <= last)
+
+
+def is_back(cluster):
+    try:
+        return is_whole(cluster)
+    except OSError:
+        return False
 
 
 async def write(client):
@@ -55,8 +62,8 @@ async def outage(cluster, client):
     if inspect.isawaitable(closing := client.close()):
         await closing
     cluster.start_again(node)
-    await_health(cluster)
-    acknowledge_failovers("127.0.0.1", cluster.base_port + 1_000)
+    wait_until(lambda: is_back(cluster), "the return of the node", 60)
+    acknowledge_failovers("127.0.0.1", cluster.base_port)
     return elapsed * 1_000
 
 
