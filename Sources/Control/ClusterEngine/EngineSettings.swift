@@ -116,7 +116,7 @@ package struct EngineSettings: Sendable {
 
     var drift: ClockDrift { ClockDrift(permille: clockDriftPermille) }
 
-    /// What this node says on its streams.
+    /// The settings that this node announces on its streams.
     var timing: PeerTiming? {
         guard highestLevel >= .seventh else { return nil }
         return PeerTiming(leaseLength: leaseLength, restartWait: restartWait)

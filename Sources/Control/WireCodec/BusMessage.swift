@@ -214,7 +214,7 @@ package struct LeaseRequest: Hashable, Sendable {
     package let seen: Revision
     /// End of the shard's stream; 0 without replicas. It shows how far these are behind.
     package let offset: UInt64
-    /// What the primary cannot do even with a lease. Below feature level 7, only a full disk.
+    /// An outage of the primary that a lease does not end. Below feature level 7, only a full disk.
     package let outage: Outage.Kind?
 
     /// - Parameter seen: Nil for `applied`.

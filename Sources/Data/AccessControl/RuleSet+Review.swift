@@ -1,4 +1,4 @@
-// What is probably not meant by a set of rules. Plans warn of it.
+// Finds the likely mistakes in a set of rules. Plans warn of them.
 
 import Keyspace
 

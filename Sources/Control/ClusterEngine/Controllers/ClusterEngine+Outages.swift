@@ -24,7 +24,7 @@ extension ClusterEngine {
         return true
     }
 
-    /// What this node, as a primary, reports with its request for a lease.
+    /// The outage that this primary reports with its request for a lease.
     var ownOutage: Outage.Kind? {
         guard state.featureLevel >= .seventh else { return disk.isFullForKeys ? .diskFull : nil }
         if dataPath.stuck != nil || disk.holdsClients { return .unserved }

@@ -1,4 +1,4 @@
-// What is left of a cluster if a step runs, or some nodes stop (DESIGN D26). It is a pure function
+// The state of a cluster after a step runs, or some nodes stop (DESIGN D26). It is a pure function
 // of a view. The verdict reads it for the present, and a plan compares it before and after
 // its step.
 
@@ -18,7 +18,7 @@ package struct Impact: Sendable {
         case move(MigrationPlan, weights: SlotWeights? = nil)
     }
 
-    /// What is left of one shard.
+    /// The state of one shard afterwards.
     package struct ShardState: Identifiable, Sendable {
         package let id: ShardID
         package let slots: SlotSet

@@ -31,7 +31,7 @@ struct LeaseGranter: Sendable {
         /// No lease that this leader may have granted for the shard lasts beyond this instant.
         fileprivate let until: Instant
         fileprivate(set) var trail = StreamTrail()
-        /// What the primary cannot do although it has the lease.
+        /// The outage that the primary reports, although it has the lease.
         let outage: Outage.Kind?
         /// Whether this leader has granted the lease.
         fileprivate(set) var isGranted: Bool

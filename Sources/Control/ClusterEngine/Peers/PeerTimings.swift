@@ -1,7 +1,7 @@
 import EmberCluster
 import WireCodec
 
-/// What the other members have said about their own settings, on their streams. It is only in
+/// The settings that the other members have announced on their streams. They are kept only in
 /// memory.
 struct PeerTimings: Sendable {
     private let ownLease: Duration
