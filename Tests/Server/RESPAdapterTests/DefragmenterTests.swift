@@ -21,11 +21,20 @@ import Testing
 
     @Test func `a pass that moves nothing is repeated only when more is fragmented`() {
         var policy = DefragmentationPolicy()
+        _ = policy.startsPass(usage(allocated: 100, fragmented: 40))
         policy.finishPass(movedByteCount: 0, usage(allocated: 100, fragmented: 40))
         let starts = [40, 48, 49, 10, 19].map {
             policy.startsPass(usage(allocated: 100, fragmented: $0))
         }
         #expect(starts == [false, false, true, false, true])
+    }
+
+    @Test func `keys that are deleted late in a pass start another one`() {
+        var policy = DefragmentationPolicy()
+        _ = policy.startsPass(usage(allocated: 100, fragmented: 10))
+        policy.finishPass(movedByteCount: 0, usage(allocated: 20, fragmented: 90))
+        let isStarted = policy.startsPass(usage(allocated: 20, fragmented: 90))
+        #expect(isStarted)
     }
 
     @Test func `a pass takes a fifth of the time, and half of it when much is fragmented`() {
@@ -35,8 +44,15 @@ import Testing
         #expect(pauses == [.seconds(4), .seconds(1)])
     }
 
-    /// Other tests allocate in this process too. `Tests/Benchmarks/memory` measures the bytes.
-    @Test func `keys leave the slabs of deleted ones without a request`() async throws {
+    /// `Tests/Benchmarks/memory` measures the bytes.
+    @Test func `keys leave the slabs of deleted ones without a request`() async {
+        // A pass depends on the memory of the whole process, so this test has its own.
+        await #expect(processExitsWith: .success) {
+            try await DefragmenterTests().deleteMostKeys()
+        }
+    }
+
+    private func deleteMostKeys() async throws {
         try await withNode { node, client in
             let value = String(repeating: "v", count: 1_700)
             let keys = (0..<20_000).map { "{k}\($0)" }

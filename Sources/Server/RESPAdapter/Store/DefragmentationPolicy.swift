@@ -2,16 +2,20 @@
 struct DefragmentationPolicy {
     /// Fragmented bytes that the last pass could not reduce, because they are not among the keys.
     private var residue = 0
+    private var fragmentedAtStart = 0
 
     /// Whether enough is fragmented for a pass: a twentieth of the memory, and at least 8 MiB.
     mutating func startsPass(_ usage: AllocatorUsage) -> Bool {
         residue = min(residue, usage.fragmented)
+        fragmentedAtStart = usage.fragmented
         return usage.fragmented - residue > Self.tolerance(usage)
     }
 
-    /// After a pass that found little to move, the next one waits for more fragmentation.
+    /// After a pass that found little to move, the next one waits for more fragmentation. Memory
+    /// that was freed during the pass counts as more, because the pass may have come too early.
     mutating func finishPass(movedByteCount: Int, _ usage: AllocatorUsage) {
-        residue = movedByteCount < usage.fragmented / 16 ? usage.fragmented : 0
+        let left = min(fragmentedAtStart, usage.fragmented)
+        residue = movedByteCount < left / 16 ? left : 0
     }
 
     /// The pause after so much work. A pass takes a fifth of the time, and half of it when the
