@@ -1,7 +1,6 @@
 import ClusterEngine
 import EmberCluster
 import GossipProtocol
-import WireCodec
 
 /// The topology that a node shows never gets older, unless it moves to another cluster or is let
 /// into its own anew. One revision has one content everywhere, and no node says otherwise, unless
@@ -12,7 +11,27 @@ final class TopologyChecker: Checker {
         let revision: Revision
     }
 
-    private var contents: [Version: UInt64] = [:]
+    /// Everything that the revision counts the changes of. It is compared as a value, so that a
+    /// fault in the product's hash cannot hide a difference.
+    private struct Content: Equatable {
+        let nodes: OrderedTable<ClusterNode>
+        let shards: [Shard]
+        let slots: SlotMap
+
+        init(_ state: ClusterState) {
+            nodes = state.nodes
+            slots = state.slots
+            shards = state.shards.map { shard in
+                // Clients do not see these two, so they change without the revision.
+                var shard = shard
+                shard.primarySince = 0
+                shard.inSync = []
+                return shard
+            }
+        }
+    }
+
+    private var contents: [Version: Content] = [:]
     private var shown: [Int: (generation: UInt64, version: Version)] = [:]
 
     func ended(_ node: SimNode, in world: World) { shown[node.index] = nil }
@@ -38,20 +57,10 @@ final class TopologyChecker: Checker {
                 "T1",
                 "n\(node.index) goes back from \(last.version.revision) to \(version.revision)")
         }
-        let hash = state.topologyHash
-        if let other = contents[version], other != hash {
+        let content = Content(state)
+        if let other = contents[version], other != content {
             world.fail("T2", "n\(node.index) has another topology at \(version.revision)")
         }
-        contents[version] = hash
-    }
-}
-
-extension ClusterState {
-    /// Of nodes, shards and slots alone: what ``revision`` counts the changes of.
-    var topologyHash: UInt64 {
-        ClusterState(
-            id: id, revision: revision, nodes: Array(nodes), shards: Array(shards), slots: slots,
-            quarantine: [], tombstones: [], jobs: [], seal: nil
-        ).topologyHash64
+        contents[version] = content
     }
 }
