@@ -59,6 +59,11 @@ struct Restore: ParsableCommand {
         guard additions.isEmpty || merge && slots == nil else {
             throw ValidationError("--with goes only with --merge, and not with --slots.")
         }
+        // Settings that stop writes would also stop those of the restore.
+        guard change.overrides.isEmpty else {
+            throw ValidationError(
+                "A restore takes no --override. Use the option that its plan names.")
+        }
     }
 
     /// A cluster that takes a merge is in use, so it keeps what it has unless the operator asks.
