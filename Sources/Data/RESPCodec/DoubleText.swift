@@ -59,10 +59,28 @@ package func withDoubleText<Result>(
 
 /// Calls `body` with a finite value that is rounded to 17 decimal places, without an exponent and
 /// without trailing zeros.
-func withFixedText(_ value: Double, _ body: (UnsafeRawBufferPointer) -> Void) {
+package func withFixedText(_ value: Double, _ body: (UnsafeRawBufferPointer) -> Void) {
     withUnsafeTemporaryAllocation(byteCount: Int(EMBER_FIXED_BYTES), alignment: 1) { text in
-        body(UnsafeRawBufferPointer(rebasing: text[..<ember_write_fixed(value, text.baseAddress)]))
+        body(UnsafeRawBufferPointer(rebasing: text[..<writeFixed(value, to: text)]))
     }
+}
+
+/// One short request can ask for two million coordinates, which take `printf` seconds.
+private func writeFixed(_ value: Double, to text: UnsafeMutableRawBufferPointer) -> Int {
+    let target = text.baseAddress!
+    guard (-50...10).contains(value.exponent) else { return ember_write_fixed(value, target) }
+    let start = value.sign == .minus ? 1 : 0
+    text[0] = UInt8(ascii: "-")
+    let point = start + writeDigits(UInt64(value.magnitude), to: target + start)
+    // The fraction in units of 2^-shift. It rounds neither to 0 nor to 1 at these exponents.
+    let shift = 52 - value.exponent
+    let mask = UInt128(1) << shift - 1
+    let bits = UInt128(value.significandBitPattern | 1 << 52) & mask
+    guard bits != 0 else { return point }
+    let scaled = bits * 100_000_000_000_000_000
+    let (digits, rest, half) = (UInt64(scaled >> shift), scaled & mask, mask / 2 + 1)
+    let roundsUp = rest > half || rest == half && digits % 2 == 1
+    return point + writeFraction(roundsUp ? digits + 1 : digits, places: 17, to: target + point)
 }
 
 private func writeDouble(_ value: Double, to text: UnsafeMutableRawBufferPointer) -> Int {
@@ -80,12 +98,20 @@ private func writeDouble(_ value: Double, to text: UnsafeMutableRawBufferPointer
     var places = 17 - (point - start)
     if whole == 0 { places = magnitude >= 0.1 ? 17 : magnitude >= 0.01 ? 18 : 19 }
     // 17 digits tell all doubles apart, so the fraction rounds neither to 0 nor to 1.
-    var fraction = roundedFraction(of: magnitude, places: places)
-    while fraction % 10 == 0 { (fraction, places) = (fraction / 10, places - 1) }
-    text[point] = UInt8(ascii: ".")
-    let zeros = places - digitCount(fraction)
-    (target + point + 1).initializeMemory(as: UInt8.self, repeating: 0x30, count: zeros)
-    return point + 1 + zeros + writeDigits(fraction, to: target + point + 1 + zeros)
+    let fraction = roundedFraction(of: magnitude, places: places)
+    return point + writeFraction(fraction, places: places, to: target + point)
+}
+
+/// Writes the point and so many decimal places, without trailing zeros. Not all may be zeros.
+private func writeFraction(
+    _ digits: UInt64, places: Int, to target: UnsafeMutableRawPointer
+) -> Int {
+    var (digits, places) = (digits, places)
+    while digits % 10 == 0 { (digits, places) = (digits / 10, places - 1) }
+    target.storeBytes(of: UInt8(ascii: "."), as: UInt8.self)
+    let zeros = places - digitCount(digits)
+    (target + 1).initializeMemory(as: UInt8.self, repeating: 0x30, count: zeros)
+    return 1 + zeros + writeDigits(digits, to: target + 1 + zeros)
 }
 
 /// The first decimal places of a value between 2^-10 and 2^52, rounded half to even.

@@ -7,9 +7,9 @@ import Testing
         withDoubleText(value) { String(decoding: $0, as: UTF8.self) }
     }
 
-    private func printed(_ value: Double) -> String {
+    private func printed(_ value: Double, as format: String = "%.17g") -> String {
         var text = [UInt8](repeating: 0, count: 32)
-        let count = withVaList([value]) { vsnprintf(&text, 32, "%.17g", $0) }
+        let count = withVaList([value]) { vsnprintf(&text, 32, format, $0) }
         return String(decoding: text[..<Int(count)], as: UTF8.self)
     }
 
@@ -30,6 +30,23 @@ import Testing
         for value in values + values.map({ -$0 }) {
             #expect(text(value) == printed(value))
             #expect(parse(text(value))?.bitPattern == value.bitPattern)
+        }
+    }
+
+    @Test func `seventeen places are written as printf writes them`() {
+        var values = (-55...12).map { Double(sign: .plus, exponent: $0, significand: 1) }
+        values += values.flatMap { [$0.nextUp, $0.nextDown] }
+        for step in 1...3_000 as ClosedRange<UInt64> {
+            let bits = step &* 0x9E37_79B9_7F4A_7C15
+            values.append(Double(bits >> 11) / Double(1 << (step % 60)) / 0x1p42)
+            // Few bits make ties at the 18th place.
+            values.append(Double(bits >> 44) / 0x1p18)
+        }
+        for value in values + values.map({ -$0 }) where value != 0 {
+            var expected = printed(value, as: "%.17f")
+            while expected.last == "0" { expected.removeLast() }
+            if expected.last == "." { expected.removeLast() }
+            withFixedText(value) { #expect(String(decoding: $0, as: UTF8.self) == expected) }
         }
     }
 
