@@ -146,8 +146,11 @@ extension ReplicatedStore {
     // MARK: After a copy that did not reach its end
 
     /// A replica has no link. If that was bringing a copy, the replica goes back to its files.
+    /// It also does so if a stalled disk waits for a base, and the store has no keys for one.
     func abandonCopy(in shard: ShardID) {
-        guard isCopying, disk != nil else { return }
+        guard let disk else { return }
+        let owesBase = histories == nil && disk.admission.isStalled && disk.mayRewrite
+        guard isCopying || owesBase else { return }
         reload()
         follow(primaryOf: shard)
     }

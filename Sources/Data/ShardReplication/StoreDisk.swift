@@ -10,6 +10,8 @@ package protocol StoreDisk {
     var kept: UInt64 { get }
     /// The writes that the disk has room for.
     var admission: DiskAdmission { get }
+    /// Whether the store should write a new base. A stalled disk then waits for one.
+    var mayRewrite: Bool { get }
     /// Whether a copy of so many bytes fits beside all files that are there.
     func hasRoom(for byteCount: Int) -> Bool
     /// Keeps writes that the shard's primary lacks in files of their own.

@@ -113,6 +113,17 @@ import Testing
         #expect(next.store.keyspace.storedKeyCount() == 3)
     }
 
+    @Test func `a stall that waits for a base ends when the store gives up its keys`() throws {
+        let kept = try primary()
+        for number in 0..<400 { kept.send("SET", "{t0}large", "\(number)" + value) }
+        #expect(!kept.writeJournal())
+        try kept.flush()
+        try #require(kept.admission == .stalled && kept.mayRewrite)
+        kept.store.forget()
+        kept.store.abandonCopy(in: KeptStore.shard)
+        #expect(kept.writeJournal() && !kept.admission.isStalled)
+    }
+
     @Test func `the reserve of the Raft log is left, and a stop says what is lost`() throws {
         let kept = try primary()
         volume.root.foreignByteCount = 14 << 20

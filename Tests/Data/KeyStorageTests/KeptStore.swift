@@ -83,6 +83,7 @@ final class KeptStore: KeyLogHost {
     var log: KeyLog<SimDisk> { writer.log }
     var kept: UInt64 { writer.state.written }
     var admission: DiskAdmission { writer.state.admission }
+    var mayRewrite: Bool { writer.state.mayRewrite }
 
     func saveOrphans(hasRoom: (Int) -> Bool, write: ([UInt8], UInt64) -> Bool) {
         store.keyspace.saveOrphans(hasRoom: hasRoom, write: write)

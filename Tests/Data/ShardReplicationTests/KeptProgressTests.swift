@@ -13,6 +13,7 @@ import WireCodec
         var kept: UInt64 = 0
         var admission = DiskAdmission.unlimited
         var room = Int.max
+        let mayRewrite = false
 
         func hasRoom(for byteCount: Int) -> Bool { byteCount <= room }
         func setAside(writes: [UInt8], commands: [UInt8], as number: UInt64) -> Bool { true }

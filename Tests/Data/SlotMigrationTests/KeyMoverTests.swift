@@ -7,6 +7,7 @@ import Testing
 
 private final class SmallDisk: StoreDisk {
     let kept = UInt64.max
+    let mayRewrite = false
     var admission = DiskAdmission.unlimited
 
     func hasRoom(for byteCount: Int) -> Bool { true }

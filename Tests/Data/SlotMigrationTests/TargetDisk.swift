@@ -11,6 +11,7 @@ struct TargetDisk: StoreDisk {
 
     let admission: DiskAdmission
     var kept: UInt64 { .max }
+    var mayRewrite: Bool { false }
 
     func hasRoom(for byteCount: Int) -> Bool { true }
     func setAside(writes: [UInt8], commands: [UInt8], as number: UInt64) -> Bool { true }
