@@ -72,7 +72,7 @@ extension ImportError: CustomStringConvertible {
         case .historyLost: "the source has forgotten what it did while the connection was broken"
         case .leavesOut(let thing):
             "the source has \(thing), which this cluster does not store; "
-                + "with \"partial\": true the import leaves it out"
+                + "with \"partial\": true the import leaves it out, unless it is an upload"
         case .notEmpty(let count):
             "the cluster has \(count) keys already; remove them, or add others to them with "
                 + "\"merge\": true"
