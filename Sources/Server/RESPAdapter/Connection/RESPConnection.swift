@@ -212,11 +212,14 @@ final class RESPConnection: ChannelInboundHandler {
         if !info.pushes.isEmpty { writePushes(context) }
         let start = thread.state.pointee.gate.refreshedAt.nanoseconds
         let end = Instant(nanoseconds: start &+ Self.turnNanoseconds)
+        // A batch that pauses may not have read the clock after its last command.
+        var isClockStale = false
         while true {
             let (consumed, pause) = input.withUnsafeReadableBytes { serveBatch($0, until: end) }
             input.moveReaderIndex(forwardBy: consumed)
             write(context)
             if pause == .turnOver { giveWay() }
+            if pause != .inputUsed { isClockStale = true }
             guard pause == .outputFull else { break }
             guard release(context) else { break }
             guard canWrite(context) else {
@@ -233,7 +236,8 @@ final class RESPConnection: ChannelInboundHandler {
             }
         }
         // The slow requests of many clients in one turn do not make this thread a stuck one.
-        if thread.state.pointee.gate.refreshedAt >= end { thread.refresh() }
+        let now = isClockStale ? NodeClock.now() : thread.state.pointee.gate.refreshedAt
+        if now >= end { thread.refresh() }
         state.pointee.isBusy = false
         endIfServed()
         state.pointee.isIdle = state.pointee.phase == .serving
