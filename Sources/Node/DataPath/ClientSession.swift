@@ -134,6 +134,7 @@ package final class ClientSession {
             transaction, by: verdict, watching: watched, thread, isOverdue, into: &reply)
         guard let reason else { return thread.keyspace.release(watched.keys) }
         self.transaction = transaction
+        if case .links = reason { self.transaction?.hasGivenWay = true }
         self.watched = watched
         thread.wait(for: reason)
     }

@@ -20,6 +20,8 @@ package struct Transaction {
     private var bytes: [UInt8] = []
     /// Set after an error. Nothing is kept any more, and `EXEC` refuses.
     package private(set) var isAborted = false
+    /// Whether `EXEC` was undone for another thread. That happens once at most, so that it ends.
+    var hasGivenWay = false
     /// Where the keys of all kept commands are.
     package private(set) var routing = KeyRouting.anywhere
     /// Whether a command reads or writes keys without naming them, as `FLUSHALL` does.

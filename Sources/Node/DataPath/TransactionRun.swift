@@ -69,13 +69,13 @@ struct TransactionRun {
             let isWhole = execute(id, frame, in: unit, gate, thread, isOverdue, into: &reply)
             guard runner?.hasGivenWay != true else { return }
             thread.didExecute(id, frame, reply: .init(rebasing: reply.bytes[mark...]))
-            if !isWhole, savepoint?.canUndo == true { failure = Array(reply.bytes[mark...]) }
+            if !isWhole { failure = Array(reply.bytes[mark...]) }
         }
         guard runner?.hasGivenWay != true else {
             undo(in: unit, runner, since: start, &reply)
             return false
         }
-        if failure == nil, savepoint?.canUndo == true { failure = Self.refusalOfReplies(&reply) }
+        if failure == nil, savepoint != nil { failure = Self.refusalOfReplies(&reply) }
         if let failure {
             undo(in: unit, runner, since: start, &reply)
             reply.raw("-EXECABORT Transaction discarded because of: ")
@@ -125,9 +125,9 @@ struct TransactionRun {
             thread.executeOther(id, frame, into: &reply)
         }
         let isReplyLost = reply.hasOverflowed && id.isWrite
-        if isReplyLost, savepoint?.canUndo == true { reply.refuseForSize() }
+        if isReplyLost, savepoint != nil { reply.refuseForSize() }
         Self.checkSize(of: id, since: mark, &reply)
-        guard let savepoint, savepoint.canUndo else { return true }
+        guard let savepoint else { return true }
         guard let shortage = savepoint.budget.shortage else {
             return !isReplyLost && !savepoint.isAbandoned
         }

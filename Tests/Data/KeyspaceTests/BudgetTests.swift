@@ -1,7 +1,8 @@
 import EmberCluster
-import Keyspace
 import RESPCodec
 import Testing
+
+@testable import Keyspace
 
 /// A short request does not become large effects, a large copy, or long work.
 @Suite struct BudgetTests {
@@ -143,30 +144,80 @@ import Testing
 
     @Test(arguments: [
         "SETRANGE {a} 5 new, SETBIT {a} 41 1, APPEND {a} tail, SETRANGE {a} 6 again",
-        "SETBIT {a} 0 1, SET {a} short, APPEND {a} tail",
+        "PERSIST {a}", "DEL {a}", "SETBIT {a} 0 1, SET {a} short, APPEND {a} tail",
         "SETBIT {a} 0 1, RENAME {a} {a}b, DEL {a}b",
         "SETRANGE {a} 0 x, SETRANGE {a} 900000 grown, SETRANGE {a} 1 y",
     ])
-    func `the writes to a large string are undone`(lines: String) {
+    func `the writes to a large string are undone without a copy`(lines: String) {
         let store = makeStore("SETRANGE {a} 99999 x", count: 1)
-        let digest = store.keyspace.digest(of: slot).digest
+        #expect(store.send("EXPIRE", "{a}", "1000") == ":1\r\n")
+        let before = (store.keyspace.digest(of: slot).digest, address(of: "{a}", in: store))
+        execute(lines, in: .slot(slot), of: store, undoing: true)
+        #expect((store.keyspace.digest(of: slot).digest, address(of: "{a}", in: store)) == before)
+        store.checkInvariants()
+    }
+
+    @Test(arguments: [
+        "FLUSHALL", "FLUSHALL, SET {a}1 new, SET {a}other 1, FLUSHALL, RPUSH {a}2 x",
+        "SETRANGE {a} 5 new, DEL {a}1, APPEND {a}2 x, FLUSHALL, SET {a} short",
+    ])
+    func `a flush is undone, and a running copy goes on`(lines: String) throws {
+        let store = makeStore("SET {a}# # EX 1000", count: 200)
+        #expect(store.send("SETRANGE", "{a}", "99999", "x") == ":100000\r\n")
+        let (digest, tape) = (store.keyspace.digest(of: slot).digest, EffectTape())
+        store.keyspace.setSink(tape)
+        var (cursor, copy) = (SlotCursor(), [UInt8]())
+        _ = store.keyspace.copyKeys(of: slot, from: &cursor, byteLimit: 1_024, into: &copy)
+        try #require(!cursor.isAtEnd)
+        execute(lines, in: .allSlots, of: store, undoing: true)
+        #expect(store.keyspace.digest(of: slot).digest == digest && tape.bytes.isEmpty)
+        store.checkInvariants()
+        while !cursor.isAtEnd {
+            _ = store.keyspace.copyKeys(of: slot, from: &cursor, byteLimit: 1_024, into: &copy)
+        }
+        var reader = EffectReader()
+        let target = StoreHarness().keyspace
+        _ = try copy.withUnsafeBytes { try reader.apply($0, to: target) }
+        #expect(target.digest(of: slot).digest == digest)
+    }
+
+    @Test func `a flush that is committed ends a running copy`() {
+        let store = makeStore("SETRANGE {a}# 99999 x", count: 3)
+        let snapshot = store.keyspace.withPartition(of: slot) {
+            $0.snapshot(of: slot, as: .commands, byteLimit: 1_024)
+        }
+        execute("DEL {a}1, FLUSHALL, SET {a} 1", in: .allSlots, of: store, undoing: false)
+        #expect(snapshot.state == .emptied && store.keyspace.storedKeyCount() == 1)
+        store.checkInvariants()
+    }
+
+    private func execute(
+        _ lines: String, in scope: UnitScope, of store: borrowing StoreHarness, undoing: Bool
+    ) {
         let savepoint = Savepoint()
         var reply = ReplyWriter()
-        store.keyspace.withUnit(.slot(slot)) { unit in
+        let now = store.now
+        store.keyspace.withUnit(scope) { unit in
             for line in lines.split(separator: ", ") {
                 withCommandFrame(line.split(separator: " ").map { Array($0.utf8) }) { frame in
                     guard let id = CommandTable.standard.resolve(frame, into: &reply) else {
                         return
                     }
                     savepoint.execute(
-                        KeyspaceCall(id, frame, slot: slot, now: 1), in: unit, into: &reply)
+                        KeyspaceCall(id, frame, slot: slot, now: now), in: unit, into: &reply)
                 }
             }
-            savepoint.undo(in: unit)
+            if undoing { savepoint.undo(in: unit) } else { savepoint.commit(in: unit) }
         }
         let replies = String(decoding: reply.bytes, as: UTF8.self)
         #expect(!replies.contains("-"))
-        #expect(store.keyspace.digest(of: slot).digest == digest)
-        store.checkInvariants()
+    }
+
+    private func address(of key: String, in store: borrowing StoreHarness) -> Int {
+        store.keyspace.withPartition(of: slot) { partition in
+            Array(key.utf8).withUnsafeBytes {
+                Int(bitPattern: partition.find($0, in: slot, now: 1, isRead: true).entry?.base)
+            }
+        }
     }
 }

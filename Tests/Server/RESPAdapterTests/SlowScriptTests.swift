@@ -79,6 +79,37 @@ import TransportSecurity
         }
     }
 
+    @Test func `a transaction of many scripts gives way once, and then ends`() async throws {
+        try await withNode { node, client in
+            let scripts = node.control.published.serving.scripts.slow
+            try #require(scripts.beginStep(at: node.control.now()))
+            defer { scripts.endStep() }
+            let script = """
+                local function now() local t = redis.call('TIME') return t[1] * 1e6 + t[2] end
+                local start = now()
+                while now() - start < 1e5 do end
+                return redis.call('INCR', KEYS[1])
+                """
+            try await client.expect("MULTI", is: ok)
+            for _ in 1...6 { try await client.expect("EVAL", script, "1", "k", is: "+QUEUED\r\n") }
+            try await client.expect("EXEC", is: "*6\r\n" + (1...6).map { ":\($0)\r\n" }.joined())
+        }
+    }
+
+    @Test func `a transaction that is refused after FLUSHALL is undone whole`() async throws {
+        try await withNode(configure: { $0.scriptEffectByteLimit = 1_000 }) { _, client in
+            try await client.expect("SET", "k", "old", is: ok)
+            try await client.expect("MULTI", is: ok)
+            for line in ["FLUSHALL", "SET k new"] {
+                try await client.expectInline(line, is: "+QUEUED\r\n")
+            }
+            let script = "while true do redis.call('APPEND', KEYS[1], 'x') end"
+            try await client.expect("EVAL", script, "1", "k", is: "+QUEUED\r\n")
+            try await client.expect("EXEC", begins: "-EXECABORT")
+            try await client.expect("GET", "k", is: "$3\r\nold\r\n")
+        }
+    }
+
     @Test(arguments: [1, 3])
     func `clients of every thread get BUSY, and a new one kills the script`(
         threads: Int
@@ -262,7 +293,7 @@ import TransportSecurity
         }
     }
 
-    @Test func `too many effects stop a script, and only FLUSHALL cannot be undone`() async throws {
+    @Test func `too many effects stop a script, and all its writes are undone`() async throws {
         try await withNode(configure: { $0.scriptEffectByteLimit = 1_000 }) { _, client in
             let script = "while true do redis.pcall('APPEND', KEYS[1], 'x') end"
             try await client.expect("WATCH", "new", is: ok)
@@ -278,8 +309,10 @@ import TransportSecurity
             try await client.expect("EVAL", script, "1", "large", begins: stopped)
             try await client.expect("STRLEN", "large", is: ":100000\r\n")
             let flush = "redis.call('FLUSHALL') while true do redis.call('SET', 'k', 1) end"
-            try await client.expect("EVAL", flush, "0", begins: "\(stopped) after FLUSHALL")
-            try await client.expect("KEYS", "*", is: "*1\r\n$1\r\nk\r\n")
+            try await client.expect("EVAL", flush, "0", begins: stopped)
+            try await client.expect("EXISTS", "k", is: ":0\r\n")
+            try await client.expect("STRLEN", "large", is: ":100000\r\n")
+            try await client.expect("XLEN", "s", is: ":1\r\n")
         }
     }
 

@@ -96,7 +96,12 @@ extension KeyspaceUnit {
             $0 + $1.partition!.pointee.keyCount + $1.partition!.pointee.snapshots.count
         }
         if count > 0 { output?.addRemovalOfAll() }
-        return DetachedContents(held)
+        guard let log = held[0].partition!.pointee.undoLog, log.flush == nil else {
+            return DetachedContents(held)
+        }
+        let flush = SavedFlush(held)
+        log.flush = flush
+        return flush.contents
     }
 }
 
@@ -115,6 +120,13 @@ final class DetachedContents {
         for index in held.indices {
             contents.initializeElement(
                 at: index, to: held[index].partition!.pointee.detachAll())
+        }
+    }
+
+    /// Gives the partitions this content back, and takes their present one.
+    func swap(with held: UnsafeMutableBufferPointer<HeldPartition>) {
+        for index in held.indices {
+            Swift.swap(&contents[index], &held[index].partition!.pointee.contents)
         }
     }
 

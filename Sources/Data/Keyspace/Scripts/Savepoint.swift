@@ -22,19 +22,13 @@ package final class Savepoint {
 
     package init(_ budget: UnitBudget = UnitBudget()) { self.budget = budget }
 
-    /// False after `FLUSHALL`, whose keys are gone for good.
-    package var canUndo: Bool { log.isComplete }
-
     /// Executes a command of the keyspace. ``UnitBudget/shortage`` says whether it was too much.
     package func execute(
         _ call: KeyspaceCall, in unit: borrowing KeyspaceUnit, into reply: inout ReplyWriter
     ) {
         guard call.command.isKeyspaceWrite else { return unit.execute(call, into: &reply) }
         if !isLogging { begin(in: unit) }
-        guard call.command.isKeyed else {
-            log.isComplete = false
-            return unit.execute(call, into: &reply)
-        }
+        guard call.command.isKeyed else { return unit.execute(call, into: &reply) }
         write(call, to: &unit.partition(of: call.slot).pointee, into: &reply)
         if log.isFull, budget.shortage == nil { budget.shortage = .effects }
     }
@@ -73,21 +67,22 @@ package final class Savepoint {
     // MARK: Ending
 
     /// The changes stay.
-    package func commit(in unit: borrowing KeyspaceUnit) { end(in: unit, undoing: false) }
+    package func commit(in unit: borrowing KeyspaceUnit) {
+        log.flush.take()?.commit(unit.keyspace.partitions.held)
+        end(in: unit, undoing: false)
+    }
 
-    /// Restores the keys, and drops the effects and events of the writes. Needs ``canUndo``.
+    /// Restores the keys, and drops the effects and events of the writes.
     package func undo(in unit: borrowing KeyspaceUnit) {
-        precondition(canUndo, "a unit is undone after it has removed all keys")
         guard isLogging else { return }
+        log.flush.take()?.undo(unit.keyspace.partitions.held)
         for (snapshot, byteCount) in copyMarks { snapshot.catchUp?.truncate(to: byteCount) }
         unit.forEachPartitionInScope {
             $0.undoLog = nil
             $0.contents.pins.revertPatches()
         }
         if Mutant.stoppedScriptNotUndone.isPlanted { log.removeAll(freeing: nil) }
-        log.forEach { slot, key, value, expiry in
-            unit.partition(of: slot).pointee.reinstate(key, in: slot, value: value, expiry: expiry)
-        }
+        log.restore { unit.partition(of: $0) }
         end(in: unit, undoing: true)
         unit.forEachPartitionInScope { partition in
             if let eventMark { partition.events?.pending.truncate(to: eventMark) }

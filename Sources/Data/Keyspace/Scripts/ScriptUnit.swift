@@ -137,16 +137,13 @@ package final class ScriptUnit {
 
     // MARK: Undoing
 
-    /// See ``Savepoint/canUndo``.
-    package var canUndo: Bool { savepoint.canUndo }
-
     /// The changes of the script stay. Call this or ``undo()`` at the end of every script.
     package func commit() {
         guard !isShared, scope != nil else { return }
         withUnit { savepoint.commit(in: $0) }
     }
 
-    /// Takes the changes of the script back, or leaves that to its transaction. Needs ``canUndo``.
+    /// Takes the changes of the script back, or leaves that to its transaction.
     package func undo() {
         if isShared {
             savepoint.isAbandoned = true

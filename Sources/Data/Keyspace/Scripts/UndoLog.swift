@@ -34,8 +34,8 @@ final class UndoLog {
     /// A log with more records or bytes frees its memory when it is emptied.
     private static let retainedLimit = (records: 64, bytes: 64 << 10)
 
-    /// False if keys have changed that are not saved.
-    var isComplete = true
+    /// Set by the unit's first `FLUSHALL`. Later writes change only new keys, so none is saved.
+    var flush: SavedFlush?
     private var objectByteCount = 0
     private var records: [Record] = []
     private var lastRecords: [UInt32: Int] = [:]
@@ -45,7 +45,6 @@ final class UndoLog {
 
     /// - Parameter lazyFree: Frees large collections, of which the log may have the last copy.
     func removeAll(freeing lazyFree: @autoclosure () -> LazyFree?) {
-        isComplete = true
         guard !records.isEmpty else { return }
         if exchange(&objectByteCount, with: 0) > Self.freedByteLimit, let lazyFree = lazyFree() {
             // Nothing else reaches these records.
@@ -64,7 +63,7 @@ final class UndoLog {
     ///
     /// - Parameter isNew: Whether the key is being created.
     func save(_ entry: Entry, isNew: Bool, expiry: Int64?, pins: inout EntryPins) {
-        guard isComplete else { return }
+        guard flush == nil else { return }
         let previous = lastRecords[entry.hash]
         var next = previous
         while let position = next {
@@ -79,18 +78,34 @@ final class UndoLog {
             ))
     }
 
-    /// Calls `body` with each key, its value if it had one, and its expiry time.
-    func forEach(_ body: (HashSlot, UnsafeRawBufferPointer, StoredValue?, Int64?) -> Void) {
+    /// Gives each key its former value and expiry time, or removes it. It propagates nothing.
+    func restore(in partition: (HashSlot) -> UnsafeMutablePointer<StorePartition>) {
         for record in records {
-            let value: StoredValue? =
-                switch record.value {
-                case .absent: nil
-                case .packed(let type, let range): .packed(type, Array(bytes[range]))
-                case .pinned(let entry, let count): .packed(.string, Array(entry.value[..<count]))
-                case .object(let object): .object(object)
-                }
-            bytes[record.key].withUnsafeBytes { body(record.slot, $0, value, record.expiry) }
+            bytes[record.key].withUnsafeBytes {
+                restore(record, key: $0, in: &partition(record.slot).pointee)
+            }
         }
+    }
+
+    private func restore(
+        _ record: Record, key: UnsafeRawBufferPointer, in partition: inout StorePartition
+    ) {
+        let place = partition.layout.place(of: record.slot)
+        let hash = partition.hash(of: key)
+        if let present = partition.contents.tables[place].find(key, hash: hash) {
+            partition.discard(present.entry)
+        }
+        let entry: Entry
+        switch record.value {
+        case .absent: return
+        case .packed(let type, let range):
+            entry = partition.put(.packed(type, Array(bytes[range])), of: key, in: record.slot)
+        case .object(let object): entry = partition.put(.object(object), of: key, in: record.slot)
+        case .pinned(let pinned, let byteCount):
+            entry = pinned
+            partition.putBack(pinned, byteCount: byteCount)
+        }
+        if let expiry = record.expiry { partition.setExpiry(of: entry, to: expiry) }
     }
 
     private func value(of entry: Entry, _ pins: inout EntryPins) -> Value {
@@ -108,19 +123,5 @@ final class UndoLog {
     private func keep(_ content: UnsafeRawBufferPointer) -> Range<Int> {
         bytes.append(contentsOf: content)
         return bytes.count - content.count..<bytes.count
-    }
-}
-
-extension StorePartition {
-    /// Gives a key its former value, or removes it. It propagates nothing.
-    mutating func reinstate(
-        _ key: UnsafeRawBufferPointer, in slot: HashSlot, value: StoredValue?, expiry: Int64?
-    ) {
-        if let present = contents.tables[layout.place(of: slot)].find(key, hash: hash(of: key)) {
-            discard(present.entry)
-        }
-        guard let value else { return }
-        let entry = put(value, of: key, in: slot)
-        if let expiry { setExpiry(of: entry, to: expiry) }
     }
 }

@@ -19,7 +19,7 @@ struct EntryPins {
     private var undoPins: Set<UnsafeMutableRawPointer> = []
     private var isEmpty = true
     /// Entries with an undo pin that have left their table.
-    private var removed: [Entry] = []
+    private var removed: Set<UnsafeMutableRawPointer> = []
     /// Where bytes were overwritten, and how many. The old bytes lie in `patchedBytes`.
     private var patches: [UnsafeMutableRawBufferPointer] = []
     private var patchedBytes: [UInt8] = []
@@ -39,7 +39,10 @@ struct EntryPins {
 
     @inline(never)
     private mutating func keep(removed entry: Entry) {
-        guard !undoPins.contains(entry.base) else { return removed.append(entry) }
+        guard !undoPins.contains(entry.base) else {
+            removed.insert(entry.base)
+            return
+        }
         for index in pins.indices where pins[index].entry == entry { pins[index].isRemoved = true }
     }
 
@@ -90,10 +93,16 @@ struct EntryPins {
         }
     }
 
+    /// The entry returns to its table, so it is not freed with its undo pin.
+    mutating func reclaim(_ entry: Entry) {
+        let kept = removed.remove(entry.base)
+        precondition(kept != nil, "an entry returns that no undo pin has kept")
+    }
+
     mutating func removeUndoPins() {
         guard !undoPins.isEmpty else { return }
         (undoPins, patches, patchedBytes) = ([], [], [])
         isEmpty = pins.isEmpty
-        for entry in exchange(&removed, with: []) { free(entry) }
+        for base in exchange(&removed, with: []) { free(Entry(base: base)) }
     }
 }

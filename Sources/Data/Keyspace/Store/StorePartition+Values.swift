@@ -47,6 +47,15 @@ extension StorePartition {
         return entry
     }
 
+    /// Inserts a string again that has left its table under an undo pin. Nothing is copied.
+    mutating func putBack(_ entry: Entry, byteCount: Int) {
+        contents.pins.reclaim(entry)
+        entry.valueCount = byteCount
+        entry.expiryIndex = Entry.noExpiry
+        insert(entry, into: place(of: entry))
+        didChange(entry)
+    }
+
     /// Replaces some bytes of a string or a packed value. The entry may move.
     ///
     /// - Returns: The place of `count` bytes, which the caller fills.

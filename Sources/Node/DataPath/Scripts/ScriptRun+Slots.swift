@@ -187,7 +187,7 @@ extension ScriptRun {
 
     /// The request is executed again later. Within `EXEC` it cannot wait, and gets an error.
     func wait(for reason: RequestWait, into reply: inout ReplyWriter) -> Bool {
-        guard isInTransaction || !unit.canUndo else {
+        guard isInTransaction else {
             interruption = .waits(reason)
             return false
         }
@@ -202,17 +202,15 @@ extension ScriptRun {
         return interrupt(since: mark, &reply)
     }
 
-    /// Makes the error at `mark` the reply of the whole request. If the script cannot be undone, or
-    /// a transaction has other commands, a client must not repeat it. So the error is a plain one.
+    /// Makes the error at `mark` the reply of the whole request. If a client must not repeat the
+    /// request, because a transaction has other commands for example, the error is a plain one.
     private func interrupt(since mark: Int, _ reply: inout ReplyWriter) -> Bool {
-        if !unit.canUndo || !mayRepeat {
+        if !mayRepeat {
             reply.truncate(to: mark)
             reply.error(Self.foreignKeyError)
         }
-        if unit.canUndo {
-            interruption = .refused(Array(reply.bytes[mark...]))
-            reply.truncate(to: mark)
-        }
+        interruption = .refused(Array(reply.bytes[mark...]))
+        reply.truncate(to: mark)
         return false
     }
 }

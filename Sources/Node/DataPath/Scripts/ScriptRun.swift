@@ -105,7 +105,7 @@ final class ScriptRun: ScriptHost {
     }
 
     func poll() -> ScriptVerdict {
-        let verdict = watch.poll(mayGiveWay: mayGiveWay && unit.canUndo)
+        let verdict = watch.poll(mayGiveWay: mayGiveWay)
         if verdict == .abort { interruption = .waits(.links) }
         return verdict
     }
@@ -167,8 +167,6 @@ final class ScriptRun: ScriptHost {
     private func admitToDisk(_ write: WriteSize, into reply: inout ReplyWriter) -> Bool {
         let isDiskFull = gate.writeByteLimit == 0
         guard isDiskFull || !hasWritten else { return true }
-        // A script that cannot be undone must reach its end.
-        guard unit.canUndo else { return true }
         var total = write
         if hasWritten { total.byteCount += unit.effectByteCount }
         switch gate.room(for: total) {

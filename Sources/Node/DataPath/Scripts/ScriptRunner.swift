@@ -63,7 +63,6 @@ package final class ScriptRunner {
             flags: target.flags, isReadOnlyCommand: commands.flags(of: id).contains(.readOnly))
         let run = ScriptRun(traits, self, thread)
         let routing = commands.routing(of: frame, for: id)
-        let mark = reply.count
         unit.begin(
             with: UnitBudget(requestByteCount: frame.byteCount, effectByteLimit: effectByteLimit))
         watch.begin(frame, isFunction: naming == .function, on: thread)
@@ -73,7 +72,7 @@ package final class ScriptRunner {
         {
             start(target, as: run, id, frame, keyCount: keyCount, at: routing, into: &reply)
         }
-        finish(run, since: mark, into: &reply)
+        finish(run, into: &reply)
     }
 
     /// `SCRIPT LOAD script`
@@ -116,7 +115,8 @@ package final class ScriptRunner {
     ) {
         (transactionMayWrite, transactionLacksMemory) = (transaction.hasWrites, lacksMemory)
         mayRepeat = transaction.count == 1
-        mayGiveWay = mayRepeat || savepoint != nil || !transaction.hasWrites
+        let canUndo = mayRepeat || savepoint != nil || !transaction.hasWrites
+        mayGiveWay = canUndo && !transaction.hasGivenWay
         unit.join(held, savepoint: savepoint)
     }
 
@@ -232,7 +232,7 @@ package final class ScriptRunner {
         if let slot = routing.slot { run.trackKeys(of: frame, count: keyCount, in: slot) }
         if outcome.status == .commandError { run.thread.repeatError() }
         let mark = reply.count
-        if run.hasWritten, unit.canUndo, !reply.admitsRemoval(adding: outcome.reply.count) {
+        if run.hasWritten, !reply.admitsRemoval(adding: outcome.reply.count) {
             // The client would never hear what the script has done.
             reply.replaceOverflow(since: mark, isOfWrite: true)
             run.isStopped = true
@@ -243,20 +243,14 @@ package final class ScriptRunner {
     }
 
     /// Keeps or undoes the writes of the script, and ends its unit.
-    private func finish(_ run: ScriptRun, since mark: Int, into reply: inout ReplyWriter) {
+    private func finish(_ run: ScriptRun, into reply: inout ReplyWriter) {
         let thread = run.thread
-        let isStopped = run.interruption != nil || run.isStopped || watch.isOverdue
-        if isStopped, unit.canUndo {
+        if run.interruption != nil || run.isStopped || watch.isOverdue {
             unit.undo()
         } else {
             unit.commit()
             if run.hasWritten { thread.acknowledgeWrite() }
             messages += run.messages
-            if isStopped {
-                run.interruption = nil
-                reply.truncate(to: mark)
-                reply.error("ERR the script was stopped after FLUSHALL, so its writes stay")
-            }
         }
         if !isInTransaction { unit.release() }
         watch.end(keepingTime: isInTransaction)

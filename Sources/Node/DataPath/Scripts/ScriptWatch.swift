@@ -29,9 +29,12 @@ final class ScriptWatch: ScriptSupervisor {
         request = (thread, frame, isFunction)
     }
 
-    /// - Parameter keepingTime: Whether the next script goes on with the time of this one.
+    /// - Parameter keepingTime: Whether the next script goes on with the time of this one. Other
+    ///   threads then see a slow script in between too, because its partitions are still held.
     func end(keepingTime: Bool) {
-        if let slow = slow.take() { registry.slow.remove(slow) }
+        if !keepingTime || slow?.isKilled == true, let slow = slow.take() {
+            registry.slow.remove(slow)
+        }
         (request, hasWritten) = (nil, false)
         if !keepingTime { (startedAt, isOverdue) = (nil, false) }
     }

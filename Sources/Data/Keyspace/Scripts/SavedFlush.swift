@@ -1,0 +1,50 @@
+import EmberCluster
+
+/// All that the first `FLUSHALL` of a unit takes from the partitions, until the unit ends.
+///
+/// Running copies are set aside with the keys. So they see no later write of the unit, and go on if
+/// it is undone. Watches of the flushed keys stay changed, which only aborts their transactions.
+///
+/// Owner: the unit's ``UndoLog``. The unit holds all partitions.
+final class SavedFlush {
+    private struct Part {
+        let snapshots: [SlotSnapshot]
+        let records: [SlotKeeping.Record]
+        let partialSlot: HashSlot?
+    }
+
+    let contents: DetachedContents
+    private let parts: [Part]
+
+    /// Empties the partitions.
+    init(_ held: UnsafeMutableBufferPointer<HeldPartition>) {
+        parts = held.map {
+            let partition = $0.partition!
+            return Part(
+                snapshots: exchange(&partition.pointee.snapshots, with: []),
+                records: partition.pointee.keeping.records,
+                partialSlot: partition.pointee.partialSlot)
+        }
+        contents = DetachedContents(held)
+    }
+
+    /// Ends the copies, whose keys are now gone for good.
+    func commit(_ held: UnsafeMutableBufferPointer<HeldPartition>) {
+        for (index, part) in parts.enumerated() {
+            for snapshot in part.snapshots {
+                held[index].partition!.pointee.end(snapshot, as: .emptied)
+            }
+        }
+    }
+
+    /// Gives the partitions back as they were before the flush. All later keys are dropped.
+    func undo(_ held: UnsafeMutableBufferPointer<HeldPartition>) {
+        contents.swap(with: held)
+        for (index, part) in parts.enumerated() {
+            let partition = held[index].partition!
+            partition.pointee.snapshots = part.snapshots
+            partition.pointee.keeping.records = part.records
+            partition.pointee.partialSlot = part.partialSlot
+        }
+    }
+}
