@@ -2,9 +2,9 @@ import DurableLog
 import EmberCluster
 import KeyStorage
 import Keyspace
-import ShardReplication
 import Testing
 
+@testable import ShardReplication
 @testable import Simulator
 
 /// The key log on a disk of 16 MiB (DESIGN D15).
