@@ -17,7 +17,7 @@ import Keyspace
 /// and fields expire. Each of the two may write 256 times the memory of the keys.
 enum AmplificationTarget: FuzzTarget {
     static let name = "sizes"
-    static let casesPerSecond = 0.8
+    static let casesPerSecond = 1.4
     static let summary = "commands, transactions and scripts with long names, counts and values"
     static let memoryLimit = 1_024
     static let timeLimit: UInt32 = _isDebugAssertConfiguration() ? 900 : 120
