@@ -313,6 +313,23 @@ import WireCodec
         let plan = NewcomerPlan(state: state, alive: Set(state.nodes.map(\.id)))
         #expect(plan.commands == [.formation(.finish(id))])
     }
+
+    @Test func `a replacement is removed if its predecessor takes the address back`() throws {
+        var state = try #require(formed(4, replicas: 1).state(0))
+        let former = try #require(state.nodes.first { state.role(of: $0.id) == .replica })
+        let alive = Set(state.nodes.map(\.id))
+        var random = SplitMix64(seed: 7)
+        let id = NodeID.random(using: &random)
+        let newcomer = Newcomer(
+            id: id, address: former.address, replicasPerShard: 1, predecessors: [former.id])
+        let admission = NodeAdmission(id: id, address: former.address, slots: SlotSet(), nonce: 9)
+        let commands: [ClusterCommand] = [
+            .formation(.enroll(newcomer)), .admitNode(admission),
+            .updateNode(former.id, former.address), .updateNode(id, .none),
+        ]
+        for command in commands { _ = state.apply(command, at: state.revision + 1_000) }
+        #expect(NewcomerPlan(state: state, alive: alive).commands == [.removeNode(id)])
+    }
 }
 
 extension VirtualCluster {

@@ -21,7 +21,7 @@ struct NewcomerPlan {
 
     /// The entries that can be made now, the most urgent first. Each one changes the others.
     var commands: [ClusterCommand] {
-        var commands: [ClusterCommand] = []
+        var commands = displaced.map { ClusterCommand.removeNode($0.id) }
         var spares: [(node: ClusterNode, replicasPerShard: Int)] = []
         for newcomer in state.formation.newcomers where state.arrivals[newcomer.id] == nil {
             guard let node = state.nodes[newcomer.id] else { continue }
@@ -61,6 +61,14 @@ struct NewcomerPlan {
     }
 
     // MARK: Replacing
+
+    /// Newcomers whose predecessors have come back and taken the address. No later newcomer would
+    /// remove them.
+    private var displaced: [ClusterNode] {
+        state.formation.newcomers.compactMap { state.nodes[$0.id] }.filter { node in
+            isReplaced(node.id) && !alive.contains(node.id) && isDispensable(node, isFirst: false)
+        }
+    }
 
     /// Whether the dead member stands for no keys.
     private func isDispensable(_ node: ClusterNode, isFirst: Bool) -> Bool {
