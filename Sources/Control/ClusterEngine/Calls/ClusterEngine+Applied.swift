@@ -33,6 +33,9 @@ extension ClusterEngine {
         want(index, from: peer.address, isUrgent: true, at: now)
     }
 
+    /// After a restart, the view has the users and functions of the disk until the log is applied.
+    var showsApplied: Bool { recovery.remembered == nil }
+
     /// Clients are checked against the view, and messages leave before the view of their turn. So
     /// a request is confirmed one turn after its entry was applied.
     mutating func advanceApplyWatch(at now: Instant) {
@@ -40,7 +43,7 @@ extension ClusterEngine {
         for request in applyWatch.takeSatisfied(at: now) {
             outbox.send(.reply(id: request.id, .caughtUp), to: request.address)
         }
-        guard applyWatch.needsView(of: applied) else { return }
+        guard showsApplied, applyWatch.needsView(of: applied) else { return }
         outbox.invalidateView()
         clock.wake(at: now)
     }

@@ -16,7 +16,7 @@ extension ClusterEngine {
             remembered: recovery.remembered)
         view.condition = condition
         view.wallMilliseconds = clock.lastWallTime
-        applyWatch.viewWasMade(at: applied)
+        if showsApplied { applyWatch.viewWasMade(at: applied) }
         view.history = history
         return view
     }
