@@ -62,9 +62,6 @@ package struct Backlog: Sendable {
     package private(set) var end: UInt64 = 0
     /// Whether a reader has read everything and waits for more.
     private var isAwaited = false
-    /// Whether the reader polls for new bytes. `append` reports no waiting reader then, so the
-    /// reader must read once more after it stops polling.
-    package var isPolled = false
     /// Whether there are replicas, or may soon be. Otherwise the bytes are only counted.
     package var isKept = true {
         didSet { if !isKept { (pieces, used, spare) = ([], 0, nil) } }
@@ -123,7 +120,7 @@ package struct Backlog: Sendable {
 
     private mutating func endWait() -> Bool {
         defer { isAwaited = false }
-        return isAwaited && !isPolled
+        return isAwaited
     }
 
     private mutating func add(_ bytes: UnsafeRawBufferPointer) {
@@ -202,6 +199,13 @@ package struct Backlog: Sendable {
 /// The lock is here and not in the pure ring, as with `PartitionAccess`.
 package protocol BacklogAccess: EffectSink {
     func withBacklog<Result>(_ body: (inout Backlog) -> sending Result) -> sending Result
+
+    /// The feeds have a lock of their own, which is held during system calls. It is taken before
+    /// those of the partitions and the backlog.
+    func withFeeds<Result>(_ body: (inout ReplicaFeeds) -> sending Result) -> sending Result
+
+    /// Wakes the data thread, as new bytes do that it waits for.
+    func wakeReader()
 }
 
 extension BacklogAccess {
@@ -221,6 +225,7 @@ extension BacklogAccess {
 /// `@unchecked`: only that thread uses it.
 package final class UnguardedBacklog: BacklogAccess, @unchecked Sendable {
     private var backlog: Backlog
+    private var feeds = ReplicaFeeds()
     /// Gets the end of the stream whenever it has moved, and whether a reader waits for that.
     package var onChange: (_ end: UInt64, _ isAwaited: Bool) -> Void = { _, _ in }
 
@@ -242,4 +247,12 @@ package final class UnguardedBacklog: BacklogAccess, @unchecked Sendable {
         defer { if backlog.end != end { onChange(backlog.end, false) } }
         return body(&backlog)
     }
+
+    package func withFeeds<Result>(
+        _ body: (inout ReplicaFeeds) -> sending Result
+    ) -> sending Result {
+        body(&feeds)
+    }
+
+    package func wakeReader() { onChange(backlog.end, true) }
 }

@@ -116,9 +116,14 @@ extension [UInt8] {
     }
 
     private mutating func add(_ kind: LinkMessage.Kind, _ write: (inout [UInt8]) -> Void) {
-        var body: [UInt8] = []
-        write(&body)
-        body.withUnsafeBytes { add(kind, $0) }
+        let start = count
+        add(0 as UInt32)
+        append(kind.rawValue)
+        write(&self)
+        let byteCount = UInt32(count - start - LinkMessage.headByteCount)
+        withUnsafeMutableBytes {
+            $0.storeBytes(of: byteCount.littleEndian, toByteOffset: start, as: UInt32.self)
+        }
     }
 
     mutating func add(_ message: LinkMessage) {

@@ -22,14 +22,6 @@ package struct PrimaryLink: Identifiable, Sendable {
         case following
     }
 
-    /// A part of a copy that goes between two effects.
-    private struct Insert {
-        let offset: UInt64
-        let kind: LinkMessage.Kind
-        var bytes: [UInt8] = []
-        var position = 0
-    }
-
     package let id: LinkID
     /// When the connection was accepted.
     package let since: Instant
@@ -38,8 +30,10 @@ package struct PrimaryLink: Identifiable, Sendable {
     package private(set) var replica: ReplicaRequest?
     /// Whether the replica needed a copy.
     package private(set) var isFull = false
-    /// Effects up to here are handed to the transport.
-    package private(set) var sent: UInt64 = 0
+    /// While the link is lent, a copy of its feed's; see `Replicator.withLinks`.
+    var output = LinkOutput()
+    /// Whether the replica keeps up, so that ``ReplicaFeeds`` has the link.
+    package internal(set) var isLent = false
     /// Effects up to here are executed by the replica.
     package private(set) var acknowledged: UInt64 = 0
     /// Effects up to here are on the replica's device. Nil until it has answered a request.
@@ -49,15 +43,11 @@ package struct PrimaryLink: Identifiable, Sendable {
     package private(set) var isComplete = false
     /// Whether the replica's disk would take the writes of clients.
     package private(set) var hasRoom = false
-    /// Whether the answer to the request is on its way.
-    private var hasAnswered = false
     /// When bytes came last. A stall of this node moves it forward.
     package private(set) var heard: Instant
     /// The stream's end at that time.
     package private(set) var endWhenHeard: UInt64 = 0
-    private var isAsking = false
     private var input = LinkInput()
-    private var inserts: [Insert] = []
     /// Where the next part of the copy begins in its slot.
     private var cursor = SlotCursor()
     /// The copy contains the stream up to here at least.
@@ -70,6 +60,9 @@ package struct PrimaryLink: Identifiable, Sendable {
         since = now
         heard = now
     }
+
+    /// Effects up to here are handed to the transport. A feed may be further.
+    package var sent: UInt64 { output.sent }
 
     /// The replica's process; nil until it has said who it is.
     package var member: InSyncMember? { replica.map { InSyncMember(node: $0.node, boot: $0.boot) } }
@@ -144,19 +137,19 @@ package struct PrimaryLink: Identifiable, Sendable {
             }
             if Mutant.forkIgnored.isPlanted, common != nil { common = .max }
             if let common, place.offset <= common, (start...end).contains(place.offset) {
-                (sent, acknowledged, isComplete) = (place.offset, place.offset, true)
-                if Mutant.backlogSentAgain.isPlanted { sent = start }
-                if Mutant.effectsSkipped.isPlanted { sent = end }
-                (phase, isAsking) = (.following, true)
-                return insert(.proceed(histories), at: sent)
+                (output.sent, acknowledged, isComplete) = (place.offset, place.offset, true)
+                if Mutant.backlogSentAgain.isPlanted { output.sent = start }
+                if Mutant.effectsSkipped.isPlanted { output.sent = end }
+                (phase, output.isAsking) = (.following, true)
+                return output.insert(.proceed(histories), at: sent)
             }
         }
-        (sent, isFull) = (end, true)
+        (output.sent, isFull) = (end, true)
         phase = .copying(slot: 0)
         var first = end
         if Mutant.copyOffByOne.isPlanted { first += 1 }
         let byteCount = UInt64(store.keyspace.copyByteCount)
-        insert(.synchronise(histories, from: first, byteCount: byteCount), at: end)
+        output.insert(.synchronise(histories, from: first, byteCount: byteCount), at: end)
     }
 
     mutating func takeDigests() -> [(slot: HashSlot, digest: SlotDigest)] {
@@ -166,32 +159,19 @@ package struct PrimaryLink: Identifiable, Sendable {
 
     // MARK: What the replica gets
 
-    /// Sends a message between the effects before and after this offset.
-    mutating func insert(_ message: LinkMessage, at offset: UInt64) {
-        var bytes: [UInt8] = []
-        bytes.add(message)
-        bytes.removeFirst(LinkMessage.headByteCount)
-        inserts.append(Insert(offset: offset, kind: message.kind, bytes: bytes))
-    }
-
-    /// Appends what the replica shall get next, until `output` has `limit` bytes or more, or there
+    /// Appends what the replica shall get next, until `bytes` has `limit` bytes or more, or there
     /// is nothing left. In the latter case the log will say when there is more.
     ///
     /// - Parameter wantsAnswer: A client waits until replicas have acknowledged its writes.
     mutating func write<Partitions, Log>(
-        into output: inout [UInt8], limit: Int, from store: ReplicatedStore<Partitions, Log>,
+        into bytes: inout [UInt8], limit: Int, from store: ReplicatedStore<Partitions, Log>,
         wantsAnswer: Bool
     ) throws(LinkEnd) {
-        let before = output.count
-        while output.count < limit, try writeNext(into: &output, from: store) {}
-        hasAnswered = hasAnswered || output.count > before
-        guard hasAnswered, isAsking || wantsAnswer && output.count > before else { return }
-        isAsking = false
-        output.add(.alive(end: store.offset, wantsAnswer: true))
+        let before = bytes.count
+        while bytes.count < limit, try writeNext(into: &bytes, from: store) {}
+        guard phase != .greeting else { return }
+        output.finish(&bytes, end: store.offset, wantsAnswer: wantsAnswer && bytes.count > before)
     }
-
-    /// Makes the next write end with a request for an acknowledgement.
-    mutating func ask() { isAsking = true }
 
     /// Asks the replica to flush the stream up to its end, unless it has flushed `needed` or
     /// another request is under way.
@@ -200,63 +180,19 @@ package struct PrimaryLink: Identifiable, Sendable {
             return
         }
         awaitsFlush = true
-        insert(.flush, at: end)
-    }
-
-    /// Says that the link is alive, and how far the stream is.
-    func writeHeartbeat(into output: inout [UInt8], end: UInt64) {
-        guard hasAnswered else { return }
-        output.add(.alive(end: end, wantsAnswer: false))
+        output.insert(.flush, at: end)
     }
 
     private mutating func writeNext<Partitions, Log>(
-        into output: inout [UInt8], from store: ReplicatedStore<Partitions, Log>
+        into bytes: inout [UInt8], from store: ReplicatedStore<Partitions, Log>
     ) throws(LinkEnd) -> Bool {
-        if let next = inserts.first {
-            if Mutant.copyMissesEffects.isPlanted { sent = max(sent, next.offset) }
-            // The effects before it come first.
-            if sent < next.offset {
-                return try writeEffects(into: &output, upTo: next.offset, from: store.log)
-            }
-            writeInsert(into: &output)
-            return true
+        if phase == .following || output.hasInserts {
+            return try output.writeNext(
+                into: &bytes, from: store.log, upTo: .max, duringCopy: isFull && !isComplete)
         }
-        switch phase {
-        case .greeting: return false
-        case .copying where store.areKeysBusy: return false
-        case .copying(let slot):
-            copyNext(slot, of: store.keyspace, byteLimit: store.partByteLimit)
-            return true
-        case .following: return try writeEffects(into: &output, upTo: .max, from: store.log)
-        }
-    }
-
-    private mutating func writeEffects(
-        into output: inout [UInt8], upTo end: UInt64, from log: some BacklogAccess
-    ) throws(LinkEnd) -> Bool {
-        guard let slice = log.withBacklog({ $0.read(from: sent) }) else {
-            throw .outrun(behind: log.offset - sent, duringCopy: !isComplete && isFull)
-        }
-        guard slice.count > 0 else { return false }
-        let count = min(
-            slice.count, LinkMessage.bodyByteLimit, Int(clamping: end - sent))
-        slice.withUnsafeBytes {
-            output.add(.effects, UnsafeRawBufferPointer(rebasing: $0[..<count]))
-        }
-        sent += UInt64(count)
+        guard case .copying(let slot) = phase, !store.areKeysBusy else { return false }
+        copyNext(slot, of: store.keyspace, byteLimit: store.partByteLimit)
         return true
-    }
-
-    /// Writes the first insert, or a part of it when it is long.
-    private mutating func writeInsert(into output: inout [UInt8]) {
-        let position = inserts[0].position
-        let count = min(inserts[0].bytes.count - position, LinkMessage.bodyByteLimit)
-        inserts[0].bytes.withUnsafeBytes {
-            output.add(
-                inserts[0].kind, UnsafeRawBufferPointer(rebasing: $0[position..<position + count]))
-        }
-        inserts[0].position += count
-        if inserts[0].position == inserts[0].bytes.count { inserts.removeFirst() }
     }
 
     private mutating func copyNext<Partitions>(
@@ -265,8 +201,8 @@ package struct PrimaryLink: Identifiable, Sendable {
         guard let slot = HashSlot(number) else {
             // A slot that was empty when it was read may have had keys before that. So the copy is
             // whole at the offset of the last read, and not earlier.
-            insert(.complete, at: copied)
-            (phase, isAsking) = (.following, true)
+            output.insert(.complete, at: copied)
+            (phase, output.isAsking) = (.following, true)
             return
         }
         var part: [UInt8] = []
@@ -277,8 +213,7 @@ package struct PrimaryLink: Identifiable, Sendable {
             phase = .copying(slot: number + 1)
             cursor = SlotCursor()
         }
-        guard !part.isEmpty else { return }
-        inserts.append(Insert(offset: copied, kind: .copy, bytes: part))
+        if !part.isEmpty { output.insert(.copy, part, at: copied) }
     }
 
     /// - Parameter end: Of the stream.
@@ -287,5 +222,6 @@ package struct PrimaryLink: Identifiable, Sendable {
         precondition(sent <= end, "\(sent) sent of \(end) bytes")
         precondition((phase == .greeting) == (replica == nil), "the request does not fit \(phase)")
         precondition(!isComplete || phase == .following, "a replica is complete while \(phase)")
+        precondition(!isLent || phase == .following, "a link is lent while \(phase)")
     }
 }

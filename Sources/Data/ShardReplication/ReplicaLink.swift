@@ -66,6 +66,9 @@ package struct ReplicaLink: Identifiable, Sendable {
         return output
     }
 
+    /// Whether only a part of a unit has come.
+    var isWithinUnit: Bool { !unit.isEmpty }
+
     // MARK: What the primary says
 
     /// - Throws: The link has ended.

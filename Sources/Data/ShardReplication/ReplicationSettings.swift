@@ -18,9 +18,11 @@ package struct ReplicationSettings: Sendable {
     /// A replica that is quiesced for a failover resumes after this time, if the leader has not
     /// asked again (DESIGN D5).
     package var pauseLimit = Duration.seconds(2)
-    /// How long a replica takes what a dead primary has sent. Lower: effects may be lost that were
-    /// already on this machine. Higher: a failover waits longer when the primary is only cut off.
+    /// How long a replica waits for the next effects that a dead primary has sent. Lower: effects
+    /// on their way may be lost. Higher: a failover waits longer when the primary is only cut off.
     package var drainLimit = Duration.milliseconds(50)
+    /// How long it takes them in all. The leader waits a second for its report.
+    package var drainLimitMax = Duration.milliseconds(800)
 
     package init() {}
 

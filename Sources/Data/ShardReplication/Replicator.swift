@@ -84,7 +84,9 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         /// The effects up to here are still taken.
         let target: UInt64
         /// Without a target, what is on its way is taken until then.
-        let drainEnd: Instant
+        var drainEnd: Instant
+        /// Effects that go on arriving move ``drainEnd`` up to here.
+        let drainEndMax: Instant
         let end: Instant
     }
 
@@ -166,10 +168,11 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     ///
     /// - Parameter target: Zero if the primary did not say where its stream ends. The last effects
     ///   of a process that has died are still on their way then, and the connection ends behind
-    ///   them. Call ``endTaking(at:)`` again after ``ReplicationSettings/drainLimit``.
+    ///   them. Call ``endTaking(at:)`` again at ``drainEnd``.
     package func quiesce(at target: UInt64 = 0, now: Instant) {
         pause = Pause(
             target: target, drainEnd: pause?.drainEnd ?? now.advanced(by: settings.drainLimit),
+            drainEndMax: pause?.drainEndMax ?? now.advanced(by: settings.drainLimitMax),
             end: now.advanced(by: settings.pauseLimit))
         // A thread may still execute a batch of commands. Writes are refused from now on, so that
         // none follows the end that is reported.
@@ -179,6 +182,9 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     /// Whether the next primary is being chosen. What the last one has sent must be taken then.
     package var isPaused: Bool { pause != nil }
+
+    /// Until when a paused replica waits for more effects of a primary that named no target.
+    package var drainEnd: Instant? { pause?.target == 0 && primary != nil ? pause?.drainEnd : nil }
 
     /// Whether the primary hands over, and this replica's disk would refuse the clients' writes.
     /// Only a graceful failover has a target. In any other one the keys count more than the room.
@@ -196,7 +202,8 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     /// is over.
     package func endTaking(at now: Instant) {
         guard let pause, let link = primary, !store.areKeysBusy else { return }
-        let isDone = pause.target == 0 ? pause.drainEnd <= now : store.offset >= pause.target
+        var isDone = pause.target == 0 ? pause.drainEnd <= now : store.offset >= pause.target
+        if Mutant.lastEffectsUnread.isPlanted, pause.target == 0 { isDone = true }
         guard isDone || link.phase != .following else { return }
         end(link.id, .roleChanged, at: now)
     }
@@ -228,12 +235,21 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
                 }
                 let givenUp = primary?.givenUp ?? 0
                 defer { totals.givenUpBytes += (primary?.givenUp ?? givenUp) - givenUp }
+                let offset = store.offset
                 try primary?.receive(bytes, into: store, at: now)
+                // The kernels may hold megabytes of a dead primary.
+                if let last = pause?.drainEndMax,
+                    store.offset != offset || primary?.isWithinUnit == true
+                {
+                    pause?.drainEnd = min(last, now.advanced(by: settings.drainLimit))
+                }
                 if primary?.phase == .following { failures = 0 }
                 current = primary?.current ?? current
                 primaryOffset = primary?.primaryOffset ?? primaryOffset
                 endTaking(at: now)
             } else if let index = replicas.firstIndex(where: { $0.id == id }) {
+                // A replica acknowledges what its feed has sent.
+                if replicas[index].isLent { withLinks { _ in } }
                 let wasKnown = replicas[index].replica != nil
                 let wasCopying = replicas[index].isFull && !replicas[index].isComplete
                 try replicas[index].receive(bytes, for: store, at: now)
@@ -271,7 +287,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     ) {
         if primary?.id == id {
             output += primary?.takeOutput(kept: store.kept) ?? []
-        } else if let index = replicas.firstIndex(where: { $0.id == id }) {
+        } else if let index = replicas.firstIndex(where: { $0.id == id && !$0.isLent }) {
             do throws(LinkEnd) {
                 try replicas[index].write(
                     into: &output, limit: limit, from: store, wantsAnswer: hasWaitingWrites)
@@ -292,6 +308,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
             note(EndedLink(node: link.primary, end: reason, time: now))
         } else if let index = replicas.firstIndex(where: { $0.id == id }) {
             let link = replicas.remove(at: index)
+            if link.isLent { store.log.withFeeds { $0.remove(id) } }
             farewell.add(.refusal(reason.farewell))
             if link.isFull, !link.isComplete { totals.failedCount += 1 }
             if let node = link.replica?.node { verification?.lose(node, reason) }
@@ -313,9 +330,60 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         ended.removeFirst(max(0, ended.count - Self.endedLimit))
     }
 
+    // MARK: Feeds
+
+    /// Lends a link that follows the stream to a feed. Its connection must have taken all earlier
+    /// bytes. Call ``feed(wakingAfter:)`` next.
+    package func lend(_ id: LinkID, through outlet: any LinkOutlet) {
+        guard let index = replicas.firstIndex(where: { $0.id == id }) else { return }
+        replicas[index].isLent = true
+        store.log.withFeeds { $0.add(replicas[index], through: outlet) }
+    }
+
+    /// Sends what is left for the replicas that keep up.
+    ///
+    /// - Parameter byteCount: The log wakes its reader when the feeds have sent so much more.
+    /// - Returns: The links that are not lent any more, because their connections are full.
+    package func feed(wakingAfter byteCount: UInt64) -> [LinkID] {
+        guard replicas.contains(where: \.isLent) else { return [] }
+        return store.log.withFeeds { feeds in
+            for link in replicas where hasWaitingWrites && !feeds.wantsAnswer {
+                // Their effects may have left without a request for an acknowledgement.
+                feeds[output: link.id]?.isAsking = true
+            }
+            feeds.wantsAnswer = hasWaitingWrites
+            _ = feeds.send(from: store.log)
+            feeds.wakeOffset = store.offset + byteCount
+            var full: [LinkID] = []
+            for index in replicas.indices {
+                let id = replicas[index].id
+                guard let output = feeds[output: id] else { continue }
+                replicas[index].output = output
+                guard feeds.isStopped(id) else { continue }
+                feeds.remove(id)
+                replicas[index].isLent = false
+                full.append(id)
+            }
+            return full
+        }
+    }
+
+    /// Changes the outputs of the links, lent or not. No feed sends meanwhile.
+    private func withLinks(_ body: (inout [PrimaryLink]) -> Void) {
+        store.log.withFeeds { feeds in
+            for index in replicas.indices {
+                if let output = feeds[output: replicas[index].id] {
+                    replicas[index].output = output
+                }
+            }
+            body(&replicas)
+            for link in replicas { feeds[output: link.id] = link.output }
+        }
+    }
+
     // MARK: Time
 
-    /// Call this every ``ReplicationSettings/heartbeatInterval``.
+    /// Call this every ``ReplicationSettings/heartbeatInterval``, and write to the links then.
     package func tick(at now: Instant) {
         excuseReplicas(at: now)
         clock.note(store.offset, at: now)
@@ -333,6 +401,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         for link in replicas where link.heard.duration(to: now) > settings.silenceLimit {
             end(link.id, .silent(settings.silenceLimit), at: now)
         }
+        withLinks { for index in $0.indices { $0[index].output.isHeartbeatDue = true } }
         primary?.acknowledge(store, every: settings.heartbeatInterval, at: now)
         verification?.loseSilent(at: now)
         continueDigests(at: now)
@@ -352,21 +421,17 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         }
     }
 
-    /// Appends a heartbeat. Call it every ``ReplicationSettings/heartbeatInterval`` for a link
-    /// whose connection has sent everything.
-    package func writeHeartbeat(_ id: LinkID, into output: inout [UInt8]) {
-        replicas.first { $0.id == id }?.writeHeartbeat(into: &output, end: store.offset)
-    }
-
     /// Asks all replicas how far they are, because a client waits for that.
     package func askReplicas() {
-        for index in replicas.indices { replicas[index].ask() }
+        withLinks { for index in $0.indices { $0[index].output.isAsking = true } }
     }
 
     /// Asks the replicas to flush the stream at least up to this offset.
     package func askReplicasToFlush(through offset: UInt64) {
-        let end = store.offset
-        for index in replicas.indices { replicas[index].askForFlush(through: offset, end: end) }
+        withLinks { links in
+            let end = store.offset
+            for index in links.indices { links[index].askForFlush(through: offset, end: end) }
+        }
     }
 
     /// The device has so many bytes of the journal. The primary may wait for that.
@@ -416,12 +481,14 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     /// - Returns: False if no slot is due.
     private func askForNextDigest(at now: Instant) -> Bool {
         guard let slot = verification?.nextSlot else { return false }
-        let digest = store.keyspace.beginDigest(of: slot)
-        verification?.pending = (digest, now)
-        for index in replicas.indices {
-            guard let node = replicas[index].replica?.node, verification?.isOpen(for: node) == true
-            else { continue }
-            replicas[index].insert(.compare(slot), at: digest.offset)
+        withLinks { links in
+            let digest = store.keyspace.beginDigest(of: slot)
+            verification?.pending = (digest, now)
+            for index in links.indices {
+                guard let node = links[index].replica?.node, verification?.isOpen(for: node) == true
+                else { continue }
+                links[index].output.insert(.compare(slot), at: digest.offset)
+            }
         }
         return true
     }
@@ -442,7 +509,11 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         }
         let nodes = replicas.compactMap { $0.replica?.node }
         precondition(Set(nodes).count == nodes.count, "a replica has two links")
-        for link in replicas { link.checkInvariants(end: store.offset) }
+        for link in replicas {
+            link.checkInvariants(end: store.offset)
+            let isFed = store.log.fedOffset(of: link.id) != nil
+            precondition(link.isLent == isFed, "link \(link.id) does not know who has it")
+        }
     }
 }
 

@@ -223,6 +223,11 @@ public enum Mutant: String, CaseIterable, Sendable {
     case unsentEffectsDropped = "D13-unsent-effects-dropped"
     case unlistedLacksMigration = "D6-unlisted-lacks-migration"
 
+    // Effects before replies.
+    case repliesBeforeEffects = "D30-replies-before-effects"
+    case fullLinkNeverFed = "D30-full-link-never-fed"
+    case lastEffectsUnread = "D30-last-effects-unread"
+
     /// Whether this run is to have this bug.
     @inlinable
     public var isPlanted: Bool {

@@ -3,21 +3,25 @@ import ClusterEngine
 
 /// What the replies of one connection depend on, while they are written and not sent.
 ///
-/// ``release(isCommitted:clock:refreshedGate:)`` is the last check of every reply, also of one that
-/// has waited in ``HeldReplies`` (DESIGN D13).
+/// ``release(after:isCommitted:clock:refreshedGate:)`` is the last check of every reply, also of
+/// one that has waited in ``HeldReplies`` (DESIGN D13).
 package struct UnsentReplies {
     /// The lease under which the first of them was composed; nil if they depend on no key.
     package var lease: ReplyLease?
     /// Whether one of them acknowledges a write.
     package var acknowledgesWrite: Bool
+    /// The end of the stream when the last of them was composed.
+    package var offset: UInt64
 
-    package init(lease: ReplyLease? = nil, acknowledgesWrite: Bool = false) {
+    package init(lease: ReplyLease? = nil, acknowledgesWrite: Bool = false, offset: UInt64 = 0) {
         self.lease = lease
+        self.offset = offset
         self.acknowledgesWrite = acknowledgesWrite
     }
 
-    /// Whether the replies may leave now. If not, their connection must be closed: an error would
-    /// make the client repeat a write that may have happened.
+    /// Sends the effects that the replies depend on to the replicas that keep up (DESIGN D30), and
+    /// says whether the replies may leave now. If not, their connection must be closed: an error
+    /// would make the client repeat a write that may have happened.
     ///
     /// A process can be stopped between execution and release, and another node can be the primary
     /// when it resumes (DESIGN D5).
@@ -27,11 +31,13 @@ package struct UnsentReplies {
     ///   - clock: Reads the lease clock.
     ///   - refreshedGate: See ``ReplyLease/isUnbroken(at:_:)``.
     package mutating func release(
-        isCommitted: Bool, clock: () -> Instant, refreshedGate: () -> ServingGate
+        after effects: EffectProgress, isCommitted: Bool, clock: () -> Instant,
+        refreshedGate: () -> ServingGate
     ) -> Bool {
         guard isCommitted || !acknowledgesWrite else { return false }
         acknowledgesWrite = false
         guard let lease = lease.take() else { return true }
+        if !Mutant.repliesBeforeEffects.isPlanted { effects.send(through: offset) }
         if Mutant.repliesLeaveLate.isPlanted { return true }
         return lease.isUnbroken(at: clock(), refreshedGate)
     }

@@ -27,7 +27,6 @@ extension DataDriver {
             return ports.report(.paused(pause.id, .empty))
         }
         pauses.append(pause)
-        timers.set(.drain, to: now.advanced(by: replicator.settings.drainLimit))
     }
 
     /// Ends the pause, and drops the leader's requests that have no report yet.

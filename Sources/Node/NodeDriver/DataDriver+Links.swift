@@ -2,7 +2,7 @@
 
 import ClusterService
 import DataPath
-package import EmberCluster
+@_spi(Mutants) package import EmberCluster
 import Keyspace
 import ShardReplication
 import SlotMigration
@@ -96,9 +96,35 @@ extension DataDriver {
 
     // MARK: Writing
 
+    /// Serves the links that are behind or in a copy, and lends those that have caught up.
     func writeToReplicas(at now: Instant) {
         replicator.hasWaitingWrites = areReplicasAwaited
-        for id in replicator.replicas.map(\.id) { write(to: DataLink(.replication, id), at: now) }
+        feedReplicas()
+        for id in replicator.replicas.lazy.filter({ !$0.isLent }).map(\.id) {
+            let link = DataLink(.replication, id)
+            write(to: link, at: now)
+            guard hasCaughtUp(id), let outlet = ports.lend(link) else { continue }
+            if Mutant.fullLinkNeverFed.isPlanted, id == lastFullLink { continue }
+            replicator.lend(id, through: outlet)
+            feedReplicas()
+        }
+    }
+
+    /// Busy clients have always added a little since the last write.
+    private func hasCaughtUp(_ id: LinkID) -> Bool {
+        replicator.replicas.contains {
+            $0.id == id && $0.phase == .following && store.offset - $0.sent <= chunkByteCount
+        }
+    }
+
+    /// The limit of writers moves long before they reach it.
+    private func feedReplicas() {
+        for id in replicator.feed(wakingAfter: max(1, flow.replicas.windowByteCount / 4)) {
+            if Mutant.fullLinkNeverFed.isPlanted { lastFullLink = id }
+            ports.takeBack(DataLink(.replication, id))
+            // The connection may have taken the rest by now, and then reports nothing.
+            isStepDue = true
+        }
     }
 
     /// A replica does not read from its primary while its disk is congested.
@@ -138,19 +164,6 @@ extension DataDriver {
         flowLimits = limits
         store.log.withBacklog { $0.retainedFrom = limits.retainedFrom }
         replies.effects.limitWrites(to: limits.writeLimit)
-    }
-
-    func sendHeartbeats() {
-        for id in replicator.replicas.map(\.id) {
-            guard ports.isWritable(DataLink(.replication, id)) else {
-                // The next chunk of a saturated link carries the end of the stream.
-                replicator.askReplicas()
-                continue
-            }
-            var heartbeat: [UInt8] = []
-            replicator.writeHeartbeat(id, into: &heartbeat)
-            if !heartbeat.isEmpty { ports.send(heartbeat, on: DataLink(.replication, id)) }
-        }
     }
 
     /// Writes as much as the connection takes.

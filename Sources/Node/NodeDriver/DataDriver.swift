@@ -18,8 +18,6 @@ import WireCodec
 /// Confined to the data thread. The threads of clients use the store and ``EffectProgress``
 /// meanwhile, which have their own locks.
 package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> {
-    /// How long effects may wait to be sent in one batch.
-    private static var batchInterval: Duration { .milliseconds(1) }
     private static var migrationTickInterval: Duration { .milliseconds(100) }
 
     package let member: ShardMember<Partitions, Log>
@@ -49,18 +47,16 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     var flush = FlushProgress()
     var flow: (replicas: FlowControl, migration: FlowControl)
     var flowLimits = FlowControl.Limits()
+    /// For a planted bug only.
+    var lastFullLink: LinkID?
     var isRewriteStepDue = false
     /// When a primary with a full disk may ask for a handover; nil while it has room.
     var handoverDue: Instant?
 
-    /// When effects were sent last, and not as a batch.
-    private var sentAt = Instant.zero
-    /// While effects go in batches: the end of the stream at the last one.
-    private var batchEnd: UInt64?
     private var notedEnd: EndedLink?
     private var notedFailure: LinkEnd?
     private(set) var isStepping = false
-    private var isStepDue = false
+    var isStepDue = false
     private(set) var isStopped = false
 
     /// - Parameters:
@@ -86,6 +82,9 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
             ports.refreshedGate()?.evictionScope(now: ports.wallMilliseconds)
         }
         keyMover.evictionScope = mover.evictionScope
+        let log = replicator.store.log
+        log.withFeeds { $0.onProgress = { [weak effects] in effects?.noteSent(through: $0) } }
+        effects.onUnsent { [weak log] in log?.feedReplicas() }
     }
 
     // MARK: Inputs
@@ -125,7 +124,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
             // next tick.
             if isDecided { updateInSync(at: now) }
         case .barrier(let number): return ports.report(.barrier(number))
-        case .effectsAppended: if beginBatches(at: now) { return armTimer() }
+        case .effectsAppended: break
         case .disk(let event): guard handle(event) else { return }
         }
         step(at: now)
@@ -139,8 +138,6 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     }
 
     private func handle(_ due: [DataTimers.Name], at now: Instant) {
-        if due == [.batch], sendBatch(at: now) { return armTimer() }
-        if due.contains(.batch) { endBatches() }
         if due.contains(.step) {
             yielding.removeAll(keepingCapacity: true)
             if replicator.hasPendingDigest { replicator.continueDigests(at: now) }
@@ -160,6 +157,8 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         step(at: now)
         isStopped = true
         takePostponed(at: now)
+        store.log.withFeeds { $0 = ReplicaFeeds() }
+        replies.effects.noteSent(through: EffectProgress.unlimited)
         replies.effects.limitWrites(to: .max)
         if ports.disk != nil { store.noteStop() }
         answerWaiters { _ in true }
@@ -197,7 +196,6 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     private func tick(at now: Instant) {
         replicator.tick(at: now)
-        sendHeartbeats()
         updateInSync(at: now)
         handOverIfFull(at: now)
         ports.note(.statusChanged)
@@ -235,45 +233,6 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     private var isMoveWaiting: Bool { mover.awaitedOffset != nil || keyMover.awaitedOffset != nil }
 
-    // MARK: Batches
-
-    private var mayBatch: Bool { !areReplicasAwaited && !mover.isMoving }
-
-    /// Under load, effects go in batches: to send each one alone costs more than to execute it.
-    /// They go at once if somebody waits for their arrival.
-    ///
-    /// - Returns: Whether the effects wait for a batch.
-    private func beginBatches(at now: Instant) -> Bool {
-        let next = sentAt.advanced(by: Self.batchInterval)
-        guard next > now, mayBatch else { return false }
-        store.log.withBacklog { $0.isPolled = true }
-        timers.set(.batch, to: next)
-        return true
-    }
-
-    /// One batch follows the other for as long as clients write. Their threads do not wake this one
-    /// meanwhile, and this one leaves the disk to them.
-    ///
-    /// - Returns: False when the batches have ended.
-    private func sendBatch(at now: Instant) -> Bool {
-        let offset = store.offset
-        guard offset != batchEnd, mayBatch, !replicator.replicas.isEmpty else { return false }
-        batchEnd = offset
-        timers.set(.batch, to: now.advanced(by: Self.batchInterval))
-        isStepping = true
-        writeToReplicas(at: now)
-        limitWriters(at: now)
-        let hadActions = carryOutActions()
-        isStepping = false
-        if hadActions || isStepDue { step(at: now) }
-        return true
-    }
-
-    private func endBatches() {
-        batchEnd = nil
-        store.log.withBacklog { $0.isPolled = false }
-    }
-
     // MARK: Steps
 
     /// Produces all outputs of an input. If a port reports an event meanwhile, the loop runs again.
@@ -282,7 +241,6 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         isStepDue = true
         guard !isStepping, !isStopped else { return }
         isStepping = true
-        sentAt = now
         runKeyJobs(at: now)
         while isStepDue {
             isStepDue = false
@@ -351,6 +309,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         if replicator.hasPendingDigest, !store.areKeysBusy {
             timers.set(.step, to: now.advanced(by: Self.yieldTime))
         }
+        if let end = replicator.drainEnd, !store.areKeysBusy { timers.set(.drain, to: end) }
         if needsTicks {
             timers.set(.tick, to: now.advanced(by: replicator.settings.heartbeatInterval))
         }
@@ -366,16 +325,13 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     /// Stops the process if the data plane contradicts itself. To be called between two inputs.
     package func checkInvariants() {
+        guard !isStopped else { return }
         member.checkInvariants()
         mover.checkInvariants()
         waiters.checkInvariants()
         keyMover.checkInvariants()
-        guard !isStopped else { return }
         precondition(!isStepping, "a step has not ended")
         precondition(!needsTicks || timers.isSet(.tick), "the links have no timer")
         precondition(!mover.isBusy || timers.isSet(.migrationTick), "the migration has no timer")
-        precondition(
-            store.log.withBacklog { $0.isPolled } == timers.isSet(.batch),
-            "effects wait for a batch that is not planned, or the reverse")
     }
 }

@@ -34,6 +34,13 @@ package protocol DataPorts: AnyObject {
     /// Whether the connection is open and takes more.
     func isWritable(_ link: DataLink) -> Bool
     func send(_ bytes: [UInt8], on link: DataLink)
+    /// Lets other threads write to a link that a replica has opened.
+    ///
+    /// - Returns: Nil unless the kernel has taken all earlier bytes. ``DataDriver`` then hears that
+    ///   the link has become writable when it has.
+    func lend(_ link: DataLink) -> (any LinkOutlet)?
+    /// Nobody uses the outlet any more. Sends what it has kept.
+    func takeBack(_ link: DataLink)
     /// While a link is not read, its bytes wait in both kernels, and then at the peer.
     func setReading(_ isReading: Bool, on link: DataLink)
     /// Sends these last bytes if the connection takes them at once, and closes it.

@@ -14,8 +14,6 @@ struct DataTimers {
         case keyJobs
         /// A slow script may have released the keys.
         case keys
-        /// The next batch of effects is due.
-        case batch
         /// The last bytes of a dead primary have had time to arrive.
         case drain
         /// A client has waited long enough for replicas.

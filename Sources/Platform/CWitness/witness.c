@@ -24,7 +24,7 @@ static char name[] = "ember-witness";
 enum { SEAL_BYTES = EMBER_WITNESS_HEADER + crypto_aead_xchacha20poly1305_ietf_ABYTES };
 
 /// The descriptors that a replacement gets.
-enum { MEMORY_DESCRIPTOR = 0, PARENT_DESCRIPTOR = 1 };
+enum { MEMORY_DESCRIPTOR = 0, PARENT_DESCRIPTOR = 1, POCKET_DESCRIPTOR = 2 };
 
 struct notice {
     size_t byte_count;
@@ -43,6 +43,11 @@ struct ember_witness {
     /// Descriptors in the node: of this memory, and of the node's own process.
     int memory;
     int parent;
+    /// The ends of a socket pair. Its one datagram carries the sockets that the witness holds: a
+    /// descriptor in flight stays open for as long as somebody has the receiving end.
+    int pocket;
+    int pocket_sender;
+    bool is_pocket_filled;
     _Atomic uint64_t offset;
     /// Of the notices, the one that is complete; -1 before the first.
     atomic_int current;
@@ -116,19 +121,50 @@ static void ignore_signals(void) {
     }
 }
 
-static void close_all_but(int descriptor) {
-    if (descriptor > 0) syscall(SYS_close_range, 0, descriptor - 1, 0);
-    syscall(SYS_close_range, descriptor + 1, ~0U, 0);
+static void close_all_but(int first, int second) {
+    int low = first < second ? first : second;
+    int high = first < second ? second : first;
+    if (low > 0) syscall(SYS_close_range, 0, low - 1, 0);
+    if (high > low + 1) syscall(SYS_close_range, low + 1, high - 1, 0);
+    syscall(SYS_close_range, high + 1, ~0U, 0);
+}
+
+/// A datagram of the pocket.
+struct parcel {
+    struct msghdr header;
+    union {
+        struct cmsghdr head;
+        char bytes[CMSG_SPACE(EMBER_WITNESS_SOCKETS * sizeof(int))];
+    } control;
+};
+
+/// Each peer gets what the kernel has left to send, and then the end of the stream.
+static void finish_sockets(int pocket) {
+    // There are two datagrams if the node has died while it replaced one.
+    for (int round = 0; round < 2; round++) {
+        struct parcel parcel = {0};
+        parcel.header.msg_control = &parcel.control;
+        parcel.header.msg_controllen = sizeof(parcel.control);
+        if (recvmsg(pocket, &parcel.header, MSG_DONTWAIT) < 0) return;
+        if (parcel.header.msg_controllen < CMSG_LEN(0)) continue;
+        int sockets[EMBER_WITNESS_SOCKETS];
+        size_t byte_count = parcel.control.head.cmsg_len - CMSG_LEN(0);
+        memcpy(sockets, CMSG_DATA(&parcel.control.head), byte_count);
+        for (size_t index = 0; index < byte_count / sizeof(int); index++) {
+            shutdown(sockets[index], SHUT_WR);
+        }
+    }
 }
 
 /// A process descriptor is readable when all threads of the process have ended.
-static _Noreturn void watch(struct ember_witness *witness, int parent) {
-    close_all_but(parent);
+static _Noreturn void watch(struct ember_witness *witness, int parent, int pocket) {
+    close_all_but(parent, pocket);
     ignore_signals();
     struct pollfd event = {.fd = parent, .events = POLLIN};
     while (poll(&event, 1, -1) < 0 && errno == EINTR) {}
     int current = atomic_load(&witness->current);
     if (!(event.revents & POLLIN) || current < 0) _exit(0);
+    finish_sockets(pocket);
     struct notice *notice = &witness->notices[current];
     if (notice->checksum_position >= 0) write_offset(notice, atomic_load(&witness->offset));
     if (notice->is_sealed) seal(notice);
@@ -152,20 +188,29 @@ static struct ember_witness *map(int memory) {
 struct ember_witness *ember_witness_start(int argument_count, char **arguments) {
     int memory = move_up(memfd_create(name, 0));
     int parent = move_up((int)syscall(SYS_pidfd_open, getpid(), 0));
-    bool is_open = parent >= 0 && ftruncate(memory, sizeof(struct ember_witness)) == 0;
+    int pair[2] = {-1, -1};
+    socketpair(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK, 0, pair);
+    int pocket = move_up(pair[0]);
+    int pocket_sender = move_up(pair[1]);
+    bool is_open = parent >= 0 && pocket >= 0 && pocket_sender >= 0
+        && ftruncate(memory, sizeof(struct ember_witness)) == 0;
     struct ember_witness *witness = is_open ? map(memory) : NULL;
     if (witness == NULL) {
         close(memory);
         close(parent);
+        close(pocket);
+        close(pocket_sender);
         return NULL;
     }
     witness->memory = memory;
     witness->parent = parent;
+    witness->pocket = pocket;
+    witness->pocket_sender = pocket_sender;
     atomic_store(&witness->current, -1);
     pid_t process = fork();
     if (process == 0) {
         take_name(argument_count, arguments);
-        watch(witness, parent);
+        watch(witness, parent, pocket);
     }
     if (process > 0) witness->process = process;
     return witness;
@@ -191,6 +236,24 @@ void ember_witness_set_notice(
     memcpy(notice->message, message, byte_count);
     memcpy(notice->receivers, receivers, receiver_count * sizeof(*receivers));
     atomic_store(&witness->current, next);
+}
+
+void ember_witness_hold(struct ember_witness *witness, const int *sockets, size_t count) {
+    if (count > EMBER_WITNESS_SOCKETS) count = EMBER_WITNESS_SOCKETS;
+    bool was_filled = witness->is_pocket_filled;
+    witness->is_pocket_filled = false;
+    if (count > 0) {
+        struct parcel parcel = {0};
+        parcel.header.msg_control = &parcel.control;
+        parcel.header.msg_controllen = CMSG_SPACE(count * sizeof(int));
+        parcel.control.head.cmsg_level = SOL_SOCKET;
+        parcel.control.head.cmsg_type = SCM_RIGHTS;
+        parcel.control.head.cmsg_len = CMSG_LEN(count * sizeof(int));
+        memcpy(CMSG_DATA(&parcel.control.head), sockets, count * sizeof(int));
+        witness->is_pocket_filled = sendmsg(witness->pocket_sender, &parcel.header, 0) == 0;
+    }
+    // The kernel closes the descriptors of a datagram that is read without room for them.
+    if (was_filled) recv(witness->pocket, NULL, 0, 0);
 }
 
 void ember_witness_set_offset(struct ember_witness *witness, uint64_t offset) {
@@ -224,7 +287,8 @@ void ember_witness_replace(struct ember_witness *witness) {
     bool is_started =
         posix_spawn_file_actions_adddup2(&actions, witness->memory, MEMORY_DESCRIPTOR) == 0
         && posix_spawn_file_actions_adddup2(&actions, witness->parent, PARENT_DESCRIPTOR) == 0
-        && posix_spawn_file_actions_addclosefrom_np(&actions, PARENT_DESCRIPTOR + 1) == 0
+        && posix_spawn_file_actions_adddup2(&actions, witness->pocket, POCKET_DESCRIPTOR) == 0
+        && posix_spawn_file_actions_addclosefrom_np(&actions, POCKET_DESCRIPTOR + 1) == 0
         && posix_spawn(&process, "/proc/self/exe", &actions, NULL, arguments, environ) == 0;
     posix_spawn_file_actions_destroy(&actions);
     if (is_started) witness->process = process;
@@ -236,5 +300,5 @@ __attribute__((constructor)) static void become_replacement(int argument_count, 
     struct ember_witness *witness = map(MEMORY_DESCRIPTOR);
     if (witness == NULL) _exit(1);
     take_name(argument_count, arguments);
-    watch(witness, PARENT_DESCRIPTOR);
+    watch(witness, PARENT_DESCRIPTOR, POCKET_DESCRIPTOR);
 }

@@ -16,3 +16,11 @@ package func startThread(_ body: @escaping @Sendable () -> Void) -> pthread_t {
     precondition(status == 0, "no thread: errno \(status)")
     return thread
 }
+
+/// Gives the calling thread the name that `top -H` and debuggers show, of at most 15 bytes.
+package func nameThread(_ name: String) {
+    let descriptor = open("/proc/thread-self/comm", O_WRONLY | O_CLOEXEC)
+    guard descriptor >= 0 else { return }
+    _ = write(descriptor, name, name.utf8.count)
+    close(descriptor)
+}

@@ -20,6 +20,17 @@ private final class ManualDisk: KeyDiskPort {
     func requestRewriteStep() {}
 }
 
+private final class Outlet: LinkOutlet, @unchecked Sendable {
+    private unowned let node: DrivenNode
+
+    init(of node: DrivenNode) { self.node = node }
+
+    func send(_ bytes: [UInt8]) -> Bool {
+        node.output += bytes
+        return node.takesBytes
+    }
+}
+
 /// A driver whose ports remember what they are asked for. It has at most one link.
 private final class DrivenNode: DataPorts {
     let node: TestNode
@@ -33,6 +44,8 @@ private final class DrivenNode: DataPorts {
     private(set) var deadlines: [Instant] = []
     private(set) var proposals: [ClusterCommand] = []
     private(set) var pauseCount = 0
+    /// How often the threads of clients have woken the data thread.
+    var wakeCount = 0
 
     init(
         _ number: Int, _ role: ReplicationAssignment.Role, _ settings: ClusterSettings,
@@ -40,7 +53,10 @@ private final class DrivenNode: DataPorts {
     ) {
         node = TestNode(number, boot: 1, backlog: 1_000)
         driver = DataDriver(node.replicator, effects: effects, ports: self)
-        node.replicator.store.log.onChange = { [effects] end, _ in effects.write(through: end) }
+        node.replicator.store.log.onChange = { [unowned self] end, wakes in
+            effects.write(through: end)
+            if wakes { wakeCount += 1 }
+        }
         let assignment = ReplicationAssignment(
             role, of: ShardWorld.shard, since: 1, as: node.replicator.boot)
         driver.handle(.follow(MemberAssignment(assignment, settings)), at: now)
@@ -49,6 +65,8 @@ private final class DrivenNode: DataPorts {
     func connect(_ link: DataLink, to node: NodeID) { self.link = link }
     func isWritable(_ link: DataLink) -> Bool { takesBytes }
     func send(_ bytes: [UInt8], on link: DataLink) { output += bytes }
+    func lend(_ link: DataLink) -> (any LinkOutlet)? { takesBytes ? Outlet(of: self) : nil }
+    func takeBack(_ link: DataLink) {}
     func setReading(_ isReading: Bool, on link: DataLink) {}
     func close(_ link: DataLink, farewell: [UInt8]) { self.link = nil }
     var disk: (any KeyDiskPort)?
@@ -96,6 +114,60 @@ private final class DrivenNode: DataPorts {
         }
         #expect(primary.proposals == [.setInSync(ShardWorld.shard, primarySince: 1, members)])
         #expect(replica.driver.replicator.current == now)
+    }
+
+    /// Executes a write, and releases its reply as an I/O thread does.
+    private func acknowledgeWrite(at primary: DrivenNode, byteCount: Int = 1) {
+        primary.node.send("SET", "a", String(repeating: "v", count: byteCount))
+        primary.effects.sendAll()
+    }
+
+    @Test func `a replica that keeps up gets each write without the data thread`() {
+        let (primary, replica) = linked()
+        acknowledgeWrite(at: primary)
+        primary.wakeCount = 0
+        acknowledgeWrite(at: primary)
+        exchange(primary, replica)
+        #expect(replica.driver.store.offset == primary.driver.store.offset)
+        #expect(primary.wakeCount == 0)
+        // The limit of writers has to move before they reach it.
+        acknowledgeWrite(at: primary, byteCount: 200)
+        #expect(primary.wakeCount == 1 && !primary.effects.isThrottled)
+    }
+
+    @Test func `a full link goes back to the data thread, until it has caught up`() throws {
+        let (primary, replica) = linked()
+        acknowledgeWrite(at: primary)
+        (primary.takesBytes, primary.wakeCount) = (false, 0)
+        acknowledgeWrite(at: primary)
+        let count = primary.output.count
+        acknowledgeWrite(at: primary)
+        #expect(primary.wakeCount == 1)
+        primary.driver.handle(.effectsAppended, at: now)
+        #expect(primary.output.count == count && !primary.driver.replicator.replicas[0].isLent)
+        primary.takesBytes = true
+        primary.driver.becameWritable(try #require(primary.link), at: now)
+        acknowledgeWrite(at: primary)
+        exchange(primary, replica)
+        #expect(replica.driver.store.offset == primary.driver.store.offset)
+    }
+
+    @Test func `a paused replica takes the effects of a dead primary while they arrive`() throws {
+        let (primary, replica) = linked()
+        let link = try #require(replica.link)
+        let request = QuiesceRequest(shard: ShardWorld.shard, primarySince: 1)
+        let pause = PauseRequest(request, as: DataPauseID(rawValue: 1), resumeCount: 0)
+        replica.driver.handle(.pause(pause), at: now)
+        for step in 1...5 {
+            let time = now.advanced(by: .milliseconds(40 * step))
+            replica.driver.timerFired(at: time)
+            acknowledgeWrite(at: primary)
+            replica.driver.receive(Swift.exchange(&primary.output, with: []), on: link, at: time)
+        }
+        #expect(replica.driver.store.offset == primary.driver.store.offset)
+        #expect(replica.pauseCount == 0)
+        replica.driver.timerFired(at: now.advanced(by: .milliseconds(250)))
+        #expect(replica.pauseCount == 1)
     }
 
     /// Lets 15 s pass, which is longer than a link may be silent.

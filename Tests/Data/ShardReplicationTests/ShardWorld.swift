@@ -195,10 +195,6 @@ final class ShardWorld {
                 nodes[index].replicator.tick(at: now)
                 carryOut(index)
             }
-            for index in wires.indices where wires[index].down.isEmpty {
-                let end = wires[index].primary
-                nodes[end.node].replicator.writeHeartbeat(end.link, into: &wires[index].down)
-            }
         }
         var index = 0
         while index < wires.count {

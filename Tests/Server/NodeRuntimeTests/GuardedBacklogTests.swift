@@ -30,20 +30,6 @@ import Testing
         #expect(found.first == found.last)
     }
 
-    @Test func `a reader that polls is not woken`() {
-        let keyspace = EmbeddedKeyspace(LockedPartitions(seed: HashSeed(low: 1, high: 2)))
-        let backlog = GuardedBacklog(byteLimit: 1 << 20, effects: EffectProgress())
-        keyspace.setSink(backlog)
-        let wakeCount = Mutex(0)
-        backlog.onBytes { wakeCount.withLock { $0 += 1 } }
-        for isPolled in [true, false] {
-            backlog.withBacklog { $0.isPolled = isPolled }
-            _ = backlog.withBacklog { $0.read(from: $0.end) == nil }
-            write(to: keyspace)
-            #expect(wakeCount.withLock { $0 } == (isPolled ? 0 : 1))
-        }
-    }
-
     private func write(to keyspace: NodeKeyspace) {
         var reply = ReplyWriter()
         withCommandFrame(["SET", "a", "1"].map { Array($0.utf8) }) { frame in

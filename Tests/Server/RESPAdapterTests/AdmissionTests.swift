@@ -72,7 +72,9 @@ import Testing
         let lease = ServingGate(published.serving, at: .zero).replyLease
         func leaves(at now: Instant, isCommitted: Bool = true) -> Bool {
             var unsent = UnsentReplies(lease: lease, acknowledgesWrite: true)
-            return unsent.release(isCommitted: isCommitted, clock: { now }) {
+            return unsent.release(
+                after: published.effects, isCommitted: isCommitted, clock: { now }
+            ) {
                 ServingGate(published.serving, at: now)
             }
         }

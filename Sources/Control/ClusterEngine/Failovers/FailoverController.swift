@@ -341,7 +341,9 @@ struct FailoverController: Sendable {
         }
         let members = (hasReturned ? [shard.primary] : []) + shard.replicas
         let missing = members.filter { attempt.answers[$0] == nil }
-        let timeout = attempt.target == nil ? Self.collectingTime : Self.handoverTime
+        // A replica may still be executing what the kernel of a dead primary has sent (DESIGN D30).
+        let isDraining = fence == .ended && missing.contains(where: view.ready.contains)
+        let timeout = attempt.target == nil && !isDraining ? Self.collectingTime : Self.handoverTime
         let isOver = since.advanced(by: timeout) <= now
         guard missing.isEmpty || isOver else {
             // The primary may answer, but nobody waits for it.

@@ -32,8 +32,15 @@ package final class EffectProgress: Sendable {
     private let admitted = Atomic<UInt64>(unlimited)
     private let loads = Atomic<Bool>(false)
     private let listeners = Mutex<[@Sendable () -> Void]>([])
+    private let sent = Atomic<UInt64>(unlimited)
+    private let sender = Mutex(Sender())
     /// Every write changes it. So it has memory of its own, far from what each reply reads.
     private let written = Counter()
+
+    /// A `Mutex` of a closure itself would wrap it anew at each access.
+    private struct Sender {
+        var send: @Sendable () -> Void = {}
+    }
 
     private final class Counter: Sendable {
         private let before: (UInt64, UInt64, UInt64, UInt64, UInt64, UInt64) = (0, 0, 0, 0, 0, 0)
@@ -86,6 +93,29 @@ package final class EffectProgress: Sendable {
     package func write(through offset: UInt64) {
         written.value.store(offset, ordering: .releasing)
     }
+
+    // MARK: Sending
+
+    /// Returns when the kernel has the effects up to `offset`, for each replica that keeps up
+    /// (DESIGN D30). The caller must not hold a partition.
+    @inline(__always)
+    package func send(through offset: UInt64) {
+        if offset > sent.load(ordering: .acquiring) { sendUnsent() }
+    }
+
+    /// The same for all effects so far.
+    package func sendAll() { send(through: writtenOffset) }
+
+    @inline(never)
+    private func sendUnsent() { sender.withLock { $0.send }() }
+
+    /// `send` hands all effects so far to the kernel, and calls ``noteSent(through:)``.
+    package func onUnsent(_ send: @escaping @Sendable () -> Void) {
+        sender.withLock { $0.send = send }
+    }
+
+    /// - Parameter offset: ``unlimited`` while no replica keeps up.
+    package func noteSent(through offset: UInt64) { sent.store(offset, ordering: .releasing) }
 
     // MARK: Back pressure
 

@@ -20,6 +20,8 @@ enum {
     EMBER_WITNESS_MESSAGE = 1400,
     /// The most receivers.
     EMBER_WITNESS_RECEIVERS = 64,
+    /// The most sockets that it holds.
+    EMBER_WITNESS_SOCKETS = 64,
     /// Bytes before a sealed message, and of its key; see SealedDatagram.swift.
     EMBER_WITNESS_HEADER = 33,
     EMBER_WITNESS_KEY = 32,
@@ -44,6 +46,9 @@ void ember_witness_set_notice(
     struct ember_witness *witness, const void *message, size_t byte_count,
     ptrdiff_t checksum_position, const uint8_t *header, const uint8_t *key,
     const struct sockaddr_storage *receivers, size_t receiver_count);
+
+/// Replaces the sockets that stay open for a second when this process dies. One thread at a time.
+void ember_witness_hold(struct ember_witness *witness, const int *sockets, size_t count);
 
 /// Any thread may call this.
 void ember_witness_set_offset(struct ember_witness *witness, uint64_t offset);

@@ -27,13 +27,15 @@ final class DataConnection<Link: Sendable>: ChannelInboundHandler {
     private let link: Link
     private weak var owner: (any DataConnectionOwner<Link>)?
     private var input: StreamInput
-    private var output: DataOutput
+    private let outlet: DataOutlet
     /// The first bytes of this side. Nil when they are sent.
     private var beginning: [UInt8]?
     /// Until the stream has begun on this side: what has come of the peer's greeting.
     private var greeting: [UInt8]?
     private let isAccepted: Bool
     private var context: ChannelHandlerContext?
+    /// Whether the owner waits until the kernel has taken everything.
+    private var awaitsDrain = false
     private var reason = "the connection was closed"
 
     private init(
@@ -44,7 +46,7 @@ final class DataConnection<Link: Sendable>: ChannelInboundHandler {
         self.link = link
         self.owner = owner
         self.input = input
-        self.output = output
+        outlet = DataOutlet(output)
         self.beginning = beginning
         self.isAccepted = isAccepted
         greeting = isAccepted ? nil : []
@@ -113,7 +115,45 @@ final class DataConnection<Link: Sendable>: ChannelInboundHandler {
     var isWritable: Bool { beginning == nil && context?.channel.isWritable == true }
 
     func send(_ bytes: [UInt8]) {
-        context?.writeAndFlush(wrapOutboundOut(ByteBuffer(bytes: output.seal(bytes))), promise: nil)
+        takeBack()
+        write(outlet.output.seal(bytes))
+    }
+
+    private func write(_ sealed: [UInt8]) {
+        context?.writeAndFlush(wrapOutboundOut(ByteBuffer(bytes: sealed)), promise: nil)
+    }
+
+    /// The descriptor that other threads write to; nil if the link was never lent.
+    var lentSocket: NIOBSDSocket.Handle? { outlet.socket }
+
+    /// - Returns: Nil unless the kernel has taken all earlier bytes. The owner then hears that the
+    ///   link has become writable when it has.
+    func lend() -> DataOutlet? {
+        guard let context, context.channel.isActive, beginning == nil else { return nil }
+        guard (try? context.channel.syncOptions?.getOption(.bufferedWritableBytes)) == 0 else {
+            awaitDrain(context)
+            return nil
+        }
+        // Without a free descriptor the event loop goes on sending, and tries again.
+        outlet.socket =
+            try? outlet.socket
+            ?? context.pipeline.syncOperations.withUnsafeTransportIfAvailable(
+                of: NIOBSDSocket.Handle.self, duplicate)
+        return outlet.socket == nil ? nil : outlet
+    }
+
+    private func awaitDrain(_ context: ChannelHandlerContext) {
+        guard !exchange(&awaitsDrain, with: true) else { return }
+        let written: EventLoopFuture<Void> = context.writeAndFlush(wrapOutboundOut(ByteBuffer()))
+        written.assumeIsolated().whenSuccess { [self] in
+            awaitsDrain = false
+            owner?.becameWritable(link)
+        }
+    }
+
+    /// No other thread uses the outlet any more.
+    func takeBack() {
+        if !outlet.unsent.isEmpty { write(exchange(&outlet.unsent, with: [])) }
     }
 
     func close() {
@@ -130,7 +170,7 @@ final class DataConnection<Link: Sendable>: ChannelInboundHandler {
     func channelActive(context: ChannelHandlerContext) {
         guard owner != nil else { return context.close(promise: nil) }
         // With a secret, the receiver of a stream sends first.
-        if isAccepted || !output.needsGreeting { begin(context) }
+        if isAccepted || !outlet.output.needsGreeting { begin(context) }
     }
 
     private func begin(_ context: ChannelHandlerContext) {
@@ -138,7 +178,7 @@ final class DataConnection<Link: Sendable>: ChannelInboundHandler {
         beginning = nil
         // The preface of an accepted stream is in clear, and so are the first bytes of an unsealed
         // one.
-        let first = isAccepted ? bytes : output.seal(bytes)
+        let first = isAccepted ? bytes : outlet.output.seal(bytes)
         context.writeAndFlush(wrapOutboundOut(ByteBuffer(bytes: first)), promise: nil)
         owner?.becameWritable(link)
     }
@@ -167,12 +207,12 @@ final class DataConnection<Link: Sendable>: ChannelInboundHandler {
         switch StreamOpener.isGreeting(all) {
         case nil: return []
         case false?:
-            if output.needsGreeting { throw .noSecret }
+            if outlet.output.needsGreeting { throw .noSecret }
             greeting = nil
             return all
         case true?:
             guard all.count >= StreamOpener.greetingByteCount else { return [] }
-            let preface = try output.begin(Array(all[..<StreamOpener.greetingByteCount]))
+            let preface = try outlet.output.begin(Array(all[..<StreamOpener.greetingByteCount]))
             // A write that fails reads what the peer has sent last, before it returns.
             greeting = nil
             if !preface.isEmpty {

@@ -19,6 +19,8 @@ final class DataLoop<Partitions: PartitionAccess & Sendable> {
         let control: DataControl
         /// Nil if the node serves no clients.
         let serving: ServingState?
+        /// Keeps the links to replicas open when this process dies.
+        let witness: Witness?
         let status: (ReplicationStatus?) -> Void
         let migrations: (MigrationMetrics) -> Void
         /// Puts a task into the queue of this thread.
@@ -52,6 +54,18 @@ final class DataLoop<Partitions: PartitionAccess & Sendable> {
         timer?.cancel()
         for connection in connections.values { connection.close() }
         connections = [:]
+        entrustSockets()
+    }
+
+    private func entrustSockets() {
+        outputs.witness?.hold(connections.values.compactMap(\.lentSocket))
+    }
+
+    @discardableResult
+    private func remove(_ link: DataLink) -> DataConnection<DataLink>? {
+        let connection = connections.removeValue(forKey: link)
+        if connection?.lentSocket != nil { entrustSockets() }
+        return connection
     }
 
     func accept(_ stream: InboundDataStream) {
@@ -80,7 +94,7 @@ extension DataLoop: DataConnectionOwner {
     func becameWritable(_ link: DataLink) { driver.becameWritable(link, at: NodeClock.now()) }
 
     func closed(_ link: DataLink, _ reason: String) {
-        connections[link] = nil
+        remove(link)
         driver.closed(link, reason, at: NodeClock.now())
     }
 }
@@ -104,12 +118,21 @@ extension DataLoop: DataPorts {
 
     func send(_ bytes: [UInt8], on link: DataLink) { connections[link]?.send(bytes) }
 
+    func lend(_ link: DataLink) -> (any LinkOutlet)? {
+        let isFirst = connections[link]?.lentSocket == nil
+        guard let outlet = connections[link]?.lend() else { return nil }
+        if isFirst { entrustSockets() }
+        return outlet
+    }
+
+    func takeBack(_ link: DataLink) { connections[link]?.takeBack() }
+
     func setReading(_ isReading: Bool, on link: DataLink) {
         connections[link]?.isReading = isReading
     }
 
     func close(_ link: DataLink, farewell: [UInt8]) {
-        guard let connection = connections.removeValue(forKey: link) else { return }
+        guard let connection = remove(link) else { return }
         if !farewell.isEmpty, connection.isWritable { connection.send(farewell) }
         connection.close()
     }

@@ -14,6 +14,7 @@ package final class GuardedBacklog: BacklogAccess {
     }
 
     private let backlog: Mutex<Backlog>
+    private let feeds = Mutex(ReplicaFeeds())
     private let waker = Mutex(Waker())
     private let effects: EffectProgress
     private let witnessed: Witness.Offset?
@@ -37,7 +38,7 @@ package final class GuardedBacklog: BacklogAccess {
             defer { publish(backlog) }
             return backlog.append(unit)
         }
-        if isAwaited { waker.withLock { $0.wake }() }
+        if isAwaited { wakeReader() }
     }
 
     package func enter(_ cluster: EnteredCluster) { withBacklog { $0.enter(cluster) } }
@@ -48,6 +49,14 @@ package final class GuardedBacklog: BacklogAccess {
             return body(&backlog)
         }
     }
+
+    package func withFeeds<Result>(
+        _ body: (inout ReplicaFeeds) -> sending Result
+    ) -> sending Result {
+        feeds.withLock { body(&$0) }
+    }
+
+    package func wakeReader() { waker.withLock { $0.wake }() }
 
     private func publish(_ backlog: Backlog) {
         witnessed?.set(backlog.end)

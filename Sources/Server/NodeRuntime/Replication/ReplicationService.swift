@@ -56,6 +56,7 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
     let effects: EffectProgress
     let log: Logger
     let serving: ServingState?
+    private let witness: Witness?
     private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     let loop: any EventLoop
     private let dataLoop: NIOLoopBoundBox<DataLoop<Partitions>?>
@@ -78,7 +79,8 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
     /// - Parameters:
     ///   - backlogByteLimit: Bytes of the stream that are kept for replicas that are behind.
     ///   - effects: Where the I/O threads read which replies may leave.
-    ///   - witness: Reports the end of the stream if this process dies.
+    ///   - witness: Reports the end of the stream if this process dies, and lets the last effects
+    ///     reach the replicas.
     ///   - serving: Has the routing and the lease, and takes the slots that this node claims.
     package init(
         _ keyspace: EmbeddedKeyspace<Partitions>, backlogByteLimit: Int,
@@ -86,6 +88,7 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
         serving: ServingState? = nil, log: Logger
     ) {
         self.serving = serving
+        self.witness = witness
         self.effects = effects
         self.keyspace = keyspace
         self.log = log
@@ -93,6 +96,7 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
         loop = group.next()
         dataLoop = .makeEmptyBox(eventLoop: loop)
         store = .makeEmptyBox(eventLoop: loop)
+        loop.execute { nameThread("ember-data") }
     }
 
     /// The body gets nil before the start and after the stop.
@@ -133,7 +137,7 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
             store.disk = keyDisk
             found.withLock { $0 = FoundKeys(store) }
             let outputs = DataLoop<Partitions>.Outputs(
-                control: control, serving: serving,
+                control: control, serving: serving, witness: witness,
                 status: { [weak self] status in self?.published.withLock { $0 = status } },
                 migrations: { [weak self] metrics in self?.migrated.withLock { $0 = metrics } },
                 enqueue: { [weak self] in self?.send($0) })

@@ -33,7 +33,7 @@ extension RESPConnection {
             state.pointee.heldReplies == 0
         else { return writeOrHold(output, context) }
         if thread.state.pointee.dependsOnKeys {
-            noteLease()
+            noteDependencies()
             if thread.state.pointee.acknowledgesWrite {
                 state.pointee.unsent.acknowledgesWrite = true
             }
@@ -43,7 +43,8 @@ extension RESPConnection {
     }
 
     @inline(__always)
-    private func noteLease() {
+    private func noteDependencies() {
+        state.pointee.unsent.offset = server.serving.effects.writtenOffset
         if state.pointee.unsent.lease == nil {
             state.pointee.unsent.lease = thread.state.pointee.replyLease
         }
@@ -58,8 +59,8 @@ extension RESPConnection {
     func release(_ context: ChannelHandlerContext) -> Bool {
         if state.pointee.announcement != .done, awaitsAnnouncement() { return true }
         let mayLeave = state.pointee.unsent.release(
-            isCommitted: server.persistence?.commit() != false, clock: NodeClock.now,
-            refreshedGate: refreshedGate)
+            after: server.serving.effects, isCommitted: server.persistence?.commit() != false,
+            clock: NodeClock.now, refreshedGate: refreshedGate)
         guard mayLeave else {
             closeWithoutReply(context)
             return false
@@ -102,7 +103,7 @@ extension RESPConnection {
     func writeHeld(_ output: ByteBuffer, isOfWrite: Bool) {
         countHeldReply(-1, bytes: -output.readableBytes)
         guard let context = state.pointee.context else { return }
-        noteLease()
+        noteDependencies()
         if isOfWrite { state.pointee.unsent.acknowledgesWrite = true }
         socket.write(output)
         thread.flushLater(self, on: context.eventLoop)

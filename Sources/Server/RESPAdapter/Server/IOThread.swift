@@ -157,6 +157,7 @@ final class IOThread: @unchecked Sendable {
             let delay = state.pointee.expiry.runCycle(
                 on: server.keyspace, gate: gate, now: now, clock: NodeClock.now)
             server.latency.add(.expireCycle, nanoseconds: state.pointee.timer.lap())
+            server.serving.effects.sendAll()
             if delay == ActiveExpiry.pause, !gate.isThrottled {
                 state.pointee.counters.add(1, to: .interruptedExpiryCycles)
             }
@@ -177,6 +178,7 @@ final class IOThread: @unchecked Sendable {
         guard let (gate, now) = refreshedGate() else { return }
         let hasMore = gate.evictExcess(of: server.keyspace, now: now, clock: NodeClock.now)
         server.latency.add(.evictionCycle, nanoseconds: state.pointee.timer.lap())
+        server.serving.effects.sendAll()
         state.pointee.isEvictionDue = hasMore
         guard hasMore else { return }
         let pause = ActiveExpiry.pause.wholeNanoseconds
@@ -236,7 +238,9 @@ final class IOThread: @unchecked Sendable {
             timer.cancel()
             expireKeys()
         }
-        // One write for all commands of the turn, before any of their replies leaves.
+        // One write to each replica and one to the disk, for all commands of the turn. Replicas
+        // come first, so that they work while this thread writes.
+        server.serving.effects.sendAll()
         if let persistence = server.persistence {
             state.pointee.timer.restart()
             persistence.commit()

@@ -124,7 +124,7 @@ package func standardCheckers() -> [any Checker] {
         CopyChecker(), KeyChecker(), InSyncChecker(), KeptWriteChecker(),
         DataPauseChecker(), WatchdogChecker(), MoveChecker(), DataDriverChecker(),
         KeyFileChecker(), WatchChecker(), MemoryChecker(), OpenSlotChecker(), FormingChecker(),
-        KeyJobChecker(), MessageChecker(), ScanChecker(), AccessChecker(),
+        KeyJobChecker(), MessageChecker(), ScanChecker(), AccessChecker(), FeedChecker(),
     ]
 }
 

@@ -49,8 +49,9 @@ final class DataDriverChecker: Checker {
         guard isWrite, process.gate.refreshedAt == node.clock.now(at: world.time) else { return }
         let end = process.replicator.store.offset
         for link in process.replicator.replicas where isAwaited(link.member, by: process) {
-            guard end - link.sent > process.backlogByteLimit else { continue }
-            world.fail("D13", "n\(node.index) admits a write with \(end - link.sent) bytes unsent")
+            let unsent = end - (process.replicator.store.log.fedOffset(of: link.id) ?? link.sent)
+            guard unsent > process.backlogByteLimit else { continue }
+            world.fail("D13", "n\(node.index) admits a write with \(unsent) bytes unsent")
         }
     }
 

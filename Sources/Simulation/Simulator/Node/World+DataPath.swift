@@ -167,9 +167,11 @@ extension World {
         under lease: ReplyLease?, behind written: StreamPlace?, _ node: SimNode,
         _ process: SimProcess
     ) -> Bool {
-        var unsent = UnsentReplies(lease: lease, acknowledgesWrite: written != nil)
+        let effects = process.published.effects
+        var unsent = UnsentReplies(
+            lease: lease, acknowledgesWrite: written != nil, offset: effects.writtenOffset)
         return unsent.release(
-            isCommitted: written == nil || process.keyDisk?.commit() != false,
+            after: effects, isCommitted: written == nil || process.keyDisk?.commit() != false,
             clock: { node.clock.now(at: time) }
         ) {
             refresh(node, process)
@@ -187,6 +189,8 @@ extension World {
     ) {
         let (request, reply, written) = (composed.request, composed.reply, composed.written)
         let effects = process.published.effects
+        // The thread's turn ends.
+        effects.sendAll()
         effects.noteWaiting(1)
         process.held.hold(
             HeldReply(request: request, reply: reply, primarySince: since, written: written),

@@ -40,6 +40,10 @@ final class SimDataLink {
         var isHeld = false
         /// Since when no packet has got through.
         var blockedSince: Int64?
+        /// How often a write has left the connection full.
+        var fullCount = 0
+        /// When bytes were last dropped or kept from the reader.
+        var disturbedAt: Int64 = -1
     }
 
     /// As `DataConnection` sets it.
@@ -62,6 +66,11 @@ final class SimDataLink {
 
     func side(of node: SimNode) -> Side? {
         [.opener, .listener].first { self[$0].process == node.processID }
+    }
+
+    /// Whether it goes from a replica to its primary.
+    var carriesStream: Bool {
+        if case .data(let link) = ends[0].link { link.kind == .replication } else { false }
     }
 
     /// Nobody has closed it, and nothing is lost.

@@ -65,6 +65,17 @@ final class SimDataThread: DataPorts {
         if let (link, side) = end(of: link) { world.transmit(bytes, on: link, to: side.other) }
     }
 
+    func lend(_ link: DataLink) -> (any LinkOutlet)? {
+        guard isWritable(link) else { return nil }
+        return SimOutlet { [weak self] in
+            self?.send($0, on: link)
+            return self?.isWritable(link) == true
+        }
+    }
+
+    /// A virtual connection takes each write as a whole.
+    func takeBack(_ link: DataLink) {}
+
     func setReading(_ isReading: Bool, on link: DataLink) {
         if let (link, side) = end(of: link) { world.setReading(isReading, link, at: side) }
     }
@@ -126,6 +137,15 @@ final class SimDataThread: DataPorts {
         case .stepped: if let process { world.dataStepped(at: node, process) }
         }
     }
+}
+
+/// Confined to the thread that runs the world.
+private final class SimOutlet: LinkOutlet, @unchecked Sendable {
+    private let write: ([UInt8]) -> Bool
+
+    init(_ write: @escaping ([UInt8]) -> Bool) { self.write = write }
+
+    func send(_ bytes: [UInt8]) -> Bool { write(bytes) }
 }
 
 /// The receivers of the control thread's decisions in a simulated process.

@@ -85,6 +85,7 @@ extension World {
                 way.byteCount += part.count
             }
         }
+        link.update(to: side) { if $0.byteCount >= plan.connectionRoom { $0.fullCount += 1 } }
         wake(link, to: side)
     }
 
@@ -108,12 +109,14 @@ extension World {
         wake(link, to: side.other)
     }
 
-    /// The process is gone, and a part of what it had sent. Without power its kernel is silent.
+    /// The process is gone. Without a witness that holds its sockets, so is a part of what it had
+    /// sent. Without power its kernel is silent.
     func dropDataLinks(of node: SimNode, isSilent: Bool) {
         for link in dataLinks {
             guard let side = link.side(of: node) else { continue }
-            if dataRandom.chance(500) {
-                link.update(to: side.other) { ($0.inFlight, $0.byteCount) = ([], 0) }
+            let isHeld = !isSilent && plan.hasWitness && side == .listener && link.carriesStream
+            if dataRandom.chance(500), !isHeld {
+                link.update(to: side.other) { $0.drop(at: time) }
             }
             link.isSilent = isSilent
             if isSilent {
@@ -131,7 +134,8 @@ extension World {
             guard ends == [first, second] || ends == [second, first] else { continue }
             for side in [SimDataLink.Side.opener, .listener] {
                 link.update(to: side) { way in
-                    (way.inFlight, way.byteCount, way.isEnded) = ([], 0, true)
+                    way.drop(at: time)
+                    way.isEnded = true
                 }
                 wake(link, to: side)
             }
@@ -142,7 +146,7 @@ extension World {
 
     func setReading(_ isReading: Bool, _ link: SimDataLink, at side: SimDataLink.Side) {
         guard link.way(to: side).isHeld == isReading else { return }
-        link.update(to: side) { $0.isHeld = !isReading }
+        link.update(to: side) { ($0.isHeld, $0.disturbedAt) = (!isReading, time) }
         if isReading { wake(link, to: side) }
     }
 
@@ -191,14 +195,15 @@ extension World {
     private func reset(_ link: SimDataLink, for side: SimDataLink.Side) {
         guard !link.way(to: side).isEnded else { return }
         link.update(to: side) { way in
-            (way.inFlight, way.byteCount, way.isEnded) = ([], 0, true)
+            way.drop(at: time)
+            way.isEnded = true
         }
         wake(link, to: side, at: time + drawLatency())
     }
 
     private func retransmit(_ link: SimDataLink, to side: SimDataLink.Side) {
         let since = link.way(to: side).blockedSince ?? time
-        link.update(to: side) { $0.blockedSince = since }
+        link.update(to: side) { ($0.blockedSince, $0.disturbedAt) = (since, time) }
         if time - since >= SimDataLink.userTimeout {
             link.update(to: side) { $0.isUnread = true }
             return reset(link, for: side.other)
@@ -229,6 +234,10 @@ extension SimProcess {
 }
 
 extension SimDataLink.Way {
+    fileprivate mutating func drop(at time: Int64) {
+        (inFlight, byteCount, disturbedAt) = ([], 0, time)
+    }
+
     fileprivate mutating func take(until time: Int64) -> [UInt8] {
         let count = inFlight.firstIndex { $0.arrival > time } ?? inFlight.count
         let bytes = inFlight[..<count].flatMap(\.bytes)

@@ -70,7 +70,8 @@ enum MutantPlan {
             .unfinishedInSync, .handoverEarly, .leastDataWins, .formerPrimaryHeard,
             .promiseBroken, .keysNotFlushed, .reportedDataMoves, .fenceSkipped,
             .emptyPrimaryServed, .lossByLastReport, .leaseBeforeRole, .pauseBeforeThreads,
-            .handoverDropsReplies, .waitCountsSent, .writersNeverWait, .unsentEffectsDropped:
+            .handoverDropsReplies, .waitCountsSent, .writersNeverWait, .unsentEffectsDropped,
+            .repliesBeforeEffects, .fullLinkNeverFed, .lastEffectsUnread:
             ["failovers"]
         case .unfinishedBaseCounts, .oldKeysRemovedEarly: ["power-cuts", "failovers"]
         case .unwrittenAcknowledged: ["full-key-disks"]

@@ -1,0 +1,87 @@
+import EmberCluster
+import NodeDriver
+import ShardReplication
+
+/// D30: the end of a process loses no acknowledged write of a replica that keeps up.
+///
+/// - When a write is acknowledged, its effect is on the connection of each such replica. A replica
+///   keeps up from when its connection has taken the whole stream until the connection is full.
+/// - The replica of a dead primary executes these effects before it reports to the leader, unless
+///   the network loses or delays them.
+final class FeedChecker: Checker {
+    private struct Follower {
+        let id: LinkID
+        let link: SimDataLink
+        /// Of the connection, when the replica had caught up.
+        let fullCount: Int
+        /// The last write that was acknowledged since then.
+        var acknowledged: StreamPlace?
+
+        var way: SimDataLink.Way { link.way(to: .opener) }
+        var keepsUp: Bool { link.isIntact && way.fullCount == fullCount }
+    }
+
+    /// By the number of their primary.
+    private var followers: [Int: [Follower]] = [:]
+    /// The followers of dead primaries by their own number, with the time of the death.
+    private var heirs: [Int: (follower: Follower, since: Int64)] = [:]
+
+    func dataStepped(_ node: SimNode, in world: World) {
+        guard let replicator = node.process?.replicator else { return }
+        var known = followers[node.index]?.filter(\.keepsUp) ?? []
+        for link in replicator.replicas
+        where link.phase == .following && !known.contains(where: { $0.id == link.id }) {
+            let name = SimDataLink.Name.data(DataLink(.replication, link.id))
+            guard link.sent == replicator.store.offset,
+                let wire = world.connection(at: .init(process: node.processID, link: name))?.link,
+                link.isComplete, wire.way(to: .opener).byteCount < world.plan.connectionRoom
+            else { continue }
+            known.append(
+                Follower(id: link.id, link: wire, fullCount: wire.way(to: .opener).fullCount))
+        }
+        followers[node.index] = known
+    }
+
+    func acknowledged(_ place: StreamPlace, by node: SimNode, in world: World) {
+        guard let replicator = node.process?.replicator else { return }
+        for (index, follower) in (followers[node.index] ?? []).enumerated() where follower.keepsUp {
+            guard let link = replicator.replicas.first(where: { $0.id == follower.id }),
+                place.history == replicator.store.histories?.current
+            else { continue }
+            let sent = replicator.store.log.fedOffset(of: link.id) ?? link.sent
+            if sent < place.offset {
+                world.fail(
+                    "D30",
+                    "n\(node.index) acknowledges the write that ended at \(place.offset), and has "
+                        + "sent \(sent) bytes to n\(follower.link[.opener].node), which keeps up")
+            }
+            followers[node.index]?[index].acknowledged = place
+        }
+    }
+
+    func ended(_ node: SimNode, in world: World) {
+        heirs[node.index] = nil
+        // The replica's wait begins later than this, and its clock may run a little fast.
+        let patience = ReplicationSettings().drainLimit.wholeNanoseconds * 9 / 10
+        for follower in followers.removeValue(forKey: node.index) ?? [] {
+            let (end, way) = (follower.link[.opener], follower.way)
+            guard !follower.link.isSilent, !way.isUnread, !way.isHeld, way.blockedSince == nil,
+                way.lastArrival < world.time + patience,
+                world.process(end.process)?.replicator.isPaused == false
+            else { continue }
+            heirs[end.node] = (follower, world.time)
+        }
+    }
+
+    func unlinked(_ node: SimNode, in world: World) {
+        guard let (follower, since) = heirs.removeValue(forKey: node.index),
+            let place = follower.acknowledged, follower.way.disturbedAt < since,
+            let replicator = node.process?.replicator, replicator.isPaused,
+            replicator.ended.last?.end == .roleChanged, replicator.store.offset < place.offset
+        else { return }
+        world.fail(
+            "D30",
+            "n\(node.index) stops at \(replicator.store.offset), and its dead primary has sent and "
+                + "acknowledged the write that ended at \(place.offset)")
+    }
+}
