@@ -5,6 +5,7 @@ pid. A ratio says how ember-node does beside the other program: above 1 it is th
 """
 
 import argparse
+import contextlib
 import itertools
 import json
 import os
@@ -20,6 +21,7 @@ import sys
 import tempfile
 import time
 import urllib.request
+from typing import NamedTuple
 
 REPOSITORY = pathlib.Path(__file__).resolve().parents[2]
 TICKS = os.sysconf("SC_CLK_TCK")
@@ -61,6 +63,39 @@ class Server:
     def cpu_seconds(self):
         """Processor time of the program and of its children, since they started."""
         return sum(cpu_seconds(pid) for pid in [self.process.pid, *children(self.process.pid)])
+
+
+def redis_server():
+    return os.environ.get("REDIS") or "redis-server"
+
+
+def valkey_server():
+    """None where Valkey is not installed."""
+    return os.environ.get("VALKEY") or shutil.which("valkey-server")
+
+
+def peers():
+    """The servers to compare with. Bars are set against the first."""
+    return [program for program in (valkey_server(), redis_server()) if program]
+
+
+def name_of(peer):
+    """Such as `Valkey 9.1`."""
+    text = run(peer, "--version")
+    version = re.search(r"v=(\d+\.\d+)", text)[1]
+    is_valkey = "valkey" in (os.path.basename(peer) + text).lower()
+    return f"{'Valkey' if is_valkey else 'Redis'} {version}"
+
+
+@contextlib.contextmanager
+def environment(**settings):
+    before = dict(os.environ)
+    os.environ.update(settings)
+    try:
+        yield
+    finally:
+        os.environ.clear()
+        os.environ.update(before)
 
 
 def cpu_seconds(pid):
@@ -123,9 +158,9 @@ def wait_until(claim, what, seconds=20, server=None):
         time.sleep(0.05)
 
 
-def ask(port, *words):
+def ask(port, *words, host="127.0.0.1"):
     """The first bytes of the reply to one Redis command."""
-    with socket.create_connection(("127.0.0.1", port), timeout=5) as connection:
+    with socket.create_connection((host, port), timeout=5) as connection:
         connection.sendall((" ".join(words) + "\r\n").encode())
         return connection.recv(4_096)
 
@@ -200,15 +235,25 @@ def request_rate(port, command, pipeline, count, *options, **environment):
 # --- results ----------------------------------------------------------------------------------
 
 
+class Result(NamedTuple):
+    value: float
+    # These two are None unless the row is a comparison.
+    reference: float = None
+    ratio: float = None
+
+
 class Table:
     HEADER = ("", "ember-node", "reference", "ratio", "rounds", "bar", "")
 
     def __init__(self):
         self.rows = []
+        # By the first column, for Tests/Benchmarks/readme.
+        self.results = {}
 
     def compare(self, what, ours, theirs, higher_is_better, bar=None, aim=None):
         ratios = [a / b if higher_is_better else b / a for a, b in zip(ours, theirs)]
         ratio = statistics.median(ratios)
+        self.results[what] = Result(statistics.median(ours), statistics.median(theirs), ratio)
         limit, verdict = self.verdict(bar, bar is not None and ratio >= bar, "≥", "")
         if aim is not None:
             limit += f", aim {aim:g}"
@@ -220,6 +265,7 @@ class Table:
 
     def limit(self, what, values, unit, bar):
         worst = max(values)
+        self.results[what] = Result(worst)
         self.rows.append((
             what, f"{worst:.1f}{unit}", "", "", " ".join(f"{each:.1f}" for each in values),
             *self.verdict(bar, bar is not None and worst <= bar, "≤", unit)))
@@ -244,12 +290,12 @@ class Table:
             return "", ""
         return f"{relation} {bar:,g}{unit}", "PASS" if is_met else "MISS"
 
-    def show(self):
+    def show(self, file=None):
         rows = [self.HEADER, *self.rows]
         widths = [max(len(row[column]) for row in rows) for column in range(len(self.HEADER))]
         for row in rows:
             first, *others = (text.ljust(width) for text, width in zip(row, widths))
-            print("  ".join([first, *others]).rstrip())
+            print("  ".join([first, *others]).rstrip(), file=file)
 
 
 def number(value):
@@ -279,6 +325,10 @@ class Cluster:
     def base_port(self):
         return self.ports[0]
 
+    @property
+    def endpoints(self):
+        return [("127.0.0.1", port) for port in self.ports]
+
     def command(self, word):
         run(REPOSITORY / "deploy" / "local-cluster", word, "--nodes", len(self.ports),
             "--replicas", self.replicas, "--base-port", self.base_port, "--dir", self.directory,
@@ -304,12 +354,16 @@ class Cluster:
     def end(self, nodes, ending=signal.SIGKILL):
         """Ends these nodes at one moment."""
         pids = [self.pids()[node] for node in nodes]
-        for node, pid in zip(nodes, pids):
-            words = pathlib.Path(f"/proc/{pid}/cmdline").read_bytes().split(b"\0")[:-1]
-            self.commands[node] = words
+        self.save_commands(nodes)
         for pid in pids:
             os.kill(pid, ending)
         wait_until(lambda: not any(map(is_running, pids)), f"the end of processes {pids}", 20)
+
+    def save_commands(self, nodes):
+        """`start_again` needs this from the time when the node still ran."""
+        for node in nodes:
+            words = pathlib.Path(f"/proc/{self.pids()[node]}/cmdline").read_bytes()
+            self.commands[node] = words.split(b"\0")[:-1]
 
     def start_again(self, node):
         # Through a shell that ends at once, so that the node is no child of ours to be reaped.
@@ -347,6 +401,14 @@ class Cluster:
             headers={"Content-Type": "application/json"} if body else {})
         with urllib.request.urlopen(request, timeout=90) as reply:
             return json.load(reply)
+
+    def is_whole(self):
+        """Whether every replica could take over."""
+        return all(self.get("/v1/cluster", node)["health"] == "healthy"
+                   for node in range(len(self.ports)))
+
+    def await_health(self):
+        wait_until(self.is_whole, "a healthy cluster", 60)
 
     def leader(self):
         """The position of the node that leads, as some node knows it; None when none does."""
@@ -389,13 +451,17 @@ def wait_for_pong(node, port):
 # --- the program ------------------------------------------------------------------------------
 
 
-def main(name, measure, rounds=5):
-    """Runs `measure(arguments, table, directory)` and shows the table."""
+def main(name, measure, rounds=5, **options):
+    """Runs `measure(arguments, table, directory)` and shows the table.
+
+    `options` are the defaults of further options that take a number.
+    """
     parser = argparse.ArgumentParser()
     parser.add_argument("program")
     parser.add_argument("parts", nargs="*")
-    parser.add_argument("--rounds", type=int, default=rounds)
-    arguments = parser.parse_args()
+    for option, default in {"rounds": rounds, **options}.items():
+        parser.add_argument(f"--{option}", type=int, default=default)
+    arguments = parser.parse_intermixed_args()
     # The node reads EMBER_ variables as settings; this one was for us.
     os.environ.pop("EMBER_NODE", None)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
@@ -407,4 +473,5 @@ def main(name, measure, rounds=5):
         sys.exit(f"{name}: {trouble}")
     finally:
         shutil.rmtree(directory, ignore_errors=True)
-    table.show()
+    if table.rows:
+        table.show()

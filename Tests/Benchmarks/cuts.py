@@ -8,19 +8,27 @@ import contextlib
 import ctypes
 import json
 import os
+import pathlib
 import socket
+import statistics
 import subprocess
+import tempfile
 import threading
 import time
 import urllib.request
 from typing import NamedTuple
 
-from bench import Server, Trouble, acknowledge_failovers, report, run, wait_until
+from bench import Server, Trouble, acknowledge_failovers, ask, environment, report, run, wait_until
 
 PORT = 7_501
 NETWORK_NAMESPACE = 0x40000000  # CLONE_NEWNET
 # How long a client waits for a reply before it asks another node.
 TIMEOUT = 0.1
+# The same for the client that measures the outage. It limits how exact that is.
+OUTSIDE_TIMEOUT = 0.02
+SHORT_LEASE_MS = 450
+# Medians at that lease, in milliseconds.
+FOLLOWER_BAR, FOLLOWER_AIM, LEADER_BAR = 700, 500, 1_200
 
 
 def ip(*words):
@@ -42,22 +50,20 @@ class Hosts:
 
     def __init__(self, program, directory, shards):
         self.program = program
-        self.directory = directory
+        self.directory = pathlib.Path(tempfile.mkdtemp(prefix="hosts-", dir=directory))
         self.switch = f"ember-{os.getpid()}"
         self.addresses = [f"10.99.2.{number}" for number in range(1, 2 * shards + 1)]
+        self.endpoints = [(address, PORT) for address in self.addresses]
+        self.servers = {}
         self.ending = contextlib.ExitStack()
 
     def __enter__(self):
+        if os.geteuid() != 0 or subprocess.run(["ip", "netns"], capture_output=True).returncode:
+            raise Trouble("network namespaces need root, and iproute2")
         try:
             self.connect()
-            with contextlib.suppress(FileExistsError):
-                (self.directory / "hosts").mkdir()
-            for address in self.addresses:
-                words = [
-                    "ip", "netns", "exec", self.host(address), self.program, "--port", str(PORT),
-                    "--data-dir", self.directory / "hosts" / address, "--bind", address,
-                    "--insecure-bind", "yes"]
-                self.ending.enter_context(Server(f"node-{address}", words, self.directory))
+            for node in range(len(self.addresses)):
+                self.start_again(node)
             for address in self.addresses:
                 wait_until(lambda: self.is_alive(address), f"{address} answers")
             run("redis-cli", "--cluster", "create", *[f"{each}:{PORT}" for each in self.addresses],
@@ -70,6 +76,25 @@ class Hosts:
 
     def __exit__(self, *_):
         self.ending.close()
+
+    def start_again(self, node):
+        address = self.addresses[node]
+        words = ["ip", "netns", "exec", self.host(address), self.program, "--port", str(PORT),
+                 "--data-dir", self.directory / address, "--bind", address,
+                 "--insecure-bind", "yes"]
+        if node in self.servers:
+            self.servers[node].process.wait(timeout=20)
+        self.servers[node] = self.ending.enter_context(
+            Server(f"node-{address}", words, self.directory))
+
+    def pids(self):
+        return [server.process.pid for server in self.servers.values()]
+
+    def leader(self):
+        """The position of the node that leads; None when none does."""
+        leader = self.get(self.addresses[0], "/v1/cluster")["leader_id"]
+        return next((node for node, address in enumerate(self.addresses)
+                     if self.get(address, "/v1/nodes/self")["id"] == leader), None)
 
     def host(self, address):
         return f"{self.switch}-{address.rpartition('.')[2]}"
@@ -119,6 +144,19 @@ class Hosts:
         wait_until(is_whole, "a healthy cluster", 60)
 
 
+def primary_of(cluster, key, lost=None):
+    """The position of the node that takes a write of the key. The node `lost` is not asked."""
+    found = []
+
+    def search():
+        found.extend(node for node, (host, port) in enumerate(cluster.endpoints)
+                     if node != lost and ask(port, "SET", key, "1", host=host) == b"+OK\r\n")
+        return found
+
+    wait_until(search, f"a primary for the key {key}", 30)
+    return found[0]
+
+
 class Write(NamedTuple):
     sent: float
     acknowledged: float
@@ -127,10 +165,11 @@ class Write(NamedTuple):
 class Client(threading.Thread):
     """Writes one key every millisecond, and notes when each node has taken a write."""
 
-    def __init__(self, host, addresses, key):
+    def __init__(self, host, addresses, key, timeout=TIMEOUT):
         super().__init__(daemon=True)
         self.line = f"SET {key} 1\r\n".encode()
         self.host = host
+        self.timeout = timeout
         self.addresses = addresses
         self.is_stopping = False
         # The first and the last write that a node has taken, by its address.
@@ -145,7 +184,7 @@ class Client(threading.Thread):
             sent = time.monotonic()
             try:
                 if connection is None:
-                    connection = socket.create_connection((address, PORT), TIMEOUT)
+                    connection = socket.create_connection((address, PORT), self.timeout)
                 connection.sendall(self.line)
                 reply = connection.recv(4_096)
             except OSError:
@@ -173,7 +212,7 @@ class Client(threading.Thread):
 
 def cut(hosts, key):
     """Returns the milliseconds without a primary, and whether two took writes at one time."""
-    outside = Client(None, hosts.addresses, key)
+    outside = Client(None, hosts.addresses, key, OUTSIDE_TIMEOUT)
     outside.start()
     wait_until(lambda: outside.first, "the first write")
     [lost] = outside.first
@@ -195,18 +234,49 @@ def cut(hosts, key):
     return outage * 1e3, inside.last[lost].sent >= taken
 
 
-def measure_cuts(arguments, directory, table, keys):
-    """Cuts off the primaries of the keys in turn, each in a shard of its own."""
-    if os.geteuid() != 0 or subprocess.run(["ip", "netns"], capture_output=True).returncode != 0:
-        raise Trouble("cut needs network namespaces: run it as root, with iproute2 installed")
-    with Hosts(arguments.program, directory, len(keys)) as hosts:
-        outages, doubles = [], 0
+def cut_repeatedly(arguments, directory, shards, choose_key):
+    """The outages, and how often two nodes took writes at one time."""
+    with Hosts(arguments.program, directory, shards) as hosts:
+        results = []
         for turn in range(arguments.rounds):
             report(f"cut: round {turn + 1} of {arguments.rounds}")
-            outage, is_double = cut(hosts, keys[turn % len(keys)])
-            outages.append(outage)
-            doubles += is_double
+            results.append(cut(hosts, choose_key(hosts, turn)))
             hosts.await_health()
             acknowledge_failovers(hosts.addresses[0], PORT)
+    outages, doubles = zip(*results)
+    return outages, sum(doubles)
+
+
+def measure_cuts(arguments, directory, table, keys):
+    """Cuts off the primaries of the keys in turn, each in a shard of its own."""
+    outages, doubles = cut_repeatedly(
+        arguments, directory, len(keys), lambda _, turn: keys[turn % len(keys)])
     table.limit("primary cut off by its link: all", outages, " ms", 3_000)
     table.limit("  two nodes that took writes at one time", [doubles], "", 0)
+
+
+def measure_short_lease(arguments, directory, table, keys):
+    def key_of_follower(hosts, turn):
+        others = [key for key in keys if primary_of(hosts, key) != hosts.leader()]
+        return others[turn % len(others)]
+
+    def key_of_leader(hosts, _):
+        def led():
+            return [key for key in keys if primary_of(hosts, key) == hosts.leader()]
+
+        if not led():
+            ask(PORT, "CLUSTER", "FAILOVER", host=hosts.addresses[hosts.leader()])
+            wait_until(led, "the leader becomes a primary")
+            hosts.await_health()
+        return led()[0]
+
+    for who, choose_key, bar in (("primary", key_of_follower, FOLLOWER_BAR),
+                                 ("leader", key_of_leader, LEADER_BAR)):
+        with environment(EMBER_LEASE_MS=str(SHORT_LEASE_MS)):
+            outages, doubles = cut_repeatedly(arguments, directory, len(keys), choose_key)
+        what, median = f"lease of {SHORT_LEASE_MS} ms, {who} cut off", statistics.median(outages)
+        table.limit(f"{what}: p50", [median], " ms", bar)
+        if who == "primary":
+            table.limit("  the aim", [median], " ms", FOLLOWER_AIM)
+        table.limit(f"{what}: all", outages, " ms", None)
+        table.limit("  two nodes that took writes at one time", [doubles], "", 0)

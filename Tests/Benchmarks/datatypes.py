@@ -4,12 +4,13 @@ import contextlib
 import math
 import os
 import random
-import re
 import statistics
 import tempfile
 import time
 
-from bench import Server, Trouble, free_ports, main, pipelines, report, resident_mb, run, send
+from bench import (
+    Server, Trouble, free_ports, main, name_of, pipelines, redis_server, report, resident_mb, run,
+    send)
 from doors import prepare
 
 ELEMENTS = 2_000_000
@@ -29,7 +30,7 @@ MSET = ["MSET", *["{t}key:__rand_int__", "xxx"] * 10]
 @contextlib.contextmanager
 def servers(program, directory):
     """Pairs of a new server and its port. The node comes first, and redis-server second."""
-    peers = ["redis-server", *filter(None, os.environ.get("PEERS", "").split(":"))]
+    peers = [redis_server(), *filter(None, os.environ.get("PEERS", "").split(":"))]
     ports = free_ports(1 + len(peers))
     with contextlib.ExitStack() as stack:
         home = directory / stack.enter_context(tempfile.TemporaryDirectory(dir=directory))
@@ -42,11 +43,6 @@ def servers(program, directory):
         for server, port in zip(started, ports):
             prepare(server, port, has_user=False)
         yield list(zip(started, ports))
-
-
-def name_of(peer):
-    version = re.search(r"v=(\d+\.\d+)", run(peer, "--version"))[1]
-    return f"{os.path.basename(peer).removesuffix('-server')} {version}"
 
 
 # --- memory -----------------------------------------------------------------------------------

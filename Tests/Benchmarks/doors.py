@@ -10,7 +10,7 @@ import urllib.request
 
 from bench import (
     Cluster, Server, Trouble, ask, certificate, cpu_seconds, free_ports, main, report,
-    request_rate, resident_mb, run, secret_file, wait_for_pong, wait_until)
+    redis_server, request_rate, resident_mb, run, secret_file, wait_for_pong, wait_until)
 
 # By the length of the pipeline.
 RESP_RATIO_MIN = {1: 0.9, 16: 1.15}
@@ -47,7 +47,7 @@ def measure_resp(part, program, rounds, table, directory):
     directory.mkdir()
     ours, theirs, our_tls, their_tls = free_ports(4)
     node_words = [program, "--data-dir", "node", "--port", str(ours), "--persistence", "none"]
-    redis_words = ["redis-server", "--port", str(theirs), "--bind", "127.0.0.1", "--dir", directory,
+    redis_words = [redis_server(), "--port", str(theirs), "--bind", "127.0.0.1", "--dir", directory,
                    "--cluster-enabled", "yes", "--save", "", "--appendonly", "no"]
     ports, options = (ours, theirs), []
     if part != "resp":

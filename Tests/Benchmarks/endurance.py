@@ -1,5 +1,6 @@
 """The measurement of Tests/Benchmarks/endurance, which checks that everything needed is installed."""
 
+import contextlib
 import datetime
 import os
 import random
@@ -10,7 +11,9 @@ import subprocess
 import threading
 import time
 
-from bench import Cluster, Trouble, ask, cpu_seconds, main, report, run, wait_until
+from bench import (
+    Cluster, Trouble, acknowledge_failovers, ask, cpu_seconds, environment, main, report, run,
+    wait_until)
 from failovers import KEYS, SHARDS, Writer, await_health, replicated, writers
 from resize import measure_resize
 from steps import measure_steps
@@ -25,7 +28,8 @@ ENTRIES_PER_KEY = 5_000
 VALUE_BYTES = 1_000
 KEYS_PER_SHARD = 1_000_000
 KEYS_PER_REQUEST = 1_000
-SATURATED_SECONDS = 600
+SATURATED_SECONDS = 1_200
+LEASES_MS = 450, 1_000, 1_500
 RECOVERY_ROUNDS = 7
 
 
@@ -187,33 +191,50 @@ def fill(ports, tags):
                 raise Trouble("the keys cannot be written")
 
 
-def measure_saturated(arguments, directory, table):
-    seconds = min(SATURATED_SECONDS, 3 * arguments.rounds)
+def measure_saturated(arguments, directory, table, what="saturated", bar=0):
     with Cluster(arguments.program, directory, SHARDS, 1) as cluster:
         await_health(cluster)
         term = cluster.get("/v1/raft")["term"]
-        before = len(cluster.list("/v1/failovers", "operations"))
-        words = ["redis-benchmark", "-c", "50", "-P", "16", "-r", "100000", "-n", "1000000000",
-                 "-q", "--cluster", "-p", str(cluster.base_port), "-t"]
-        report(f"saturated: {seconds} s of load")
-        begin = time.monotonic()
-        loads = [subprocess.Popen([*words, command], stdout=subprocess.DEVNULL)
-                 for command in ("set", "get")]
-        used = -cpu_of(cluster)
-        try:
-            time.sleep(seconds)
-            if any(load.poll() is not None for load in loads):
-                raise Trouble("redis-benchmark has ended")
-        finally:
-            for load in loads:
-                load.kill()
-                load.wait()
+        report(f"{what}: {arguments.seconds} s of load")
+        begin, used = time.monotonic(), -cpu_of(cluster)
+        failovers, restarts = saturate(cluster, arguments.seconds)
         used += cpu_of(cluster)
-        failovers = len(cluster.list("/v1/failovers", "operations")) - before
-        table.limit("saturated: processor time of the nodes",
+        table.limit(f"{what}: processor time of the nodes",
                     [used / (time.monotonic() - begin) * 100], " %", None)
-        table.limit("  failovers", [failovers], "", 0)
+        table.limit("  failovers", [failovers], "", bar)
         table.limit("  elections", [cluster.get("/v1/raft")["term"] - term], "", None)
+        table.limit("  clients that ended at an error", [restarts], "", bar)
+
+
+def saturate(cluster, seconds):
+    """Returns the number of failovers, and how often a client had to be started again."""
+    def start(command):
+        return subprocess.Popen(
+            ["redis-benchmark", "-c", "50", "-P", "16", "-r", "100000", "-n", "1000000000", "-q",
+             "--cluster", "-p", str(cluster.base_port), "-t", command], stdout=subprocess.DEVNULL)
+
+    def failovers():
+        return {record["id"] for record in cluster.list("/v1/failovers", "operations")}
+
+    before, seen, restarts = failovers(), set(), 0
+    loads = {command: start(command) for command in ("set", "get")}
+    try:
+        for _ in range(seconds):
+            time.sleep(1)
+            for command, load in loads.items():
+                if load.poll() is not None:
+                    loads[command] = start(command)
+                    restarts += 1
+            # A node without a leader may refuse. The next turn asks again.
+            with contextlib.suppress(OSError):
+                seen |= failovers()
+                acknowledge_failovers("127.0.0.1", cluster.base_port)
+    finally:
+        for load in loads.values():
+            load.kill()
+            load.wait()
+    await_health(cluster)
+    return len((seen | failovers()) - before), restarts
 
 
 def cpu_of(cluster):
@@ -236,7 +257,10 @@ def measure(arguments, table, directory):
         measure_restart(arguments, directory, table)
     if "saturated" in parts:
         measure_saturated(arguments, directory, table)
+    for lease in LEASES_MS if "leases" in parts else ():
+        with environment(EMBER_LEASE_MS=str(lease)):
+            measure_saturated(arguments, directory, table, f"saturated, lease of {lease} ms", None)
 
 
 if __name__ == "__main__":
-    main("endurance", measure, rounds=200)
+    main("endurance", measure, rounds=200, seconds=SATURATED_SECONDS)

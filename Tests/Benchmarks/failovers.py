@@ -14,9 +14,9 @@ import threading
 import time
 
 from bench import (
-    Cluster, Server, Trouble, acknowledge_failovers, ask, free_ports, main, report, request_rate,
-    run, wait_until)
-from cuts import measure_cuts
+    Cluster, Server, Trouble, acknowledge_failovers, ask, environment, free_ports, main,
+    redis_server, report, request_rate, run, wait_until)
+from cuts import measure_cuts, measure_short_lease
 
 SHARDS = 3
 # A key of each third of the slots.
@@ -119,14 +119,7 @@ def writers(ports, limit=20, kind=Writer, **options):
 # --- failures ---------------------------------------------------------------------------------
 
 
-def is_whole(cluster):
-    """Whether every replica could take over."""
-    return all(cluster.get("/v1/cluster", node)["health"] == "healthy"
-               for node in range(len(cluster.ports)))
-
-
-def await_health(cluster):
-    wait_until(lambda: is_whole(cluster), "a healthy cluster", 60)
+is_whole, await_health = Cluster.is_whole, Cluster.await_health
 
 
 def lose(cluster, writer, ending, rest=1.0):
@@ -237,17 +230,6 @@ def show(table, what, outages, middle_bar, worst_bar):
 
 
 @contextlib.contextmanager
-def environment(**settings):
-    before = dict(os.environ)
-    os.environ.update(settings)
-    try:
-        yield
-    finally:
-        os.environ.clear()
-        os.environ.update(before)
-
-
-@contextlib.contextmanager
 def busy_loops():
     loops = [subprocess.Popen(["sh", "-c", "while :; do :; done"]) for _ in range(2)]
     try:
@@ -333,7 +315,7 @@ class RedisCluster:
         # A replica leaves a file with the keys of its primary there.
         home = self.directory / str(port)
         home.mkdir(parents=True, exist_ok=True)
-        words = ["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--dir", home,
+        words = [redis_server(), "--port", str(port), "--bind", "127.0.0.1", "--dir", home,
                  "--save", "", "--appendonly", "no", "--cluster-enabled", "yes",
                  "--cluster-node-timeout", str(self.timeout), "--repl-diskless-sync-delay", "0"]
         self.servers[port] = Server(f"redis-server-{port}", words, self.directory)
@@ -390,7 +372,7 @@ def redis_pair(directory, persistence):
         home.mkdir()
         servers.append(Server(
             f"redis-server-{port}",
-            ["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--dir", home, "--save",
+            [redis_server(), "--port", str(port), "--bind", "127.0.0.1", "--dir", home, "--save",
              "", "--appendonly", "yes" if persistence == "everysec" else "no",
              "--repl-diskless-sync-delay", "0", *others], directory))
     wait_until(lambda: b"state=online" in ask(primary, "INFO", "replication"), "a replica")
@@ -466,6 +448,8 @@ def measure(arguments, table, directory):
         measure_losses(arguments, directory, table, "primary stopped", STOP_BARS, signal.SIGSTOP)
     if "cut" in parts:
         measure_cuts(arguments, directory, table, KEYS)
+    if "lease" in parts:
+        measure_short_lease(arguments, directory, table, KEYS)
     if "leader" in parts:
         measure_leader(arguments, directory, table, "leader and primary killed")
     if "sync" in parts:

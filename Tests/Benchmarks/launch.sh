@@ -8,8 +8,9 @@ set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/../../deploy/lib/prepare.sh"
 
 # launch NAME "PART…" PROBE=PACKAGE… -- ARGUMENT…
+# A part that begins with -- is an option that takes a number, as --rounds does.
 launch() {
-    local name=$1 parts=" $2 " packages=() arguments=() options
+    local name=$1 parts=" $2 --rounds " packages=() arguments=() options
     shift 2
     while [[ $1 != -- ]]; do
         packages+=("$1")
@@ -18,11 +19,6 @@ launch() {
     shift
     while (($# > 0)); do
         case $1 in
-        --rounds)
-            [[ ${2:-} =~ ^[1-9][0-9]*$ ]] || fail "--rounds needs a positive number; see --help"
-            arguments+=(--rounds "$2")
-            shift
-            ;;
         --help | -h)
             usage
             exit 0
@@ -30,6 +26,11 @@ launch() {
         *)
             [[ $parts == *" $1 "* ]] || fail "unknown argument '$1'; see --help"
             arguments+=("$1")
+            if [[ $1 == --* ]]; then
+                [[ ${2:-} =~ ^[1-9][0-9]*$ ]] || fail "$1 needs a positive number; see --help"
+                arguments+=("$2")
+                shift
+            fi
             ;;
         esac
         shift

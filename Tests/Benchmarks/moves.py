@@ -9,7 +9,8 @@ import time
 import urllib.request
 
 from bench import (
-    Cluster, Server, Trouble, ask, free_ports, main, report, resident_mb, run, wait_until)
+    Cluster, Server, Trouble, ask, free_ports, main, redis_server, report, resident_mb, run,
+    valkey_server, wait_until)
 from visitors import Client, Visitor, tags
 
 KEYS_PER_SLOT = 100
@@ -248,7 +249,9 @@ def measure(arguments, table, directory):
         if part == "large":
             measure_large(program, home, rounds, table)
             continue
-        server = os.environ.get("VALKEY", "valkey-server") if part == "valkey" else "redis-server"
+        server = valkey_server() if part == "valkey" else redis_server()
+        if not server:
+            raise Trouble("valkey-server is not installed; see --help")
         with Cluster(program, home, 3, replicas) as cluster, \
                 redis_cluster(home, server, replicas) as theirs:
             both = (primaries(cluster.ports), theirs, rounds, table)
