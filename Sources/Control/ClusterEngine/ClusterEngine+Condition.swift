@@ -88,6 +88,7 @@ extension ClusterEngine {
         condition.knowsPast = recovery.isComplete
         condition.secondLeader = splitBrain.secondLeader
         condition.timingConflict = timingConflict
+        condition.leaseRisk = delays.risk(to: leaseLength)
         return condition
     }
 }

@@ -22,6 +22,7 @@ extension ClusterEngine {
         if local.isAdopting { return false }
         if !batch.committed.isEmpty, applied == raft.commitIndex { recovery.caughtUp() }
         if state.revision != revision { shareMembership(at: now) }
+        if !batch.committed.isEmpty { followLease(at: now) }
         handleEarlyRequests(at: now)
         for read in batch.reads { readEnded(read, at: now) }
         for change in batch.roleChanges { observe(change, at: now) }
@@ -198,6 +199,7 @@ extension ClusterEngine {
         history?.restart(with: state, at: LogPosition(index: applied, term: snapshot.point.term))
         granter.applied(through: applied)
         shareMembership(at: now)
+        followLease(at: now)
         // Removed while it was away: the entry that did it is behind the snapshot.
         if state.nodes[local.id] == nil, let tombstone = state.tombstones[local.id] {
             removalHeard(at: tombstone.revision)

@@ -13,7 +13,12 @@ package import WireCodec
 /// Invariants (`checkInvariants()`): `applied` is the index that `state` stands at; every call gets
 /// one answer; nothing is sent for a cluster other than `local.cluster`, except to join it.
 package struct ClusterEngine: Sendable {
-    package let settings: EngineSettings
+    /// As this process was given them.
+    let givenSettings: EngineSettings
+    /// Those in force: their timings follow ``timedLease``.
+    package internal(set) var settings: EngineSettings
+    /// Nil only during the initializer.
+    var timedLease: Duration?
     var local: LocalNode
     var clock: EngineClock
     var random: SplitMix64
@@ -67,6 +72,7 @@ package struct ClusterEngine: Sendable {
     // MARK: This node's shard
 
     var holder: LeaseHolder
+    var delays = DelayWatch()
     var participant = FailoverParticipant()
     var dataPath = DataPathMonitor()
     var disk = DiskWatch()
@@ -93,6 +99,7 @@ package struct ClusterEngine: Sendable {
         isForced: Bool = false, snapshotBytes: [UInt8]?,
         settings: EngineSettings = EngineSettings(), seed: UInt64, now: Instant, wallClock: Int64
     ) throws(WireError) {
+        givenSettings = settings
         self.settings = settings
         random = SplitMix64(seed: seed)
         local = LocalNode(stored, at: place, address: address, using: &random)
@@ -123,6 +130,7 @@ package struct ClusterEngine: Sendable {
         }
         shareMembership(at: now)
         previewLog(recovered.entries)
+        followLease(at: now)
         if stored.place != .unknown, !place.provesEnd(ofProcessAt: stored.place) {
             clones.begin(isSilent: true, at: now)
         }
@@ -280,7 +288,10 @@ package struct ClusterEngine: Sendable {
     /// writes that come between two calls share one write, one message to each peer and one round
     /// of heartbeats.
     package mutating func takeActions() -> [EngineAction] {
-        if let now = clock.takeDirty() { runUntilIdle(at: now) }
+        if let now = clock.takeDirty() {
+            runUntilIdle(at: now)
+            measureStall(at: now)
+        }
         return outbox.takeActions()
     }
 
@@ -303,6 +314,7 @@ package struct ClusterEngine: Sendable {
         watchDisk(at: now)
         watchThreads(at: now)
         watchLease(until: leaseDeadline, at: now)
+        delays.forget(at: now)
         // 2) Requests that are due, or that are still without an answer.
         retryCalls(at: now)
         snapshots.forget(isSending: raft.isSendingSnapshot, at: now)

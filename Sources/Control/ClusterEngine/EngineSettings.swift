@@ -9,6 +9,10 @@ package struct EngineSettings: Sendable {
     package var gossip = GossipSettings.lan
     package var autopilot = AutopilotSettings()
 
+    /// The timings in ``raft`` and ``gossip`` that do not follow the lease. A timing of Raft that
+    /// differs from its default counts as listed. Default: none.
+    package var overrides: Set<TimingOverride> = []
+
     /// Where this node stands; voters are spread over zones. Default empty: no label.
     package var zone = ""
 
@@ -114,6 +118,35 @@ package struct EngineSettings: Sendable {
     /// The shortest lease that outlasts an election, which takes up to three timeouts.
     package var leaseLengthMin: Duration { raft.electionTimeout * 3 }
 
+    /// These settings with the timings for a lease of this length, except for the overrides.
+    package func following(lease: Duration) -> EngineSettings {
+        let (rule, usual) = (LeaseTiming(lease: lease), RaftSettings())
+        var result = self
+        if raft.electionTimeout != usual.electionTimeout { result.overrides.insert(.election) }
+        if raft.heartbeatInterval != usual.heartbeatInterval { result.overrides.insert(.heartbeat) }
+        // Three heartbeats must fit into a timeout, also if only one of the two is overridden.
+        if !result.overrides.contains(.heartbeat) {
+            let isOwn = result.overrides.contains(.election)
+            let timeout = isOwn ? raft.electionTimeout : rule.electionTimeout
+            result.raft.heartbeatInterval = min(rule.heartbeatInterval, timeout / 3)
+        }
+        if !result.overrides.contains(.election) {
+            result.raft.electionTimeout = max(
+                rule.electionTimeout, result.raft.heartbeatInterval * 3)
+        }
+        // A profile that probes more slowly keeps its values.
+        if let probes = rule.probes, !overrides.contains(.probes) {
+            result.gossip.probeInterval = max(gossip.probeInterval, probes.interval)
+            result.gossip.probeTimeout = max(gossip.probeTimeout, probes.timeout)
+        }
+        return result
+    }
+
+    /// How often a voter without a leader asks for one. A short lease leaves less time to find it.
+    var searchInterval: Duration {
+        overrides.contains(.election) ? retryInterval : min(retryInterval, raft.electionTimeout)
+    }
+
     var drift: ClockDrift { ClockDrift(permille: clockDriftPermille) }
 
     /// The settings that this node announces on its streams.
@@ -121,6 +154,14 @@ package struct EngineSettings: Sendable {
         guard highestLevel >= .seventh else { return nil }
         return PeerTiming(leaseLength: leaseLength, restartWait: restartWait)
     }
+}
+
+/// A timing that one node has for itself, in place of that of ``LeaseTiming``.
+package enum TimingOverride: CaseIterable, Hashable, Sendable {
+    case election
+    case heartbeat
+    /// Interval and timeout together, because the timeout must stay below the interval.
+    case probes
 }
 
 /// The margins for the length L of a lease, when clocks differ in rate by ε.

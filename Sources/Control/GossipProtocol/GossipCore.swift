@@ -19,8 +19,8 @@ public struct GossipCore: Sendable {
     public let selfID: NodeID
     /// The address that this node announces.
     public let address: NodeAddress
-    /// Fixed for the lifetime of the machine.
-    public let settings: GossipSettings
+    /// Only ``setProbing(interval:timeout:)`` changes them.
+    public private(set) var settings: GossipSettings
     /// This process. Only ``adopt(boot:at:)`` changes it.
     public internal(set) var boot: Boot
     /// Of this node; rises when it refutes.
@@ -45,7 +45,7 @@ public struct GossipCore: Sendable {
     var topologyHintReported: ReportedHint?
     var bootHeard: Boot
     var generator: SplitMix64
-    let timing: GossipTiming
+    private(set) var timing: GossipTiming
     /// How often a rumor is sent, among as many members as are listed.
     private(set) var transmissionLimit = 1
     private var actions: [GossipAction] = []
@@ -162,6 +162,16 @@ public struct GossipCore: Sendable {
         syncIfDue(at: now)
         reconnectIfDue(at: now)
         advanceLeave(at: now)
+    }
+
+    /// Takes another timing for probes. A probe or a suspicion that has begun keeps its deadline.
+    ///
+    /// ``GossipSettings/problems`` must stay empty, or the process ends.
+    public mutating func setProbing(interval: Duration, timeout: Duration) {
+        settings.probeInterval = interval
+        settings.probeTimeout = timeout
+        settings.checkInvariants()
+        timing = GossipTiming(settings)
     }
 
     /// Sets who is a member, as the log lists them; this node may be among them or not. Records of

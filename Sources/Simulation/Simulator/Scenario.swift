@@ -253,6 +253,9 @@ package struct Scenario: Sendable {
         {
             .ownSettings(&$0)
         },
+        Scenario(name: "lease-timing", summary: "timings follow a lease that changes") {
+            .ownSettings(&$0, followsLease: true)
+        },
         Scenario(name: "stuck-threads", summary: "threads of the data path stop for seconds") {
             random in
             var plan = Plan(nodeCount: 3)

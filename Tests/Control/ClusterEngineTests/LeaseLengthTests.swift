@@ -94,6 +94,42 @@ import WireCodec
         expectFailover(in: cluster, within: .seconds(4))
     }
 
+    @Test(arguments: [(0, 700), (1, 1_200)])
+    func `the shortest lease alone makes a failover fast`(leader: Int, limit: Int) throws {
+        let cluster = try replicated(longAt: [])
+        lead(leader, in: cluster)
+        cluster.expectChange(.configure(SettingsChange(leaseLength: LeaseTiming.leaseMin)))
+        cluster.run(for: .seconds(3))
+        #expect(!cluster.run(for: .seconds(5)) { !cluster.holdsLease(1) })
+        #expect(cluster.leaders == [leader])
+        for node in 0...2 { #expect(cluster.conflict(node) == nil) }
+        expectFailover(in: cluster, within: .milliseconds(limit))
+    }
+
+    @Test func `late grants are reported by the primary`() throws {
+        let cluster = try replicated(longAt: [])
+        lead(0, in: cluster)
+        var held: [BusMessage] = []
+        for _ in 0..<LeaseRisk.delayCountMin {
+            #expect(cluster.view(1)?.condition.leaseRisk == nil)
+            held = []
+            cluster.filter = { message, sender in
+                guard sender == 0, case .reply(_, .leased) = message else { return true }
+                held.append(message)
+                return false
+            }
+            #expect(cluster.run(for: .seconds(1)) { !held.isEmpty })
+            cluster.run(for: .milliseconds(800))
+            for message in held { cluster.deliver(message, to: 1, from: 0) }
+            cluster.filter = { _, _ in true }
+            cluster.run(for: .seconds(2))
+        }
+        let risk = try #require(cluster.view(1)?.condition.leaseRisk)
+        #expect(risk.stall == nil)
+        let roundTrip = try #require(risk.roundTrip)
+        #expect(roundTrip >= .milliseconds(800))
+    }
+
     @Test func `a difference is reported until the level rises, with the longest length`() throws {
         let cluster = try replicated(longAt: [1], isOld: true)
         lead(0, in: cluster)

@@ -31,6 +31,16 @@ import Testing
         }
     }
 
+    @Test func `a new interval holds from the next probe on`() {
+        var conversation = Conversation.quiet(members: 3)
+        conversation.core.setProbing(interval: .milliseconds(600), timeout: .milliseconds(240))
+        let probe = conversation.nextProbe()
+        let sent = conversation.now
+        conversation.hear(from: probe.target, .ack(sequence: probe.sequence))
+        _ = conversation.nextProbe()
+        #expect(sent.duration(to: conversation.now) == .milliseconds(600))
+    }
+
     @Test func `an ack in time ends the probe and is measured`() throws {
         var conversation = Conversation.quiet(members: 3)
         let probe = conversation.nextProbe()

@@ -236,6 +236,24 @@ import Testing
         #expect(leading.isLeader, "its own stall is no silence of others")
     }
 
+    @Test(arguments: [150, 1_000])
+    func `a new timing keeps the leader, and holds for the next election`(timeout: Int) {
+        let group = Group(voters: [1, 2, 3])
+        let old = group.elect()
+        group.converge()
+        let length = Duration.milliseconds(timeout)
+        let now = group.now
+        for id in group.ids {
+            group.members[id]?.core?.setTiming(
+                heartbeatInterval: length / 3, electionTimeout: length, at: now)
+        }
+        group.run(for: .seconds(5))
+        #expect(group.leader == old)
+        #expect(group.highestTerm == Term(1))
+        for id in group.ids { #expect((length..<length * 2) ~= group.core(id).electionTimeout) }
+        #expect(group.violations == [])
+    }
+
     @Test func `a timeout that lost an election is not kept for the next`() {
         let group = Group(voters: [1, 2, 3])
         let leader = group.elect()

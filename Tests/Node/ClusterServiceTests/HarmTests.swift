@@ -217,7 +217,7 @@ import Testing
     }
 
     @Test func `a lease that may end during an election is a warning`() async throws {
-        for (length, text) in [(500, "three election timeouts"), (3_000, nil)] {
+        for (length, text) in [(449, "below 450 ms"), (450, "shorter stalls"), (3_000, nil)] {
             let change = SettingsChange(leaseLength: .milliseconds(length))
             try await expectWarning(text, service(Self.six), perform(.configure(change)))
         }

@@ -299,9 +299,19 @@ import Testing
     @Test func `timing that contradicts itself is refused`() {
         let (_, problems) = read([
             "--data-dir", "/tmp/d", "--heartbeat-interval-ms", "200", "--lease-ms", "500",
-            "--probe-timeout-ms", "300",
+            "--election-timeout-ms", "300", "--probe-timeout-ms", "300",
         ])
         #expect(problems.count == 3)
+    }
+
+    @Test func `a lease needs no other timing down to 450 ms, and a given timing is kept`() {
+        let base = ["--data-dir", "/tmp/d", "--lease-ms"]
+        #expect(read(base + ["450"]).problems == [])
+        #expect(read(base + ["450"]).settings.engine.overrides == [])
+        #expect(read(base + ["449"]).problems.count == 1)
+        #expect(read(base + ["300", "--election-timeout-ms", "100"]).problems == [])
+        let given = read(base + ["5000", "--election-timeout-ms", "300"])
+        #expect(given.settings.engine.overrides == [.election])
     }
 
     @Test func `the help lists every setting with its variable`() {

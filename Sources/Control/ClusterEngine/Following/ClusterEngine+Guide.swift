@@ -116,7 +116,7 @@ extension ClusterEngine {
     mutating func seekLeader(at now: Instant) {
         guard isSeeking(at: now) || isForcedSoleVoter else { return }
         let isVoter = raft.configuration.isVoter(local.raftID)
-        let interval = isVoter ? settings.retryInterval : settings.retryInterval / 3
+        let interval = isVoter ? settings.searchInterval : settings.searchInterval / 3
         guard guide.isSearchDue(every: interval, at: now) else { return }
         let members = knownMembers()
         guide.seek(at: members, at: now)

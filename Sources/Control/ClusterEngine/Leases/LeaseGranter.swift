@@ -38,7 +38,7 @@ struct LeaseGranter: Sendable {
     }
 
     private let drift: ClockDrift
-    private let heartbeatInterval: Duration
+    private var heartbeatInterval: Duration
     /// Since when this node leads.
     private let leadsSince: Instant
     /// No lease of a former leader lasts beyond this instant.
@@ -69,6 +69,11 @@ struct LeaseGranter: Sendable {
         heartbeatInterval = settings.raft.heartbeatInterval
         self.leadsSince = leadsSince
         inheritedEnd = leadsSince
+    }
+
+    /// The timings have changed.
+    mutating func follow(_ settings: EngineSettings) {
+        heartbeatInterval = settings.raft.heartbeatInterval
     }
 
     /// A former leader may have granted leases of this length.

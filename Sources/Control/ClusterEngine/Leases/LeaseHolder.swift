@@ -14,7 +14,7 @@ struct LeaseHolder: Sendable {
 
     private let drift: ClockDrift
     /// How long an election may take.
-    private let electionTime: Duration
+    private var electionTime: Duration
     /// The length of the latest grant. Renewals follow it.
     private var length: Duration
     /// The longest length of all grants.
@@ -39,6 +39,9 @@ struct LeaseHolder: Sendable {
         electionTime = settings.leaseLengthMin
         length = settings.leaseLength
     }
+
+    /// The timings have changed.
+    mutating func follow(_ settings: EngineSettings) { electionTime = settings.leaseLengthMin }
 
     /// Pause between two requests. What is left of a lease when its renewal finds the leader gone
     /// must outlast an election, so a short lease is renewed earlier.
@@ -73,6 +76,9 @@ struct LeaseHolder: Sendable {
 
     /// When the oldest request without an answer was sent.
     var unansweredSince: Instant? { requests.first?.sentAt }
+
+    /// Nil if the request is answered or forgotten.
+    func sendTime(of id: UInt64) -> Instant? { requests.first { $0.id == id }?.sentAt }
 
     /// When the last request was sent. A running process sends several per lease length.
     func hasBeenSilent(for duration: Duration, at now: Instant) -> Bool {

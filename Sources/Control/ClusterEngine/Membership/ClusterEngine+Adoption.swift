@@ -81,6 +81,8 @@ extension ClusterEngine {
         gossip = GossipCore(
             selfID: local.id, boot: local.boot, address: local.address,
             settings: settings.gossip, counters: gossip.counters, using: &random)
+        delays = DelayWatch()
+        followLease(at: now)
         endCalls()
     }
 

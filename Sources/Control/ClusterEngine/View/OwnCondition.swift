@@ -24,6 +24,8 @@ package struct OwnCondition: Hashable, Sendable {
     package var secondLeader: NodeID?
     /// A setting of this node does not fit the cluster.
     package var timingConflict: TimingConflict?
+    /// This node has measured delays that are too long for the lease.
+    package var leaseRisk: LeaseRisk?
 
     package init() {}
 }

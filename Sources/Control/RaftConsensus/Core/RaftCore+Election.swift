@@ -45,6 +45,24 @@ extension RaftCore {
         electionDeadline = max(electionDeadline, deadline)
     }
 
+    /// Takes another timing. The time that has already passed starts no election, and does not make
+    /// a leader step down. Safety does not depend on timing, so members may change at any moment.
+    public mutating func setTiming(
+        heartbeatInterval: Duration, electionTimeout timeout: Duration, at now: Instant
+    ) {
+        let before = settings
+        settings.heartbeatInterval = heartbeatInterval
+        settings.electionTimeout = timeout
+        guard settings != before else { return }
+        electionTimeout = settings.drawElectionTimeout(using: &timeouts)
+        if let deadline = leadership?.heartbeatDeadline {
+            leadership?.heartbeatDeadline = min(deadline, now.advanced(by: heartbeatInterval))
+            leadership?.graceStart = now
+        } else if let leaderContact {
+            putOffElection(until: leaderContact.advanced(by: electionTimeout))
+        }
+    }
+
     /// The leader's process has ended for sure. Its followers need not wait until it has been
     /// silent for long enough. They begin one after the other, so that no vote is split.
     public mutating func leaderEnded(at now: Instant) {

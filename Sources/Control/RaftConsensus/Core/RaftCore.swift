@@ -22,8 +22,8 @@
 public struct RaftCore<Command: Sendable & Equatable>: Sendable {
     /// This member. It need not be in the configuration: a new member waits until a leader adds it.
     public let id: RaftID
-    /// Fixed for the lifetime of the core.
-    public let settings: RaftSettings
+    /// Only ``setTiming(heartbeatInterval:electionTimeout:at:)`` changes them.
+    public internal(set) var settings: RaftSettings
 
     var hardState: HardState
     var log: RaftLog<Command>

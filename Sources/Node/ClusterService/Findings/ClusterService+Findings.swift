@@ -59,6 +59,7 @@ extension ClusterService {
             failing.append((FindingRules.credentialsCheck, "clients need no credentials"))
         }
         if let conflict = view.condition.timingConflict { failing.append(conflict.failure) }
+        if let risk = view.condition.leaseRisk { failing.append(risk.failure) }
         return published.findings.report(failing, release: release, at: wallMilliseconds())
     }
 }

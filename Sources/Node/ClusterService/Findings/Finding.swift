@@ -77,6 +77,9 @@ package struct Finding: Hashable, Sendable {
         /// The cluster's `lease_ms` is less than three election timeouts of a node. The loss of the
         /// leader can stop all shards until the next election ends.
         case leaseTooShort = "lease_too_short"
+        /// Within ten minutes, three stalls of a node or three renewals of its lease have each
+        /// taken more than half of `lease_ms`. Slightly longer ones cause needless failovers.
+        case leaseAtRisk = "lease_at_risk"
         /// The clock of a node is more than a second away from the median of all clocks. Keys and
         /// tokens expire by these clocks.
         case clockSkew = "clock_skew"
@@ -90,7 +93,7 @@ package struct Finding: Hashable, Sendable {
             [
                 .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .noCredentials,
                 .nodeCheckFailed, .clockSkew, .mixedVersions,
-                .reportsMissing, .leaseMismatch, .leaseTooShort,
+                .reportsMissing, .leaseMismatch, .leaseTooShort, .leaseAtRisk,
             ].contains(self)
         }
 
@@ -104,7 +107,7 @@ package struct Finding: Hashable, Sendable {
                 .replicaBehind, .replicasMissing, .mixedTLS,
                 .replicaInPrimaryZone, .openSlot, .failoverDisabled, .diskNearlyFull,
                 .memoryNearlyFull, .certificateExpiring, .noCredentials, .nodeCheckFailed,
-                .clockSkew, .leaseTooShort:
+                .clockSkew, .leaseTooShort, .leaseAtRisk:
                 .warning
             case .failoverPaused, .joining, .mixedVersions, .reportsMissing: .info
             }

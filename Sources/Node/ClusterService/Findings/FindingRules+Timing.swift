@@ -5,14 +5,11 @@ import ClusterEngine
 import EmberCluster
 
 extension FindingRules {
-    static let timingCodes: [Finding.Code] = [.leaseMismatch, .leaseTooShort]
+    static let timingCodes: [Finding.Code] = [.leaseMismatch, .leaseTooShort, .leaseAtRisk]
 
     /// One finding names all nodes, because one change can put them all in conflict.
     func timingConflicts(_ code: Finding.Code) -> [Finding] {
-        let conflicts = (answers ?? []).sorted { $0.node < $1.node }.compactMap { answer in
-            answer.report.failures.first { $0.check == code.rawValue }
-                .map { (node: answer.node, message: $0.message) }
-        }
+        let conflicts = timingFailures(code)
         guard let first = conflicts.first else { return [] }
         var evidence = "\(name(first.node)): \(first.message)"
         let others = conflicts.dropFirst().map(\.node)
@@ -27,6 +24,46 @@ extension FindingRules {
             + "length; until then, give them the same --lease-ms"
         let level = Finding.Command.request(method: "GET", path: "/v1/cluster/feature_level")
         return [Finding(code, of: cluster, evidence, remedy: remedy, [level])]
+    }
+
+    /// One finding for the cluster, with the figures of the node that needs the longest lease.
+    var leaseAtRisk: [Finding] {
+        let risks = timingFailures(.leaseAtRisk)
+        func need(_ message: String) -> Int { LeaseRisk.fittingLease(in: message) ?? 0 }
+        guard let worst = risks.max(by: { need($0.message) < need($1.message) }) else { return [] }
+        var evidence = "\(name(worst.node)): \(worst.message)"
+        let others = risks.map { $0.node }.filter { $0 != worst.node }
+        if !others.isEmpty { evidence += "; likewise \(names(others))" }
+        let length = LeaseRisk.fittingLease(in: worst.message).map { "\($0)" } ?? "MILLISECONDS"
+        let remedy = "remove the cause, such as a limit of CPU or a slow network, or raise lease_ms"
+        let raise = Finding.Command.shell("emberctl config set lease_ms=\(length)")
+        return [Finding(.leaseAtRisk, of: cluster, evidence, remedy: remedy, [raise])]
+    }
+
+    private func timingFailures(_ code: Finding.Code) -> [(node: NodeID, message: String)] {
+        (answers ?? []).sorted { $0.node < $1.node }.compactMap { answer in
+            answer.report.failures.first { $0.check == code.rawValue }
+                .map { (node: answer.node, message: $0.message) }
+        }
+    }
+}
+
+extension LeaseRisk {
+    /// Its entry in the node's report. A report has only text, so the last word is the lease that
+    /// would fit.
+    var failure: (name: String, message: String) {
+        var kinds: [String] = []
+        if let stall { kinds.append("stalls of \(stall.wholeMilliseconds) ms") }
+        if let roundTrip { kinds.append("round trips of \(roundTrip.wholeMilliseconds) ms") }
+        let message =
+            "it has had repeated \(kinds.joined(separator: " and ")) or more; lease_ms is "
+            + "\(lease.wholeMilliseconds), and should be \(fittingLease.wholeMilliseconds)"
+        return (Finding.Code.leaseAtRisk.rawValue, message)
+    }
+
+    /// The milliseconds at the end of a message of ``failure``.
+    fileprivate static func fittingLease(in message: String) -> Int? {
+        message.split(separator: " ").last.flatMap { Int($0) }
     }
 }
 
@@ -43,7 +80,7 @@ extension TimingConflict {
         case .shortLease(let length, let timeout):
             (
                 Finding.Code.leaseTooShort.rawValue,
-                "its --election-timeout-ms is \(timeout.wholeMilliseconds), more than a third of "
+                "its election timeout is \(timeout.wholeMilliseconds) ms, more than a third of "
                     + "the cluster's lease_ms of \(length.wholeMilliseconds)"
             )
         }

@@ -57,6 +57,7 @@ package struct FindingRules: Sendable {
             failedChecks(code)
         case .mixedTLS: mixedTLS
         case .leaseMismatch, .leaseTooShort: timingConflicts(code)
+        case .leaseAtRisk: leaseAtRisk
         case .noCredentials: noCredentials
         case .clockSkew: clockSkew
         case .mixedVersions: mixedVersions

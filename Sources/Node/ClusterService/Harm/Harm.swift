@@ -60,7 +60,12 @@ extension Impact {
         }
         let usual = ClusterSettings.defaultLeaseLength
         if let length = new.leaseLength, length < old.leaseLength ?? usual {
-            add(nil, "if a lease is shorter than three election timeouts, an election stops writes")
+            if length < LeaseTiming.leaseMin {
+                let least = LeaseTiming.leaseMin.wholeMilliseconds
+                add(nil, "below \(least) ms an election stops writes, at the usual timeouts")
+            } else {
+                add(nil, "shorter stalls of a node or of the network would cause a failover")
+            }
         }
         if old.failsOver, !new.failsOver {
             add(nil, "a shard whose primary fails would not be served until an operator acts")

@@ -111,6 +111,7 @@ struct SettingsReader {
         completeFounders()
         readSecret()
         checkBootstrapToken()
+        noteOverrides()
         checkTiming()
     }
 
@@ -287,9 +288,21 @@ struct SettingsReader {
         do { _ = try BootstrapTokens.read(file) } catch { problems.append("\(origin): \(error)") }
     }
 
+    /// A timing that is given does not follow the lease, even if it has the default value.
+    private mutating func noteOverrides() {
+        let overrides: [(name: String, timing: TimingOverride)] = [
+            ("election-timeout-ms", .election), ("heartbeat-interval-ms", .heartbeat),
+            ("probe-interval-ms", .probes), ("probe-timeout-ms", .probes),
+        ]
+        for (name, timing) in overrides where sources.values[name] != nil {
+            settings.engine.overrides.insert(timing)
+        }
+    }
+
     private mutating func checkTiming() {
-        let heartbeat = settings.engine.raft.heartbeatInterval.wholeMilliseconds
-        let election = settings.engine.raft.electionTimeout.wholeMilliseconds
+        let raft = settings.engine.following(lease: settings.engine.leaseLength).raft
+        let heartbeat = raft.heartbeatInterval.wholeMilliseconds
+        let election = raft.electionTimeout.wholeMilliseconds
         let lease = settings.engine.leaseLength.wholeMilliseconds
         if heartbeat * 3 > election {
             problems.append(

@@ -192,15 +192,18 @@ extension Setting {
                 help: "a second, tiny process notifies the cluster at once when this one has died"),
             Setting(
                 "heartbeat-interval-ms", \.engine.raft.heartbeatInterval, .milliseconds(5...10_000),
+                default: byLease(\.heartbeatInterval),
                 help: "how often an idle Raft leader sends a heartbeat"),
             Setting(
                 "election-timeout-ms", \.engine.raft.electionTimeout, .milliseconds(50...60_000),
+                default: byLease(\.electionTimeout),
                 help: "silence of the leader after which a new one is elected (up to twice); at "
                     + "least three heartbeat intervals"),
             Setting(
                 "lease-ms", \.engine.leaseLength, .milliseconds(200...120_000),
                 help: "the first lease_ms of a cluster that this node founds, and its own below "
-                    + "feature level 7; at least three election timeouts"),
+                    + "feature level 7; at least three election timeouts, so 450 unless these are "
+                    + "set"),
             Setting(
                 "thread-timeout-ms", \.engine.threadTimeout, .milliseconds(500...3_600_000),
                 help: "how long a thread of the data path may be stuck before the probes fail and "
@@ -212,11 +215,14 @@ extension Setting {
                     + "machine"),
             Setting(
                 "probe-interval-ms", \.engine.gossip.probeInterval, .milliseconds(20...60_000),
-                default: byProfile(\.probeInterval), help: "how often gossip probes a member"),
+                default: byProfile(\.probeInterval),
+                help: "how often gossip probes a member; a lease_ms above 1500 raises it, unless "
+                    + "this or probe-timeout-ms is set"),
             Setting(
                 "probe-timeout-ms", \.engine.gossip.probeTimeout, .milliseconds(5...30_000),
                 default: byProfile(\.probeTimeout),
-                help: "how long a direct probe waits for its answer"),
+                help: "how long a direct probe waits for its answer; it follows lease_ms as the "
+                    + "interval does"),
             Setting(
                 "zone", \.engine.zone, .zone, default: "no label",
                 help: "where the node stands (rack, room, zone); Raft voters are spread over "
@@ -277,5 +283,11 @@ extension Setting {
             .reduce("\(usual.wholeMilliseconds)") {
                 "\($0), \(time($1.settings).wholeMilliseconds) for \($1.rawValue)"
             }
+    }
+
+    private static func byLease(_ time: (LeaseTiming) -> Duration) -> String {
+        let lease = ClusterSettings.defaultLeaseLength
+        let usual = time(LeaseTiming(lease: lease)).wholeMilliseconds
+        return "follows lease_ms: \(usual) at \(lease.wholeMilliseconds)"
     }
 }

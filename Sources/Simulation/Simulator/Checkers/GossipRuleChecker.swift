@@ -108,7 +108,7 @@ final class GossipRuleChecker: Checker {
             if stalls == stallsBefore[node.index] {
                 world.fail("1.5", "\(world.describe(node)) has slept and does not know it")
             }
-        } else if last.at.advanced(by: .seconds(2)) < now {
+        } else if last.at.advanced(by: .seconds(2 * world.plan.gossipSlowdown)) < now {
             lastSteps[node.index]?.wokeAt = now
             stallsBefore[node.index] = last.stalls
         }
@@ -194,7 +194,7 @@ final class GossipRuleChecker: Checker {
             )
         else { return }
         let troubled = max(networkTrouble, trouble[subject.index] ?? 0)
-        guard world.time - troubled > Self.recovery else { return }
+        guard world.time - troubled > Self.recovery * world.plan.gossipSlowdown else { return }
         world.fail(
             "S7", "\(world.describe(node)) holds n\(subject.index) for dead, which is well")
     }

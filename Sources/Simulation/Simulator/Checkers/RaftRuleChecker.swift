@@ -327,7 +327,9 @@ final class RaftRuleChecker: Checker {
         guard nextQuorumCheck[node.index, default: .zero] <= sample.at else { return }
         nextQuorumCheck[node.index] = sample.at.advanced(by: .milliseconds(20))
         let status = process.engine.raftStatus
-        let limit = process.engine.settings.raft.electionTimeout * 2
+        var limit = process.engine.settings.raft.electionTimeout * 2
+        // The silence may have begun under a longer lease.
+        if world.plan.followsLease { limit = world.plan.longestElectionTimeout * 2 }
         for half in [status.configuration.voters, status.configuration.outgoingVoters] {
             let contacts = half.map { voter -> Instant in
                 if voter == status.id { return sample.at }

@@ -18,13 +18,18 @@ extension Plan {
 
     /// No process of the run has a longer election timeout.
     var longestElectionTimeout: Duration {
-        hasOwnSettings
+        if followsLease { return LeaseTiming(lease: longestLease).electionTimeout }
+        return hasOwnSettings
             ? .milliseconds(Self.electionTimeouts.max() ?? 0) : settings.raft.electionTimeout
     }
 
+    /// Gossip takes up to so many times as long as usual, because its probes follow the lease.
+    var gossipSlowdown: Int64 { followsLease ? 3 : 1 }
+
     /// Leases are raised and lowered, and nodes are cut off just after that.
-    static func ownSettings(_ random: inout SplitMix64) -> Plan {
+    static func ownSettings(_ random: inout SplitMix64, followsLease: Bool = false) -> Plan {
         var plan = Plan(nodeCount: 3)
+        plan.followsLease = followsLease
         plan.vary(&random)
         plan.drawReplicas(&random)
         plan.hasOwnSettings = true
@@ -38,10 +43,11 @@ extension Plan {
 
     private mutating func addLeaseChanges(_ random: inout SplitMix64) {
         let count = nodeCount + spareCount
+        let lengths = followsLease ? [450, 450, 1_000, 1_500] : Self.leaseLengths
         var faults = schedule.faults
         for round in 0..<2 {
             var at = Int64(round) * 8_000_000_000
-            for length in [Self.leaseLengths[2], random.pick(Self.leaseLengths)] {
+            for length in [Self.leaseLengths[2], random.pick(lengths)] {
                 at += Int64(500 + random.below(1_500)) * 1_000_000
                 faults.append(Fault(at: at, .setLease(random.below(count), milliseconds: length)))
             }
@@ -82,6 +88,14 @@ extension Plan {
         settings.raft.electionTimeout = .milliseconds(random.pick(Self.electionTimeouts))
         settings.raft.heartbeatInterval = settings.raft.electionTimeout / random.pick([3, 3, 6])
         settings.gossip.probeInterval = .milliseconds(random.pick([150, 200, 250]))
+        settings.overrides = Set(TimingOverride.allCases)
+        // One process in three keeps a timeout of its own, which fits every leader's heartbeats.
+        if followsLease, settings.raft.electionTimeout != .milliseconds(300) {
+            settings.raft.electionTimeout = RaftSettings().electionTimeout
+            settings.raft.heartbeatInterval = RaftSettings().heartbeatInterval
+            settings.gossip.probeInterval = GossipSettings.lan.probeInterval
+            settings.overrides = []
+        }
         settings.threadTimeout = .seconds(random.pick([2, 5]))
         settings.restartWait = .seconds(random.pick([0, 1, 10]))
         settings.autopilot.stabilizationTime = .seconds(random.pick([1, 10]))

@@ -24,6 +24,8 @@ package struct Plan: Sendable {
     package var settings = EngineSettings()
     /// Whether each process draws the settings that an operator can give a node.
     package var hasOwnSettings = false
+    /// With ``hasOwnSettings``: the timings of most processes follow the lease.
+    package var followsLease = false
     package var network = NetworkConditions()
     /// Mean of the exponential part of a disk operation, in nanoseconds; 100 µs come on top.
     package var diskLatencyMean: Int64 = 300_000

@@ -79,7 +79,7 @@ struct Provocation {
         case .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .nodeCheckFailed:
             fail(["disk_space", "memory", "certificate", "witness"], for: 60_000)
             return (peer, false)
-        case .leaseMismatch, .leaseTooShort: fail([code.rawValue], for: 0)
+        case .leaseMismatch, .leaseTooShort, .leaseAtRisk: fail([code.rawValue], for: 0)
         // The stub is open from its start.
         case .noCredentials: break
         case .clockSkew:

@@ -1,0 +1,34 @@
+// The lease is the one setting of time (DESIGN D5). The timings of Raft and gossip follow it, and
+// each node measures whether its own delays fit it.
+
+import EmberCluster
+import GossipProtocol
+import RaftConsensus
+
+extension ClusterEngine {
+    /// Gives the machines the timings for the cluster's lease, if that has changed.
+    mutating func followLease(at now: Instant) {
+        // After a restart the log on disk has a later length than the applied state.
+        let logged = (recovery.remembered ?? state).settings.leaseLength
+        // Without a length in the log, peers may be older binaries, which expect the default pace.
+        let lease = logged ?? min(settings.leaseLength, ClusterSettings.defaultLeaseLength)
+        guard lease != timedLease else { return }
+        timedLease = lease
+        settings = givenSettings.following(lease: lease)
+        raft.setTiming(
+            heartbeatInterval: settings.raft.heartbeatInterval,
+            electionTimeout: settings.raft.electionTimeout, at: now)
+        gossip.setProbing(
+            interval: settings.gossip.probeInterval, timeout: settings.gossip.probeTimeout)
+        holder.follow(settings)
+        granter.follow(settings)
+    }
+
+    /// Call this at the end of each turn.
+    mutating func measureStall(at now: Instant) {
+        delays.ran(at: now, lease: leaseLength)
+        // A node that starts is busy with its disk, and one that is alone has no failover to fear.
+        let counts = recovery.isComplete && state.nodes.count > 1 && !isSilent && !local.isAdopting
+        if counts { delays.expectTurn(by: max(clock.deadline, now)) }
+    }
+}

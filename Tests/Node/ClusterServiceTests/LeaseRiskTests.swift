@@ -1,0 +1,26 @@
+import ClusterEngine
+import EmberCluster
+import Testing
+
+@testable import ClusterService
+
+@Suite struct LeaseRiskTests {
+    private func answer(of id: NodeID, stall: Int) -> ReportAnswer {
+        let risk = LeaseRisk(
+            lease: .milliseconds(450), stall: .milliseconds(stall), roundTrip: .milliseconds(230))
+        let report = FindingHistory().report([risk.failure], release: "1.0", at: 0)
+        return ReportAnswer(node: id, report: report, clockOffset: 0...0)
+    }
+
+    @Test func `one finding has the figures of the node that needs the longest lease`() throws {
+        let view = ClusterService(ScriptedControl(.three)).view
+        var rules = FindingRules(view, ClusterSummary(view), wallTime: 60_000)
+        rules.answers = [answer(of: node(1), stall: 240), answer(of: node(2), stall: 410)]
+        let found = rules.findings(.leaseAtRisk)
+        try #require(found.count == 1)
+        let figures = "stalls of 410 ms and round trips of 230 ms or more; lease_ms is 450"
+        #expect(found[0].evidence.contains(figures))
+        #expect(found[0].commands == [.shell("emberctl config set lease_ms=1250")])
+        #expect(rules.findings(.nodeCheckFailed).isEmpty)
+    }
+}
