@@ -1,4 +1,5 @@
 @_spi(Mutants) import EmberCluster
+import Keyspace
 
 /// What a primary has yet to send on one link: the stream from ``sent`` on, and messages at their
 /// places in it.

@@ -3,6 +3,8 @@
 // that executes writes sends their effects itself. A connection that takes less than it is given
 // goes back to the data thread, so a slow replica delays no reply.
 
+import Keyspace
+
 /// The sending half of a connection, for any thread that holds the lock of the feeds.
 package protocol LinkOutlet: AnyObject, Sendable {
     /// Never blocks. What the kernel does not take is kept for the data thread.

@@ -14,9 +14,9 @@ struct FlushProgress {
 }
 
 extension DataDriver {
-    /// A step of a rewrite ends at either limit, which takes about a millisecond.
+    /// A step of a rewrite ends at either limit, which takes about 0.3 ms.
     private var rewriteStepLimit: (parts: Int, bytes: UInt64) {
-        (2_048, 8 * UInt64(store.partByteLimit))
+        (512, 2 * UInt64(store.partByteLimit))
     }
 
     /// - Returns: Whether the event may have consequences for the links.
@@ -47,6 +47,7 @@ extension DataDriver {
             guard goesOn, store.journaled < end else { break }
         }
         ports.disk?.commit()
+        ports.giveWay()
     }
 
     /// Reports how far arriving slots are safe. The log may give slots to this shard only when the

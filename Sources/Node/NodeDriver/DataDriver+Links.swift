@@ -14,6 +14,10 @@ extension DataDriver {
     /// The pause after these. It is long enough for an event loop to poll its sockets.
     static var yieldTime: Duration { .microseconds(100) }
 
+    /// Bytes of a copy between two calls of ``DataPorts/giveWay()``: about 0.2 ms of work. A client
+    /// that needs the same processor would otherwise wait for a time slice of the kernel, 3 ms.
+    private var copyStepByteCount: Int { min(chunkByteCount, 16 << 10) }
+
     // MARK: Events
 
     /// Another node has opened a connection.
@@ -63,7 +67,13 @@ extension DataDriver {
     {
         switch link.kind {
         case .replication:
-            replicator.receive(bytes, on: link.id, at: heard)
+            var rest = bytes[...]
+            while replicator.primary?.phase == .copying, rest.count > copyStepByteCount {
+                replicator.receive(rest.prefix(copyStepByteCount), on: link.id, at: heard)
+                rest = rest.dropFirst(copyStepByteCount)
+                ports.giveWay()
+            }
+            replicator.receive(rest, on: link.id, at: heard)
             admitReplicas(at: now)
         case .migration: mover.receive(bytes, on: link.id, at: now)
         case .keys: keyMover.receive(bytes, on: link.id, at: now)
@@ -173,8 +183,7 @@ extension DataDriver {
             guard ports.isWritable(link) else { return }
             chunk.removeAll(keepingCapacity: true)
             switch link.kind {
-            case .replication:
-                replicator.write(link.id, into: &chunk, limit: chunkByteCount, at: now)
+            case .replication: fillChunk(for: link.id, at: now)
             case .migration: mover.write(link.id, into: &chunk, limit: chunkByteCount, at: now)
             case .keys: keyMover.write(link.id, into: &chunk, limit: chunkByteCount)
             }
@@ -183,6 +192,16 @@ extension DataDriver {
         }
         yielding.append(link)
         timers.set(.step, to: now.advanced(by: Self.yieldTime))
+    }
+
+    private func fillChunk(for id: LinkID, at now: Instant) {
+        while chunk.count < chunkByteCount {
+            let isCopying = replicator.replicas.contains { $0.id == id && $0.phase != .following }
+            let limit = isCopying ? chunk.count + copyStepByteCount : chunkByteCount
+            replicator.write(id, into: &chunk, limit: limit, at: now)
+            guard isCopying, chunk.count >= limit else { return }
+            ports.giveWay()
+        }
     }
 }
 

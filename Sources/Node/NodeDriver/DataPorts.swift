@@ -61,6 +61,8 @@ package protocol DataPorts: AnyObject {
     /// - Returns: False while a slow script may hold one.
     func beginKeyWork(at now: Instant) -> Bool
     func endKeyWork()
+    /// Lets threads run that wait for this processor. Background work calls it between its steps.
+    func giveWay()
 
     /// Hands a change to the log, and answers with ``DataTask/proposalEnded(_:isDecided:)``.
     func propose(_ command: ClusterCommand)

@@ -116,7 +116,8 @@ final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sen
                 libraries: functions().libraries.map(\.code))
             for slot in (0..<HashSlot.count).lazy.compactMap({ HashSlot($0) }) {
                 try keyspace.copyKeys(of: slot, to: &file) { file throws(KeyFilesError) in
-                    guard file.pendingByteCount >= 1 << 20 else { return }
+                    yieldProcessor()
+                    guard file.pendingByteCount >= 1 << 18 else { return }
                     try write(at: file.offset, of: name, file.take())
                 }
             }

@@ -75,6 +75,7 @@ private final class DrivenNode: DataPorts {
     func refreshedGate() -> ServingGate? { nil }
     func beginKeyWork(at now: Instant) -> Bool { !hasSlowScript }
     func endKeyWork() {}
+    func giveWay() {}
     func propose(_ command: ClusterCommand) { proposals.append(command) }
     func claim(_ slots: SlotSet) {}
     func report(_ report: DataReport) { if case .paused = report { pauseCount += 1 } }

@@ -158,6 +158,8 @@ extension DataLoop: DataPorts {
 
     func endKeyWork() { outputs.serving?.scripts.slow.endStep() }
 
+    func giveWay() { yieldProcessor() }
+
     func propose(_ command: ClusterCommand) {
         outputs.control.propose(command) { [enqueue = outputs.enqueue] isDecided in
             enqueue(.proposalEnded(command, isDecided: isDecided))

@@ -101,6 +101,7 @@ final class SimDataThread: DataPorts {
     /// A simulated script ends within its event.
     func beginKeyWork(at _: Instant) -> Bool { true }
     func endKeyWork() {}
+    func giveWay() {}
 
     func refreshedGate() -> ServingGate? {
         process.map { ServingGate($0.published.serving, at: node.clock.now(at: world.time)) }
