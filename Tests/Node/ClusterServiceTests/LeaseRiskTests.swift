@@ -12,14 +12,14 @@ import Testing
         return ReportAnswer(node: id, report: report, clockOffset: 0...0)
     }
 
-    @Test func `one finding has the figures of the node that needs the longest lease`() throws {
+    @Test func `one finding has the delays of the node that needs the longest lease`() throws {
         let view = ClusterService(ScriptedControl(.three)).view
         var rules = FindingRules(view, ClusterSummary(view), wallTime: 60_000)
         rules.answers = [answer(of: node(1), stall: 240), answer(of: node(2), stall: 410)]
         let found = rules.findings(.leaseAtRisk)
         try #require(found.count == 1)
-        let figures = "stalls of 410 ms and round trips of 230 ms or more; lease_ms is 450"
-        #expect(found[0].evidence.contains(figures))
+        let delays = "stalls of 410 ms and round trips of 230 ms or more; lease_ms is 450"
+        #expect(found[0].evidence.contains(delays))
         #expect(found[0].commands == [.shell("emberctl config set lease_ms=1250")])
         #expect(rules.findings(.nodeCheckFailed).isEmpty)
     }

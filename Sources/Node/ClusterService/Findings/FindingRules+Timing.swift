@@ -26,7 +26,7 @@ extension FindingRules {
         return [Finding(code, of: cluster, evidence, remedy: remedy, [level])]
     }
 
-    /// One finding for the cluster, with the figures of the node that needs the longest lease.
+    /// One finding for the cluster, with the delays of the node that needs the longest lease.
     var leaseAtRisk: [Finding] {
         let risks = timingFailures(.leaseAtRisk)
         func need(_ message: String) -> Int { LeaseRisk.fittingLease(in: message) ?? 0 }
