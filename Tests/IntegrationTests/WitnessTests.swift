@@ -39,6 +39,29 @@ extension RealProcesses {
             }
         }
 
+        /// The stopped replicas have no room for the value, so it waits in the primary's kernel.
+        /// Their first acknowledgements would reset a connection that nobody holds.
+        @Test(arguments: [false, true])
+        func `the replicas get what a dead primary has left in its sockets`(isSealed: Bool)
+            async throws
+        {
+            try await withSecret("secret+secret+secret+secret+secr") { secret, _ in
+                try await withShard(options: (isSealed ? secret : []) + longLease) { nodes in
+                    let primary = nodes[0].client
+                    #expect(try await primary.redis("SET", "kept", "") == "OK")
+                    #expect(try await primary.redis("WAIT", "2", "30000") == "2")
+                    for node in nodes[1...] { node.send(SIGSTOP) }
+                    let command = ["redis-cli", "-p", "\(primary.port)", "-x", "SET", "kept"]
+                    let value = String(repeating: "v", count: 500_000)
+                    #expect(try await run(command, input: value).line == "OK")
+                    try await nodes[0].kill()
+                    for node in nodes[1...] { node.send(SIGCONT) }
+                    let successor = try await waitForPrimary(among: nodes[1...]).client
+                    #expect(try await successor.redis("STRLEN", "kept") == "500000")
+                }
+            }
+        }
+
         @Test func `a lost witness is replaced, and the new one seals its message`() async throws {
             try await withSecret("secret+secret+secret+secret+secr") { options, _ in
                 try await withShard(options: options + longLease) { nodes in

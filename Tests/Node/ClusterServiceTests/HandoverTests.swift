@@ -1,0 +1,41 @@
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import Testing
+
+/// The handover of a primary that is about to stop.
+@Suite struct HandoverTests {
+    /// The primary hears that its replica is in sync only after it has looked at the link.
+    private struct LateReplica: ShardReplicas {
+        let control: ScriptedControl
+        let link: ReplicationStatus.Link
+
+        var status: ReplicationStatus? {
+            if link == .connected { control.publish { $0.synchronize() } }
+            var status = ReplicationStatus(shard: shard(1), offset: 0)
+            status.replicas = [
+                .init(node: node(3), link: link, offset: 0, lagBytes: 0, lag: .zero, silence: .zero)
+            ]
+            return status
+        }
+
+        func wait(for count: Int, until deadline: Instant) async -> Int { 0 }
+        func compare() async -> ReplicaComparison? { nil }
+    }
+
+    @Test(arguments: [ReplicationStatus.Link.connected, .synchronizing])
+    func `it waits for word of a replica that has all keys`(link: ReplicationStatus.Link)
+        async throws
+    {
+        let control = ScriptedControl(.replicated)
+        let service = ClusterService(
+            control: control, keys: StubKeys(), replicas: LateReplica(control: control, link: link))
+        let limit = Duration.seconds(86_400)
+        _ = try await ticking {
+            control.advance(by: control.calls.isEmpty ? .milliseconds(10) : limit)
+        } during: {
+            await service.handOver(within: limit)
+        }
+        #expect(service.view.state.jobs.count == (link == .connected ? 1 : 0))
+    }
+}
