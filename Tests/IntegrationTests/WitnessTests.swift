@@ -62,6 +62,25 @@ extension RealProcesses {
             }
         }
 
+        @Test func `a sealed link that was full goes on in order, and is held again`() async throws
+        {
+            try await withSecret("secret+secret+secret+secret+secr") { secret, _ in
+                try await withShard(options: secret + longLease) { nodes in
+                    let primary = nodes[0].client
+                    let command = ["redis-cli", "-p", "\(primary.port)", "-x", "APPEND", "kept"]
+                    let value = String(repeating: "v", count: 6_000_000)
+                    for round in 1...2 {
+                        for node in nodes[1...] { node.send(SIGSTOP) }
+                        #expect(try await run(command, input: value).line == "\(round * 6_000_000)")
+                        for node in nodes[1...] { node.send(SIGCONT) }
+                        #expect(try await primary.redis("WAIT", "2", "30000") == "2")
+                    }
+                    #expect(try await primary.redis("INFO", "stats").contains("sync_partial_ok:0"))
+                    #expect(try await lossOfKill(in: nodes, losesWrite: false) == 0)
+                }
+            }
+        }
+
         @Test func `a lost witness is replaced, and the new one seals its message`() async throws {
             try await withSecret("secret+secret+secret+secret+secr") { options, _ in
                 try await withShard(options: options + longLease) { nodes in

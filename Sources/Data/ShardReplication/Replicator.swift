@@ -87,6 +87,8 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         var drainEnd: Instant
         /// Effects that go on arriving move ``drainEnd`` up to here.
         let drainEndMax: Instant
+        /// Whether effects have arrived since ``drainEnd`` was set.
+        var hasProgress = false
         let end: Instant
     }
 
@@ -173,7 +175,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         pause = Pause(
             target: target, drainEnd: pause?.drainEnd ?? now.advanced(by: settings.drainLimit),
             drainEndMax: pause?.drainEndMax ?? now.advanced(by: settings.drainLimitMax),
-            end: now.advanced(by: settings.pauseLimit))
+            hasProgress: pause?.hasProgress ?? false, end: now.advanced(by: settings.pauseLimit))
         // A thread may still execute a batch of commands. Writes are refused from now on, so that
         // none follows the end that is reported.
         if case .primary? = assignment?.role { store.keyspace.take(.quiesced) }
@@ -201,6 +203,10 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     /// During a pause, closes the link to the primary once the target is reached or the drain time
     /// is over.
     package func endTaking(at now: Instant) {
+        if let pause, pause.hasProgress, pause.drainEnd <= now {
+            self.pause?.drainEnd = min(pause.drainEndMax, now.advanced(by: settings.drainLimit))
+            self.pause?.hasProgress = false
+        }
         guard let pause, let link = primary, !store.areKeysBusy else { return }
         var isDone = pause.target == 0 ? pause.drainEnd <= now : store.offset >= pause.target
         if Mutant.lastEffectsUnread.isPlanted, pause.target == 0 { isDone = true }
@@ -237,19 +243,19 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
                 defer { totals.givenUpBytes += (primary?.givenUp ?? givenUp) - givenUp }
                 let offset = store.offset
                 try primary?.receive(bytes, into: store, at: now)
-                // The kernels may hold megabytes of a dead primary.
-                if let last = pause?.drainEndMax,
-                    store.offset != offset || primary?.isWithinUnit == true
-                {
-                    pause?.drainEnd = min(last, now.advanced(by: settings.drainLimit))
-                }
                 if primary?.phase == .following { failures = 0 }
                 current = primary?.current ?? current
                 primaryOffset = primary?.primaryOffset ?? primaryOffset
-                endTaking(at: now)
+                // The kernels may hold megabytes of a dead primary. `now` is from before these
+                // effects were executed, so the next wait is counted later.
+                if pause?.target == 0, store.offset != offset || primary?.isWithinUnit == true {
+                    pause?.hasProgress = true
+                } else {
+                    endTaking(at: now)
+                }
             } else if let index = replicas.firstIndex(where: { $0.id == id }) {
                 // A replica acknowledges what its feed has sent.
-                if replicas[index].isLent { withLinks { _ in } }
+                if let sent = store.log.fedOffset(of: id) { replicas[index].output.sent = sent }
                 let wasKnown = replicas[index].replica != nil
                 let wasCopying = replicas[index].isFull && !replicas[index].isComplete
                 try replicas[index].receive(bytes, for: store, at: now)
@@ -481,6 +487,8 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     /// - Returns: False if no slot is due.
     private func askForNextDigest(at now: Instant) -> Bool {
         guard let slot = verification?.nextSlot else { return false }
+        // Replies wait for the lock of the feeds. So a script in the way is waited for before it.
+        _ = store.keyspace.generation(of: slot)
         withLinks { links in
             let digest = store.keyspace.beginDigest(of: slot)
             verification?.pending = (digest, now)

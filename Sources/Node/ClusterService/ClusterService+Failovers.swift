@@ -103,7 +103,8 @@ extension ClusterService {
             !view.state.slots.slots(of: shard.id).isEmpty
         else { return .notNeeded }
         let deadline = deadline(limit)
-        await awaitSuccessor(within: limit / 2)
+        let heirs = shard.replicas.filter { view.state.nodes[$0]?.promotion != .mustNot }
+        if !heirs.isEmpty { await awaitSuccessor(among: heirs, within: limit / 2) }
         var reason = ClusterError.notReady("no replica is in sync")
         while let present = self.view.ownShard, self.view.hasSuccessor(of: present),
             now() < deadline
@@ -122,17 +123,19 @@ extension ClusterService {
 
     /// A replica that has just restarted may be ready by its own view before this node has heard
     /// that it is in sync and alive. Its link shows that it is there.
-    private func awaitSuccessor(within limit: Duration) async {
+    private func awaitSuccessor(among heirs: [NodeID], within limit: Duration) async {
         let end = deadline(limit)
         let hasSuccessor: @Sendable (ClusterView) -> Bool = { view in
             view.ownShard.map(view.hasSuccessor) ?? true
         }
-        repeat {
+        while now() < end {
             // The status of the links may be a tick old.
             let next = deadline(.milliseconds(200))
             let view = await control.published.view(by: next, satisfying: hasSuccessor)
             if hasSuccessor(view) || now() < next { return }
-        } while now() < end && replicas.status?.replicas.contains { $0.link == .connected } == true
+            let linked = (replicas.status?.replicas ?? []).filter { $0.link == .connected }
+            guard linked.contains(where: { heirs.contains($0.node) }) else { return }
+        }
     }
 
     /// - Returns: Why this attempt has failed; nil if it has not.

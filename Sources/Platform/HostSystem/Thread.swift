@@ -24,6 +24,3 @@ package func nameThread(_ name: String) {
     _ = write(descriptor, name, name.utf8.count)
     close(descriptor)
 }
-
-/// Lets the threads run that wait for this processor. Returns at once if there are none.
-package func yieldProcessor() { sched_yield() }

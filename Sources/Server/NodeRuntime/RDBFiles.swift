@@ -114,9 +114,10 @@ final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sen
             var file = RDBFile(
                 now: NodeClock.wallMilliseconds() / 1_000,
                 libraries: functions().libraries.map(\.code))
+            var processor = ProcessorYield()
             for slot in (0..<HashSlot.count).lazy.compactMap({ HashSlot($0) }) {
                 try keyspace.copyKeys(of: slot, to: &file) { file throws(KeyFilesError) in
-                    yieldProcessor()
+                    processor.giveWay()
                     guard file.pendingByteCount >= 1 << 18 else { return }
                     try write(at: file.offset, of: name, file.take())
                 }

@@ -167,7 +167,10 @@ private final class DrivenNode: DataPorts {
         }
         #expect(replica.driver.store.offset == primary.driver.store.offset)
         #expect(replica.pauseCount == 0)
-        replica.driver.timerFired(at: now.advanced(by: .milliseconds(250)))
+        // The last effects have taken long. More of them may be waiting in the kernel.
+        replica.driver.timerFired(at: now.advanced(by: .milliseconds(400)))
+        #expect(replica.pauseCount == 0)
+        replica.driver.timerFired(at: now.advanced(by: .milliseconds(450)))
         #expect(replica.pauseCount == 1)
     }
 

@@ -46,6 +46,16 @@ struct FailoverAttempt: Identifiable, Sendable {
         return successor.report.position.map { $0.offset >= target } ?? false
     }
 
+    /// Whether a replica that has not answered may have acknowledged writes that the others lack.
+    /// It may still be executing what the old primary has sent (DESIGN D30).
+    func mayGain(from missing: [NodeID], in view: FailoverController.View) -> Bool {
+        guard missing.contains(where: view.ready.contains) else { return false }
+        return !view.ready.contains { node in
+            guard let report = answers[node]?.report, report.isComplete else { return false }
+            return view.isSynchronous || view.streamEnd != nil && report.position == view.streamEnd
+        }
+    }
+
     /// Nil without reports of the old primary, or if the successor has no whole copy of its data.
     func estimate(
         for successor: FailoverPlan.Answer, in view: FailoverController.View

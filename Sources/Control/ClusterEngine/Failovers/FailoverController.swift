@@ -341,9 +341,8 @@ struct FailoverController: Sendable {
         }
         let members = (hasReturned ? [shard.primary] : []) + shard.replicas
         let missing = members.filter { attempt.answers[$0] == nil }
-        // A replica may still be executing what the kernel of a dead primary has sent (DESIGN D30).
-        let isDraining = fence == .ended && missing.contains(where: view.ready.contains)
-        let timeout = attempt.target == nil && !isDraining ? Self.collectingTime : Self.handoverTime
+        let isPatient = attempt.target != nil || attempt.mayGain(from: missing, in: view)
+        let timeout = isPatient ? Self.handoverTime : Self.collectingTime
         let isOver = since.advanced(by: timeout) <= now
         guard missing.isEmpty || isOver else {
             // The primary may answer, but nobody waits for it.

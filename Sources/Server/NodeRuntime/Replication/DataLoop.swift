@@ -34,6 +34,7 @@ final class DataLoop<Partitions: PartitionAccess & Sendable> {
     private let outputs: Outputs
     private let log: Logger
     private var connections: [DataLink: DataConnection<DataLink>] = [:]
+    private var processor = ProcessorYield()
     private var timer: NIOScheduledCallback?
     private var migrations = MigrationMetrics()
 
@@ -158,7 +159,7 @@ extension DataLoop: DataPorts {
 
     func endKeyWork() { outputs.serving?.scripts.slow.endStep() }
 
-    func giveWay() { yieldProcessor() }
+    func giveWay() { processor.giveWay() }
 
     func propose(_ command: ClusterCommand) {
         outputs.control.propose(command) { [enqueue = outputs.enqueue] isDecided in

@@ -400,6 +400,31 @@ import WireCodec
         #expect(!controller.isDeciding(shard.id, since: 20))
     }
 
+    /// - Parameter milliseconds: Until the leader goes on without the silent replica.
+    @Test(arguments: [(5, false, 1_000), (9, false, 100), (5, true, 100)] as [(UInt64, Bool, Int)])
+    func `a silent replica is waited for while it may have more`(
+        answered: UInt64, isSynchronous: Bool, milliseconds: Int
+    ) {
+        var controller = FailoverController(restartWait: .seconds(10))
+        let begin = Instant(nanoseconds: 50_000_000_000)
+        var view = view(shard, ready: [2, 3].map(Self.node), leaseEnd: .zero)
+        view.streamEnd = StreamPosition(history: 20, offset: 9)
+        view.isSynchronous = isSynchronous
+        let request = QuiesceRequest(shard: shard.id, primarySince: 20, target: nil)
+        var asked: Instant?
+        for step in 0..<200 {
+            let now = begin.advanced(by: .milliseconds(50 * step))
+            let steps = controller.nextSteps(for: view, at: now)
+            if let asked, steps.contains(where: { if case .append = $0 { true } else { false } }) {
+                #expect(asked.duration(to: now) == .milliseconds(milliseconds))
+                return
+            }
+            if !steps.isEmpty { asked = asked ?? now }
+            controller.quiesced(answer(2, answered), of: request, at: now)
+        }
+        Issue.record("no successor")
+    }
+
     @Test func `restarted replicas wait ten seconds for the last primary`() {
         var controller = FailoverController(restartWait: .seconds(10))
         var now = Instant(nanoseconds: 50_000_000_000)
