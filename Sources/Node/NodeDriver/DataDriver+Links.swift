@@ -108,9 +108,10 @@ extension DataDriver {
 
     /// Serves the links that are behind or in a copy, and lends those that have caught up.
     func writeToReplicas(at now: Instant) {
+        guard !replicator.replicas.isEmpty else { return }
         replicator.hasWaitingWrites = areReplicasAwaited
         feedReplicas()
-        for id in replicator.replicas.lazy.filter({ !$0.isLent }).map(\.id) {
+        for id in replicator.replicas.compactMap({ $0.isLent ? nil : $0.id }) {
             let link = DataLink(.replication, id)
             write(to: link, at: now)
             guard hasCaughtUp(id), let outlet = ports.lend(link) else { continue }

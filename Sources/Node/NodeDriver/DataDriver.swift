@@ -245,13 +245,14 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         while isStepDue {
             isStepDue = false
             member.noteAcknowledged()
-            if !store.areKeysBusy {
+            let movesKeys = !store.areKeysBusy && (mover.isBusy || keyMover.isBusy)
+            if movesKeys {
                 secureArrivals(at: now)
                 secureKeys(at: now)
             }
             flushForWaiters()
             reportKeyJobs()
-            if !store.areKeysBusy { writeToMigrations(at: now) }
+            if movesKeys { writeToMigrations(at: now) }
             writeToReplicas(at: now)
             limitWriters(at: now)
             // The journal is written before the acknowledgement, because the primary relies on

@@ -92,7 +92,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     }
 
     /// All open links, in both directions. Call ``write(_:into:limit:)`` for each.
-    package var links: [LinkID] { outbound.map(\.id) + receivers.map(\.id) }
+    package var links: [LinkID] { outbound.map { $0.id } + receivers.map { $0.id } }
 
     /// Whether this link was asked for by ``KeyMoverAction/connect(_:to:)``, and is still wanted.
     package func wants(_ link: LinkID) -> Bool { outbound[link] != nil }
@@ -202,7 +202,10 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
 
     /// Up to where the owner should make the stream safe; nil when nobody waits for that.
     package var awaitedOffset: UInt64? {
-        (senders.compactMap(\.awaitedOffset) + receivers.compactMap(\.awaitedOffset)).max()
+        // Each step asks. A key path of a generic type would be built anew each time.
+        guard !senders.isEmpty || !receivers.isEmpty else { return nil }
+        return (senders.compactMap { $0.awaitedOffset } + receivers.compactMap { $0.awaitedOffset })
+            .max()
     }
 
     /// The disk and all replicas in sync have the stream up to this offset. The mover may await a

@@ -407,7 +407,7 @@ import WireCodec
     ) {
         var controller = FailoverController(restartWait: .seconds(10))
         let begin = Instant(nanoseconds: 50_000_000_000)
-        var view = view(shard, ready: [2, 3].map(Self.node), leaseEnd: .zero)
+        var view = view(shard, leaseEnd: .zero, ready: [2, 3].map(Self.node))
         view.streamEnd = StreamPosition(history: 20, offset: 9)
         view.isSynchronous = isSynchronous
         let request = QuiesceRequest(shard: shard.id, primarySince: 20, target: nil)
