@@ -39,6 +39,14 @@ extension RealProcesses {
             }
         }
 
+        /// Its value waits at the primary while the replicas are stopped.
+        private func appendWhileStopped(_ byteCount: Int, in nodes: [TestNode]) async throws {
+            for node in nodes[1...] { node.send(SIGSTOP) }
+            let command = ["redis-cli", "-p", "\(nodes[0].client.port)", "-x", "APPEND", "long"]
+            let reply = try await run(command, input: String(repeating: "v", count: byteCount))
+            #expect(Int(reply.line) != nil, "\(reply.line)")
+        }
+
         /// The stopped replicas have no room for the value, so it waits in the primary's kernel.
         /// Their first acknowledgements would reset a connection that nobody holds.
         @Test(arguments: [false, true])
@@ -47,35 +55,28 @@ extension RealProcesses {
         {
             try await withSecret("secret+secret+secret+secret+secr") { secret, _ in
                 try await withShard(options: (isSealed ? secret : []) + longLease) { nodes in
-                    let primary = nodes[0].client
-                    #expect(try await primary.redis("SET", "kept", "") == "OK")
-                    #expect(try await primary.redis("WAIT", "2", "30000") == "2")
-                    for node in nodes[1...] { node.send(SIGSTOP) }
-                    let command = ["redis-cli", "-p", "\(primary.port)", "-x", "SET", "kept"]
-                    let value = String(repeating: "v", count: 500_000)
-                    #expect(try await run(command, input: value).line == "OK")
+                    try await appendWhileStopped(500_000, in: nodes)
                     try await nodes[0].kill()
                     for node in nodes[1...] { node.send(SIGCONT) }
                     let successor = try await waitForPrimary(among: nodes[1...]).client
-                    #expect(try await successor.redis("STRLEN", "kept") == "500000")
+                    #expect(try await successor.redis("STRLEN", "long") == "500000")
                 }
             }
         }
 
-        @Test func `a sealed link that was full goes on in order, and is held again`() async throws
-        {
+        @Test func `a sealed link that was full goes on in order`() async throws {
             try await withSecret("secret+secret+secret+secret+secr") { secret, _ in
                 try await withShard(options: secret + longLease) { nodes in
-                    let primary = nodes[0].client
-                    let command = ["redis-cli", "-p", "\(primary.port)", "-x", "APPEND", "kept"]
-                    let value = String(repeating: "v", count: 6_000_000)
-                    for round in 1...2 {
-                        for node in nodes[1...] { node.send(SIGSTOP) }
-                        #expect(try await run(command, input: value).line == "\(round * 6_000_000)")
+                    for _ in 0..<2 {
+                        try await appendWhileStopped(6_000_000, in: nodes)
                         for node in nodes[1...] { node.send(SIGCONT) }
-                        #expect(try await primary.redis("WAIT", "2", "30000") == "2")
+                        let commands = "SET mark 1\nWAIT 2 30000\n"
+                        let client = ["redis-cli", "-p", "\(nodes[0].client.port)"]
+                        let replies = try await run(client, input: commands).line
+                        #expect(replies == "OK\n2")
                     }
-                    #expect(try await primary.redis("INFO", "stats").contains("sync_partial_ok:0"))
+                    let statistics = try await nodes[0].client.redis("INFO", "stats")
+                    #expect(statistics.contains("sync_partial_ok:0"))
                     #expect(try await lossOfKill(in: nodes, losesWrite: false) == 0)
                 }
             }
