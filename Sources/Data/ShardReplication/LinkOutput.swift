@@ -43,7 +43,7 @@ struct LinkOutput: Sendable {
         duringCopy: Bool
     ) throws(LinkEnd) -> Bool {
         let next = inserts.first?.offset
-        if let next, Mutant.copyMissesEffects.isPlanted { sent = max(sent, next) }
+        if Mutant.copyMissesEffects.isPlanted { sent = max(sent, next ?? 0) }
         guard sent < next ?? end else {
             if next != nil { writeInsert(into: &output) }
             return next != nil

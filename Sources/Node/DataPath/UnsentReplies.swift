@@ -37,7 +37,8 @@ package struct UnsentReplies {
         guard isCommitted || !acknowledgesWrite else { return false }
         acknowledgesWrite = false
         guard let lease = lease.take() else { return true }
-        if !Mutant.repliesBeforeEffects.isPlanted { effects.send(through: offset) }
+        if Mutant.repliesBeforeEffects.isPlanted { offset = 0 }
+        effects.send(through: offset)
         if Mutant.repliesLeaveLate.isPlanted { return true }
         return lease.isUnbroken(at: clock(), refreshedGate)
     }

@@ -20,6 +20,7 @@ private final class ManualDisk: KeyDiskPort {
     func requestRewriteStep() {}
 }
 
+/// Confined to the thread of its test.
 private final class Outlet: LinkOutlet, @unchecked Sendable {
     private unowned let node: DrivenNode
 

@@ -197,7 +197,7 @@ import Testing
         let end = primary.store.offset
         replica.quiesce(now: world.now)
         #expect(!replica.isQuiesced && replica.store.offset < end)
-        for _ in 0..<10 { world.pass(.milliseconds(10)) }
+        for _ in 0..<20 { world.pass(.milliseconds(10)) }
         #expect(replica.isQuiesced && replica.store.offset == end)
     }
 

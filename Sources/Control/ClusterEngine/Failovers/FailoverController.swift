@@ -341,8 +341,8 @@ struct FailoverController: Sendable {
         }
         let members = (hasReturned ? [shard.primary] : []) + shard.replicas
         let missing = members.filter { attempt.answers[$0] == nil }
-        let isPatient = attempt.target != nil || attempt.mayGain(from: missing, in: view)
-        let timeout = isPatient ? Self.handoverTime : Self.collectingTime
+        let waitsLonger = attempt.target != nil || attempt.mayGain(from: missing, in: view)
+        let timeout = waitsLonger ? Self.handoverTime : Self.collectingTime
         let isOver = since.advanced(by: timeout) <= now
         guard missing.isEmpty || isOver else {
             // The primary may answer, but nobody waits for it.

@@ -62,11 +62,11 @@ final class FeedChecker: Checker {
     func ended(_ node: SimNode, in world: World) {
         heirs[node.index] = nil
         // The replica's wait begins later than this, and its clock may run a little fast.
-        let patience = ReplicationSettings().drainLimit.wholeNanoseconds * 9 / 10
+        let timeout = ReplicationSettings().drainLimit.wholeNanoseconds * 9 / 10
         for follower in followers.removeValue(forKey: node.index) ?? [] {
             let (end, way) = (follower.link[.opener], follower.way)
             guard !follower.link.isSilent, !way.isUnread, !way.isHeld, way.blockedSince == nil,
-                way.lastArrival < world.time + patience,
+                way.lastArrival < world.time + timeout,
                 world.process(end.process)?.replicator.isPaused == false
             else { continue }
             heirs[end.node] = (follower, world.time)

@@ -1,0 +1,54 @@
+// The data thread's side of `ReplicaFeeds`: it lends links, and takes them back.
+
+import Keyspace
+
+extension Replicator {
+    /// Lends a link that follows the stream to a feed. Its connection must have taken all earlier
+    /// bytes. Call ``feed(wakingAfter:)`` next.
+    package func lend(_ id: LinkID, through outlet: any LinkOutlet) {
+        guard let index = replicas.firstIndex(where: { $0.id == id }) else { return }
+        replicas[index].isLent = true
+        store.log.withFeeds { $0.add(replicas[index], through: outlet) }
+    }
+
+    /// Sends what is left for the replicas that keep up.
+    ///
+    /// - Parameter byteCount: The log wakes its reader when the feeds have sent so much more.
+    /// - Returns: The links that are not lent any more, because their connections are full.
+    package func feed(wakingAfter byteCount: UInt64) -> [LinkID] {
+        guard replicas.contains(where: \.isLent) else { return [] }
+        return store.log.withFeeds { feeds in
+            for link in replicas where hasWaitingWrites && !feeds.wantsAnswer {
+                // Their effects may have left without a request for an acknowledgement.
+                feeds[output: link.id]?.isAsking = true
+            }
+            feeds.wantsAnswer = hasWaitingWrites
+            _ = feeds.send(from: store.log)
+            feeds.wakeOffset = store.offset + byteCount
+            var full: [LinkID] = []
+            for index in replicas.indices {
+                let id = replicas[index].id
+                guard let output = feeds[output: id] else { continue }
+                replicas[index].output = output
+                guard feeds.isStopped(id) else { continue }
+                feeds.remove(id)
+                replicas[index].isLent = false
+                full.append(id)
+            }
+            return full
+        }
+    }
+
+    /// Changes the outputs of the links, lent or not. No feed sends meanwhile.
+    func withLinks(_ body: (inout [PrimaryLink]) -> Void) {
+        store.log.withFeeds { feeds in
+            for index in replicas.indices {
+                if let output = feeds[output: replicas[index].id] {
+                    replicas[index].output = output
+                }
+            }
+            body(&replicas)
+            for link in replicas { feeds[output: link.id] = link.output }
+        }
+    }
+}
