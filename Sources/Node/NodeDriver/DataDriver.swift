@@ -83,8 +83,9 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         }
         keyMover.evictionScope = mover.evictionScope
         let log = replicator.store.log
-        log.withFeeds { $0.onProgress = { [weak effects] in effects?.noteSent(through: $0) } }
-        effects.onUnsent { [weak log] in log?.feedReplicas() }
+        log.withFeeds { $0.onProgress = { effects.noteSent(through: $0) } }
+        // A weak reference would slow down each retain of the log. Feeds end with the driver.
+        effects.onUnsent { [unowned log] in log.feedReplicas() }
     }
 
     // MARK: Inputs

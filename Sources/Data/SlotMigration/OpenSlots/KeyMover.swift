@@ -202,7 +202,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
 
     /// Up to where the owner should make the stream safe; nil when nobody waits for that.
     package var awaitedOffset: UInt64? {
-        // Each step asks. A key path of a generic type would be built anew each time.
+        // Steps ask often. A key path of a generic type would be built anew each time.
         guard !senders.isEmpty || !receivers.isEmpty else { return nil }
         return (senders.compactMap { $0.awaitedOffset } + receivers.compactMap { $0.awaitedOffset })
             .max()

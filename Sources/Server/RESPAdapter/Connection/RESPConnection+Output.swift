@@ -29,11 +29,11 @@ extension RESPConnection {
         guard count > 0 else { return }
         countOutput(count)
         let output = thread.takeOutput(context.channel.allocator)
-        guard server.serving.effects.safeOffset == EffectProgress.unlimited,
-            state.pointee.heldReplies == 0
+        let effects = server.serving.effects
+        guard effects.safeOffset == EffectProgress.unlimited, state.pointee.heldReplies == 0
         else { return writeOrHold(output, context) }
         if thread.state.pointee.dependsOnKeys {
-            noteDependencies()
+            noteDependencies(through: effects.writtenOffset)
             if thread.state.pointee.acknowledgesWrite {
                 state.pointee.unsent.acknowledgesWrite = true
             }
@@ -43,8 +43,8 @@ extension RESPConnection {
     }
 
     @inline(__always)
-    private func noteDependencies() {
-        state.pointee.unsent.offset = server.serving.effects.writtenOffset
+    private func noteDependencies(through offset: UInt64) {
+        state.pointee.unsent.offset = offset
         if state.pointee.unsent.lease == nil {
             state.pointee.unsent.lease = thread.state.pointee.replyLease
         }
@@ -103,7 +103,7 @@ extension RESPConnection {
     func writeHeld(_ output: ByteBuffer, isOfWrite: Bool) {
         countHeldReply(-1, bytes: -output.readableBytes)
         guard let context = state.pointee.context else { return }
-        noteDependencies()
+        noteDependencies(through: server.serving.effects.writtenOffset)
         if isOfWrite { state.pointee.unsent.acknowledgesWrite = true }
         socket.write(output)
         thread.flushLater(self, on: context.eventLoop)
