@@ -118,6 +118,8 @@ extension World {
             if dataRandom.chance(500), !isHeld {
                 link.update(to: side.other) { $0.drop(at: time) }
             }
+            // The replica is slow to take the last effects, so the leader's request overtakes them.
+            if isHeld { link.update(to: .opener) { $0.delay(until: time + 30_000_000) } }
             link.isSilent = isSilent
             if isSilent {
                 link.update(to: side) { $0.isUnread = true }
@@ -236,6 +238,13 @@ extension SimProcess {
 extension SimDataLink.Way {
     fileprivate mutating func drop(at time: Int64) {
         (inFlight, byteCount, disturbedAt) = ([], 0, time)
+    }
+
+    fileprivate mutating func delay(until time: Int64) {
+        for index in inFlight.indices {
+            inFlight[index].arrival = max(inFlight[index].arrival, time)
+        }
+        lastArrival = inFlight.last?.arrival ?? lastArrival
     }
 
     fileprivate mutating func take(until time: Int64) -> [UInt8] {
