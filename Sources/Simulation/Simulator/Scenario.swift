@@ -249,6 +249,14 @@ package struct Scenario: Sendable {
             plan.workload = Workload(drawnBy: &random)
             return plan
         },
+        Scenario(name: "last-effects", summary: "primaries die while effects are on their way") {
+            random in
+            var plan = Plan(nodeCount: 3)
+            plan.drawReplicas(&random)
+            (plan.hasWitness, plan.promisingShare, plan.killsAfterWrites) = (true, 0, true)
+            plan.network.latencyMin = 2_000_000
+            return plan
+        },
         Scenario(name: "own-settings", summary: "nodes differ in their settings, and leases change")
         {
             .ownSettings(&$0)

@@ -3,6 +3,7 @@
 
 import ClusterEngine
 import EmberCluster
+import ShardReplication
 import SlotMigration
 
 /// The steps of a batch of slots on its way to another shard, in their order.
@@ -46,6 +47,16 @@ extension SlotSender.Phase {
 }
 
 extension World {
+    /// The node has acknowledged a write, whose effect is on its way to the replicas.
+    func killAfterWrite(_ node: SimNode) {
+        guard plan.killsAfterWrites, !isHealed, time >= nextKillAfterWrite,
+            node.process?.replicator.replicas.isEmpty == false
+        else { return }
+        nextKillAfterWrite = time + 2_000_000_000
+        counters.ambushes += 1
+        schedule(.ambushed(Fault(at: time, .kill(node.index), for: 500_000_000)), at: time)
+    }
+
     /// The mover of the node may have reached the step that the first ambush waits for.
     func springAmbush(at node: SimNode, _ process: SimProcess) {
         guard let ambush = ambushes.first else { return }

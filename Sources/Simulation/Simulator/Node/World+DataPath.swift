@@ -182,6 +182,7 @@ extension World {
     private func noteAcknowledged(_ place: StreamPlace?, by node: SimNode) {
         guard let place else { return }
         for checker in checkers { checker.acknowledged(place, by: node, in: self) }
+        killAfterWrite(node)
     }
 
     private func hold(

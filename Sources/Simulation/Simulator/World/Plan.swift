@@ -13,6 +13,8 @@ package struct Plan: Sendable {
     /// Whether a witness reports the death of a process to the others. A power loss ends the
     /// witness too.
     package var hasWitness = false
+    /// Whether primaries with replicas die just as they have acknowledged a write.
+    package var killsAfterWrites = false
     /// The run starts without a cluster. The schedule makes the nodes meet.
     package var isScattered = false
     /// Each node of a scattered run serves its own slots.

@@ -109,6 +109,8 @@ package final class World: @unchecked Sendable {
     private var nodeOfPort: [UInt16: Int] = [:]
     var activeFaults: [Int: Fault] = [:]
     var ambushes: [Ambush] = []
+    /// See ``Plan/killsAfterWrites``.
+    var nextKillAfterWrite: Int64 = 0
     /// They wait for copies, with the nanoseconds until the victims are started again.
     var interruptions: [(failure: CopyFailure, absence: Int64)] = []
     /// The cluster that the warm-up has made.

@@ -71,8 +71,9 @@ enum MutantPlan {
             .promiseBroken, .keysNotFlushed, .reportedDataMoves, .fenceSkipped,
             .emptyPrimaryServed, .lossByLastReport, .leaseBeforeRole, .pauseBeforeThreads,
             .handoverDropsReplies, .waitCountsSent, .writersNeverWait, .unsentEffectsDropped,
-            .repliesBeforeEffects, .fullLinkNeverFed, .lastEffectsUnread:
+            .repliesBeforeEffects, .fullLinkNeverFed:
             ["failovers"]
+        case .lastEffectsUnread: ["last-effects"]
         case .unfinishedBaseCounts, .oldKeysRemovedEarly: ["power-cuts", "failovers"]
         case .unwrittenAcknowledged: ["full-key-disks"]
         case .damageTakenForTornEnd, .damagedPrimaryLeads: ["damaged-keys"]
