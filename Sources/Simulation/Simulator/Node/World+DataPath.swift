@@ -97,6 +97,9 @@ extension World {
     /// migrations they are more, so that slots are paused while one runs. The steps of open slots
     /// are short, and only many commands meet them.
     private func drawCommandTime() -> Int64 {
+        if plan.hasManySlowCommands {
+            return threadRandom.chance(100) ? threadRandom.exponential(mean: 80_000_000) : 0
+        }
         let share = plan.openSlotClients > 0 ? 8 : hasMigrations ? 100 : 30
         guard threadRandom.chance(share) else { return 0 }
         return threadRandom.exponential(mean: threadRandom.chance(100) ? 800_000_000 : 20_000_000)

@@ -142,6 +142,7 @@ extension Plan {
         plan.addFaults([.crash, .pause, .partition, .network], count: random.below(5), &random)
         if random.chance(300) { plan.addHandovers(&random) }
         plan.hasWitness = random.chance(700)
+        plan.hasManySlowCommands = random.chance(300)
         return plan
     }
 }

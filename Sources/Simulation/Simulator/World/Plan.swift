@@ -15,6 +15,8 @@ package struct Plan: Sendable {
     package var hasWitness = false
     /// Whether primaries with replicas die just as they have acknowledged a write.
     package var killsAfterWrites = false
+    /// Whether so many commands are slow that some run while their slot is opened.
+    package var hasManySlowCommands = false
     /// The run starts without a cluster. The schedule makes the nodes meet.
     package var isScattered = false
     /// Each node of a scattered run serves its own slots.
