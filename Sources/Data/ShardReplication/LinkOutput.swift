@@ -1,8 +1,7 @@
 @_spi(Mutants) import EmberCluster
 import Keyspace
 
-/// What a primary has yet to send on one link: the stream from ``sent`` on, and messages at their
-/// places in it.
+/// The unsent output of one link: the stream from ``sent`` on, and messages at their places in it.
 struct LinkOutput: Sendable {
     /// A message, or a part of a copy, that goes between two effects.
     private struct Insert {

@@ -39,7 +39,7 @@ package protocol DataPorts: AnyObject {
     /// - Returns: Nil unless the kernel has taken all earlier bytes. ``DataDriver`` then hears that
     ///   the link has become writable when it has.
     func lend(_ link: DataLink) -> (any LinkOutlet)?
-    /// Nobody uses the outlet any more. Sends what it has kept.
+    /// Sends the bytes that the outlet has kept. Call it when no feed uses the outlet any more.
     func takeBack(_ link: DataLink)
     /// While a link is not read, its bytes wait in both kernels, and then at the peer.
     func setReading(_ isReading: Bool, on link: DataLink)

@@ -24,6 +24,7 @@ extension Plan {
     }
 
     /// Gossip takes up to so many times as long as usual, because its probes follow the lease.
+    /// `failover.md` says of the timings: "The others follow it on every node".
     var gossipSlowdown: Int64 { followsLease ? 3 : 1 }
 
     /// Leases are raised and lowered, and nodes are cut off just after that.
