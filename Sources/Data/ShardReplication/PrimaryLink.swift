@@ -71,7 +71,7 @@ package struct PrimaryLink: Identifiable, Sendable {
 
     /// - Throws: The link has ended.
     mutating func receive<Partitions, Log>(
-        _ bytes: some Collection<UInt8>, for store: ReplicatedStore<Partitions, Log>,
+        _ bytes: ArraySlice<UInt8>, for store: ReplicatedStore<Partitions, Log>,
         at now: Instant
     ) throws(LinkEnd) {
         (heard, endWhenHeard) = (now, store.offset)

@@ -26,6 +26,8 @@ package struct ReplicaLink: Identifiable, Sendable {
     package private(set) var givenUp: UInt64 = 0
     /// Bytes of the copy that this link has brought.
     package private(set) var copiedBytes = 0
+    /// False while the next primary is chosen: the store's keys may be the best that are left.
+    var acceptsCopy = true
     private var input = LinkInput()
     /// The beginning of a unit whose rest has not come.
     private var unit: [UInt8] = []
@@ -66,6 +68,10 @@ package struct ReplicaLink: Identifiable, Sendable {
         return output
     }
 
+    /// Whether effects may be on their way that continue the store. The primary sends them from its
+    /// answer on, which may not have arrived.
+    var mayBringEffects: Bool { phase == .following || phase == .asking && output.isEmpty }
+
     /// Whether only a part of a unit has come.
     var isWithinUnit: Bool { !unit.isEmpty }
 
@@ -73,7 +79,7 @@ package struct ReplicaLink: Identifiable, Sendable {
 
     /// - Throws: The link has ended.
     mutating func receive<Partitions, Log>(
-        _ bytes: some Collection<UInt8>, into store: ReplicatedStore<Partitions, Log>,
+        _ bytes: ArraySlice<UInt8>, into store: ReplicatedStore<Partitions, Log>,
         at now: Instant
     ) throws(LinkEnd) {
         heard = now
@@ -100,6 +106,7 @@ package struct ReplicaLink: Identifiable, Sendable {
             phase = .following
             progress.begin(at: store.offset, isComplete: true)
         case (.synchronise(let histories, let offset, let byteCount), .asking):
+            guard acceptsCopy else { throw .roleChanged }
             try store.prepareCopy(from: histories, byteCount: byteCount)
             noteGivenUp(store, histories)
             progress.begin(at: offset, isComplete: false)

@@ -210,7 +210,8 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         guard let pause, let link = primary, !store.areKeysBusy else { return }
         var isDone = pause.target == 0 ? pause.drainEnd <= now : store.offset >= pause.target
         if Mutant.lastEffectsUnread.isPlanted, pause.target == 0 { isDone = true }
-        guard isDone || link.phase != .following else { return }
+        let mayGain = pause.target == 0 ? link.mayBringEffects : link.phase == .following
+        guard isDone || !mayGain else { return }
         end(link.id, .roleChanged, at: now)
     }
 
@@ -232,7 +233,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     }
 
     /// Takes the next bytes of a link, cut anywhere. A fault ends the link; see ``ended``.
-    package func receive(_ bytes: some Collection<UInt8>, on id: LinkID, at now: Instant) {
+    package func receive(_ bytes: ArraySlice<UInt8>, on id: LinkID, at now: Instant) {
         do throws(LinkEnd) {
             if primary?.id == id {
                 // This process was stopped, and old heartbeats would make its data seem new.
@@ -242,6 +243,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
                 let givenUp = primary?.givenUp ?? 0
                 defer { totals.givenUpBytes += (primary?.givenUp ?? givenUp) - givenUp }
                 let offset = store.offset
+                primary?.acceptsCopy = pause == nil
                 try primary?.receive(bytes, into: store, at: now)
                 if primary?.phase == .following { failures = 0 }
                 current = primary?.current ?? current

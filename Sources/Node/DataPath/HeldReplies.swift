@@ -1,5 +1,5 @@
 import ClusterEngine
-@_spi(Mutants) package import EmberCluster
+package import EmberCluster
 
 /// Replies that wait until the effects they depend on are safe (DESIGN D6).
 ///
@@ -22,11 +22,7 @@ package struct HeldReplies<Reply> {
 
     private struct Entry {
         let reply: Reply
-        let offset: UInt64
-        /// Whether it acknowledges a write.
-        let isOfWrite: Bool
-        /// When this node became primary, as of the execution.
-        let primarySince: Revision
+        let condition: ReplyCondition
     }
 
     /// How long replies wait for a lost lease. Lower: clients lose their connection when a lease is
@@ -43,6 +39,11 @@ package struct HeldReplies<Reply> {
 
     package var isEmpty: Bool { first == entries.count }
 
+    /// The first reply, if no other one waits.
+    package var only: (reply: Reply, condition: ReplyCondition)? {
+        entries.count == first + 1 ? entries[first].map { ($0.reply, $0.condition) } : nil
+    }
+
     /// Adds a reply behind all others.
     ///
     /// - Parameters:
@@ -55,42 +56,26 @@ package struct HeldReplies<Reply> {
         at now: Instant
     ) {
         if isEmpty { leaseSeenAt = now }
-        entries.append(
-            Entry(reply: reply, offset: offset, isOfWrite: isOfWrite, primarySince: primarySince))
+        let condition = ReplyCondition(
+            offset: offset, isOfWrite: isOfWrite, primarySince: primarySince)
+        entries.append(Entry(reply: reply, condition: condition))
     }
 
     /// Returns the next step for the first reply. The caller repeats this until the answer is
     /// ``Step/wait``.
     ///
-    /// - Parameters:
-    ///   - safeOffset: Effects up to this offset are safe.
-    ///   - abandonedAfter: Replies to writes with later effects must not leave.
-    ///   - handedOverOffset: Replies up to this offset need no lease.
-    ///   - stalledReadOffset: Set while the disk takes nothing. Replies to reads up to this offset
-    ///     leave then, and replies to writes that are not safe never do.
-    ///   - gate: Brought up to date after `safeOffset` was read.
-    package mutating func next(
-        safeOffset: UInt64, abandonedAfter: UInt64 = .max, handedOverOffset: UInt64 = 0,
-        stalledReadOffset: UInt64? = nil, _ gate: ServingGate
-    ) -> Step {
-        guard first < entries.count, let entry = entries[first] else { return .wait }
-        // Another node may have been primary in between, without this effect.
-        guard entry.primarySince == gate.routing.primarySince else {
-            return .close(removeFirst().reply)
-        }
-        var holdsLease = gate.holdsLease
-        if Mutant.replyWithoutLease.isPlanted { holdsLease = true }
-        if holdsLease {
-            leaseSeenAt = gate.refreshedAt
-        } else if handedOverOffset == 0 || entry.offset > min(handedOverOffset, safeOffset) {
+    /// - Parameter gate: Brought up to date after `marks` were read.
+    package mutating func next(_ marks: ReleaseMarks, _ gate: ServingGate) -> Step {
+        guard first < entries.count, let condition = entries[first]?.condition else { return .wait }
+        if gate.holdsLease { leaseSeenAt = gate.refreshedAt }
+        switch condition.verdict(marks, gate) {
+        case .write: return .write(removeFirst())
+        case .close: return .close(removeFirst())
+        case .awaitEffects: return .wait
+        case .awaitLease:
             let end = leaseSeenAt.advanced(by: Self.leaselessLimit)
-            return gate.refreshedAt < end ? .wait : .close(removeFirst().reply)
+            return gate.refreshedAt < end ? .wait : .close(removeFirst())
         }
-        if entry.isOfWrite, entry.offset > abandonedAfter { return .close(removeFirst().reply) }
-        if entry.offset <= safeOffset { return .write(removeFirst().reply) }
-        guard let stalledReadOffset else { return .wait }
-        if entry.isOfWrite { return .close(removeFirst().reply) }
-        return entry.offset <= stalledReadOffset ? .write(removeFirst().reply) : .wait
     }
 
     /// Gives up all replies, in order: the process ends.
@@ -99,7 +84,8 @@ package struct HeldReplies<Reply> {
         return entries[first...].compactMap { $0?.reply }
     }
 
-    private mutating func removeFirst() -> Entry {
+    /// For a reply that another thread has sent. There must be one.
+    package mutating func removeFirst() -> Reply {
         guard let entry = entries[first].take() else {
             preconditionFailure("reply \(first) of \(entries.count) was removed before")
         }
@@ -111,6 +97,6 @@ package struct HeldReplies<Reply> {
             entries.removeFirst(first)
             first = 0
         }
-        return entry
+        return entry.reply
     }
 }

@@ -238,8 +238,9 @@ void ember_witness_set_notice(
     atomic_store(&witness->current, next);
 }
 
-void ember_witness_hold(struct ember_witness *witness, const int *sockets, size_t count) {
-    if (count > EMBER_WITNESS_SOCKETS) count = EMBER_WITNESS_SOCKETS;
+bool ember_witness_hold(struct ember_witness *witness, const int *sockets, size_t count) {
+    bool has_room = count <= EMBER_WITNESS_SOCKETS;
+    if (!has_room) count = EMBER_WITNESS_SOCKETS;
     bool was_filled = witness->is_pocket_filled;
     witness->is_pocket_filled = false;
     if (count > 0) {
@@ -254,6 +255,7 @@ void ember_witness_hold(struct ember_witness *witness, const int *sockets, size_
     }
     // The kernel closes the descriptors of a datagram that is read without room for them.
     if (was_filled) recv(witness->pocket, NULL, 0, 0);
+    return has_room && (count == 0 || witness->is_pocket_filled);
 }
 
 void ember_witness_set_offset(struct ember_witness *witness, uint64_t offset) {

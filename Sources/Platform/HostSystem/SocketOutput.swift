@@ -29,6 +29,9 @@ package final class SocketOutput {
         ) { $0 }
     }
 
+    /// Whether the kernel has taken all bytes.
+    package var isDrained: Bool { single == nil && isQueueEmpty() }
+
     /// Nothing leaves before ``flush()``.
     package func write(_ bytes: ByteBuffer) {
         if single == nil, socket != nil, bytes.readableBytes <= Self.byteLimit, isQueueEmpty() {
@@ -58,10 +61,19 @@ package final class SocketOutput {
     ///
     /// - Returns: The number of bytes that the kernel has taken; 0 while earlier ones wait.
     package func sendAtOnce(_ bytes: UnsafeRawBufferPointer) -> Int {
-        single == nil && isQueueEmpty() ? send(bytes) : 0
+        isDrained ? send(bytes) : 0
     }
 
     package func noteQueued() { isQueueing = true }
+
+    /// For another thread that sends the next bytes. Nothing may be written here meanwhile.
+    ///
+    /// - Returns: A descriptor for the caller to close; nil while earlier bytes wait, after
+    ///   ``share()``, or without a free descriptor.
+    package func lend() -> NIOBSDSocket.Handle? {
+        guard let socket, channel.isActive, isDrained else { return nil }
+        return try? duplicate(socket)
+    }
 
     private func isQueueEmpty() -> Bool {
         if isQueueing {
@@ -78,6 +90,23 @@ package final class SocketOutput {
     /// - Returns: The number of bytes that the kernel has taken.
     private func send(_ bytes: UnsafeRawBufferPointer) -> Int {
         guard let socket, channel.isActive else { return 0 }
-        return max(0, Glibc.send(socket, bytes.baseAddress, bytes.count, Int32(MSG_NOSIGNAL)))
+        return sendWithoutBlocking(bytes, on: socket)
     }
 }
+
+/// - Returns: The number of bytes that the kernel has taken; 0 after an error, which the socket's
+///   event loop learns of by itself.
+package func sendWithoutBlocking(
+    _ bytes: UnsafeRawBufferPointer, on socket: NIOBSDSocket.Handle
+) -> Int {
+    max(0, send(socket, bytes.baseAddress, bytes.count, Int32(MSG_DONTWAIT | MSG_NOSIGNAL)))
+}
+
+/// Another descriptor of the socket, which stays open when NIO closes its own.
+package func duplicate(_ socket: NIOBSDSocket.Handle) throws -> NIOBSDSocket.Handle {
+    let copy = fcntl(socket, F_DUPFD_CLOEXEC, 0)
+    guard copy >= 0 else { throw IOError(errnoCode: errno, reason: "dup") }
+    return copy
+}
+
+package func closeSocket(_ socket: NIOBSDSocket.Handle) { _ = close(socket) }

@@ -69,7 +69,10 @@ package final class Witness: Sendable {
     /// Sets the sockets that stay open for a second if this process dies, so that their peers get
     /// all that was written. The kernel would otherwise reset a connection with unread input, and
     /// drop its unsent output. A socket is not closed before a later call has left it out.
-    package func hold(_ sockets: [CInt]) {
+    ///
+    /// - Returns: Whether all of them are held.
+    @discardableResult
+    package func hold(_ sockets: [CInt]) -> Bool {
         // Also after a dismissal, to let go of them.
         process.withLock { _ in ember_witness_hold(offset.witness, sockets, sockets.count) }
     }

@@ -55,9 +55,9 @@ import Testing
         guard let link else { return }
         var (up, down) = ([UInt8](), [UInt8]())
         replica.write(link.replica, into: &up, limit: 100_000, at: now)
-        primary.receive(up, on: link.primary, at: now)
+        primary.receive(up[...], on: link.primary, at: now)
         primary.write(link.primary, into: &down, limit: 100_000, at: now)
-        replica.receive(down, on: link.replica, at: now)
+        replica.receive(down[...], on: link.replica, at: now)
         kept.writeJournal()
     }
 

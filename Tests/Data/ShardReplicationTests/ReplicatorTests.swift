@@ -172,6 +172,26 @@ import Testing
         #expect(world.nodes[1].replicator.totals == ReplicationTotals(partialCount: 1))
     }
 
+    /// The primary counts the replica as one that keeps up as soon as it has answered.
+    @Test(arguments: [false, true])
+    func `a paused replica takes the answer on its way, unless that is a copy`(isCopy: Bool) {
+        let world = shard(backlog: 30_000)
+        let (primary, replica) = (world.nodes[0].replicator, world.nodes[1].replicator)
+        let before = replica.store.offset
+        world.cutAll()
+        let value = String(repeating: "v", count: 1_000)
+        for _ in 0..<(isCopy ? 3_000 : 1) { world.nodes[0].send("SET", "key1", value) }
+        for _ in 0..<100 where world.wires.isEmpty { world.pass(.milliseconds(10)) }
+        #expect(replica.primary?.phase == .asking)
+        #expect(primary.replicas.map(\.isFull) == [isCopy])
+        replica.quiesce(now: world.now)
+        #expect(!replica.isQuiesced)
+        for _ in 0..<30 { world.pass(.milliseconds(10)) }
+        #expect(replica.isQuiesced)
+        #expect(replica.store.offset == (isCopy ? before : primary.store.offset))
+        #expect(world.nodes[1].send("GET", "key2") == "$1\r\n2\r\n")
+    }
+
     @Test func `a replica quiesces at an offset, and resumes by itself`() {
         let world = shard()
         let (primary, replica) = (world.nodes[0].replicator, world.nodes[1].replicator)

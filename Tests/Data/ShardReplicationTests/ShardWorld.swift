@@ -159,7 +159,7 @@ final class ShardWorld {
         let replicator = nodes[other.node].replicator
         // What was on its way arrives, as on a real connection.
         let rest = wire.replica == end ? wire.up : wire.down + farewell
-        if !rest.isEmpty { replicator.receive(rest, on: other.link, at: now) }
+        if !rest.isEmpty { replicator.receive(rest[...], on: other.link, at: now) }
         replicator.closed(other.link, "closed", at: now)
         carryOut(other.node)
     }
@@ -178,8 +178,8 @@ final class ShardWorld {
         wire.up.removeFirst(up.count)
         wire.down.removeFirst(down.count)
         wires[index] = wire
-        if !up.isEmpty { primary.receive(up, on: wire.primary.link, at: now) }
-        if !down.isEmpty { replica.receive(down, on: wire.replica.link, at: now) }
+        if !up.isEmpty { primary.receive(up[...], on: wire.primary.link, at: now) }
+        if !down.isEmpty { replica.receive(down[...], on: wire.replica.link, at: now) }
         carryOut(wire.primary.node)
         carryOut(wire.replica.node)
     }

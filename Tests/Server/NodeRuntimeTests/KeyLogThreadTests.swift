@@ -106,14 +106,14 @@ import WireCodec
         store.progress.noteWaiting(1)
         let request = QuiesceRequest(shard: ShardID(high: 1, middle: 2, low: 3), primarySince: 1)
         store.replication.send(.pause(PauseRequest(request, as: DataPauseID(rawValue: 1))))
-        try await Self.wait("replies need no lease") { store.progress.handedOverOffset > 0 }
+        try await Self.wait("replies need no lease") { store.progress.marks.handedOver > 0 }
         #expect(reports.withLock { $0.isEmpty })
         store.progress.noteWaiting(-1)
         try await Self.wait("it reports its offset") { reports.withLock { !$0.isEmpty } }
         let offset = reports.withLock { $0.first?.position?.offset }
         #expect(offset == store.progress.writtenOffset)
         store.replication.send(.resume)
-        try await Self.wait("replies need a lease again") { store.progress.handedOverOffset == 0 }
+        try await Self.wait("replies need a lease again") { store.progress.marks.handedOver == 0 }
         await store.replication.stop()
     }
 

@@ -1,6 +1,7 @@
 import ClusterService
 import DataPath
 import EmberCluster
+import Glibc
 import HostSystem
 import Keyspace
 import RESPAdapter
@@ -60,6 +61,56 @@ import Testing
             for reply in replies { try await client.expectReply(is: reply) }
             try await wait(node) { $0 == 0 }
             try await client.expect("GET", "k", is: "$1\r\n3\r\n")
+        }
+    }
+
+    @Test func `a reply that waits alone leaves without its thread`() async throws {
+        try await withReplicas { node, client, effects in
+            let other = try await node.client()
+            try await client.send("INCR k\r\n")
+            try await wait(node) { $0 == 4 }
+            let arrivedCount = node.keyspace.partitions.withPartition(0) { _ in
+                other.pour("KEYS *\r\n")
+                usleep(50_000)
+                effects.release(through: 1)
+                for _ in 0..<2_000 where client.unreadByteCount == 0 { usleep(5_000) }
+                return client.unreadByteCount
+            }
+            #expect(arrivedCount == 4)
+            try await client.expectReply(is: ":1\r\n")
+            try await client.expect("INCR", "k", is: ":2\r\n")
+            try await wait(node) { $0 == 0 }
+        }
+    }
+
+    @Test func `replies that wait alone stay whole while the socket fills`() async throws {
+        try await withReplicas { node, client, effects in
+            effects.release(through: 1)
+            let value = String(repeating: "0123456789", count: 20_000)
+            try await client.expect("SET", "k", value, is: "+OK\r\n")
+            try await client.stopReading()
+            let offsets: ClosedRange<UInt64> = 2...81
+            for offset in offsets {
+                effects.write(through: offset)
+                try await client.send("GET k\r\n")
+                try await Task.sleep(for: .milliseconds(5))
+                effects.release(through: offset)
+            }
+            try await client.read()
+            for _ in offsets { #expect(try await client.reply() == "$200000\r\n\(value)\r\n") }
+            try await client.expect("PING", is: "+PONG\r\n")
+        }
+    }
+
+    @Test func `a client that is killed gets no reply that waits`() async throws {
+        try await withReplicas { node, client, effects in
+            try await client.send("INCR k\r\n")
+            try await wait(node) { $0 == 4 }
+            try await node.client().expect("CLIENT", "KILL", "TYPE", "normal", begins: ":")
+            try await client.waitForClose()
+            effects.release(through: 1)
+            #expect(client.unreadByteCount == 0)
+            try await wait(node) { $0 == 0 }
         }
     }
 

@@ -34,11 +34,10 @@ import Testing
         ) -> [String] {
             refresh()
             var steps: [String] = []
+            let marks = ReleaseMarks(
+                safe: safeOffset, abandonedAfter: abandonedAfter, handedOver: handedOverOffset)
             while true {
-                switch held.next(
-                    safeOffset: safeOffset, abandonedAfter: abandonedAfter,
-                    handedOverOffset: handedOverOffset, gate)
-                {
+                switch held.next(marks, gate) {
                 case .write(let reply): steps.append("write \(reply)")
                 case .close(let reply): steps.append("close \(reply)")
                 case .wait: return steps

@@ -25,28 +25,28 @@ package enum KeyMoverAction: Sendable {
     case report(DrainReport, to: KeyTicket)
 }
 
+/// The source's link to one target.
+private struct Outbound: Identifiable {
+    let id: LinkID
+    let peer: OpenSlotAssignment.Peer
+    var link: KeyLink
+    var isAccepted = false
+    /// When a slot was last open with the peer.
+    var usedAt: Instant
+}
+
+private struct Query {
+    let ticket: KeyTicket
+    let slot: HashSlot
+    let opening: Revision
+    let deadline: Instant
+    /// False until this node has heard of the opening.
+    var isPassedOn = false
+}
+
 /// Both ends of all open slots of one primary. Owner: the data thread.
 package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     private typealias Sender = KeySender<Partitions, Log>
-
-    /// The source's link to one target.
-    private struct Outbound: Identifiable {
-        let id: LinkID
-        let peer: OpenSlotAssignment.Peer
-        var link: KeyLink
-        var isAccepted = false
-        /// When a slot was last open with the peer.
-        var usedAt: Instant
-    }
-
-    private struct Query {
-        let ticket: KeyTicket
-        let slot: HashSlot
-        let opening: Revision
-        let deadline: Instant
-        /// False until this node has heard of the opening.
-        var isPassedOn = false
-    }
 
     private let store: ReplicatedStore<Partitions, Log>
     private let settings: KeyMoverSettings
@@ -87,8 +87,8 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
 
     /// Whether ``tick(at:)`` has work.
     package var isBusy: Bool {
-        !senders.isEmpty || !imports.isEmpty || !outbound.isEmpty || !receivers.isEmpty
-            || !queries.isEmpty
+        !senders.isEmpty || !imports.elements.isEmpty || !outbound.elements.isEmpty
+            || !receivers.elements.isEmpty || !queries.isEmpty
     }
 
     /// All open links, in both directions. Call ``write(_:into:limit:)`` for each.

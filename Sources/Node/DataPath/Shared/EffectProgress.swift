@@ -75,19 +75,14 @@ package final class EffectProgress: Sendable {
     /// Whether so much was written since the last commit that ``diskAdmission`` may be outdated.
     package var isCommitDue: Bool { writtenOffset > admitted.load(ordering: .relaxed) }
 
-    /// While the disk is stalled: replies to reads need only the replicas, which have the effects
-    /// up to this offset. Nil otherwise.
-    package var stalledReadOffset: UInt64? {
-        diskAdmission.isStalled ? safe.load(ordering: .sequentiallyConsistent) : nil
+    /// ``safeOffset`` is read first, because the others are published before it.
+    package var marks: ReleaseMarks {
+        ReleaseMarks(
+            safe: safeOffset, abandonedAfter: abandoned.load(ordering: .acquiring),
+            handedOver: handedOver.load(ordering: .acquiring),
+            stalledRead: diskAdmission.isStalled
+                ? safe.load(ordering: .sequentiallyConsistent) : nil)
     }
-
-    /// Replies to writes with later effects never leave: no replica in sync had them when the last
-    /// one was lost. To be read after ``safeOffset``.
-    package var abandonedAfter: UInt64 { abandoned.load(ordering: .acquiring) }
-
-    /// Replies that depend on effects up to this offset need no lease. This node hands its shard
-    /// over when they have left, and its successor has these effects.
-    package var handedOverOffset: UInt64 { handedOver.load(ordering: .acquiring) }
 
     /// To be called before anybody else can see the effect.
     package func write(through offset: UInt64) {

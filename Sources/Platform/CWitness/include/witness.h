@@ -48,7 +48,8 @@ void ember_witness_set_notice(
     const struct sockaddr_storage *receivers, size_t receiver_count);
 
 /// Replaces the sockets that stay open for a second when this process dies. One thread at a time.
-void ember_witness_hold(struct ember_witness *witness, const int *sockets, size_t count);
+/// Returns whether all of them are held.
+bool ember_witness_hold(struct ember_witness *witness, const int *sockets, size_t count);
 
 /// Any thread may call this.
 void ember_witness_set_offset(struct ember_witness *witness, uint64_t offset);

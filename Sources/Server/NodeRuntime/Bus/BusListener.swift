@@ -1,5 +1,6 @@
 import EmberCluster
 import GossipProtocol
+import HostSystem
 import NIOCore
 import NIOPosix
 import WireCodec

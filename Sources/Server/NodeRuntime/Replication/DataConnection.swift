@@ -34,6 +34,8 @@ final class DataConnection<Link: Sendable>: ChannelInboundHandler {
     private var greeting: [UInt8]?
     private let isAccepted: Bool
     private var context: ChannelHandlerContext?
+    /// Nil until the first bytes are written.
+    private var socket: SocketOutput?
     /// Whether the owner waits until the kernel has taken everything.
     private var awaitsDrain = false
     private var reason = "the connection was closed"
@@ -120,7 +122,8 @@ final class DataConnection<Link: Sendable>: ChannelInboundHandler {
     }
 
     private func write(_ sealed: [UInt8]) {
-        context?.writeAndFlush(wrapOutboundOut(ByteBuffer(bytes: sealed)), promise: nil)
+        socket?.write(ByteBuffer(bytes: sealed))
+        socket?.flush()
     }
 
     /// The descriptor that other threads write to; nil if the link was never lent.
@@ -129,16 +132,13 @@ final class DataConnection<Link: Sendable>: ChannelInboundHandler {
     /// - Returns: Nil unless the kernel has taken all earlier bytes. The owner then hears that the
     ///   link has become writable when it has.
     func lend() -> DataOutlet? {
-        guard let context, context.channel.isActive, beginning == nil else { return nil }
-        guard (try? context.channel.syncOptions?.getOption(.bufferedWritableBytes)) == 0 else {
+        guard let context, context.channel.isActive, let socket else { return nil }
+        guard socket.isDrained else {
             awaitDrain(context)
             return nil
         }
         // Without a free descriptor the event loop goes on sending, and tries again.
-        outlet.socket =
-            try? outlet.socket
-            ?? context.pipeline.syncOperations.withUnsafeTransportIfAvailable(
-                of: NIOBSDSocket.Handle.self, duplicate)
+        outlet.socket = outlet.socket ?? socket.lend()
         return outlet.socket == nil ? nil : outlet
     }
 
@@ -165,7 +165,7 @@ final class DataConnection<Link: Sendable>: ChannelInboundHandler {
 
     func handlerAdded(context: ChannelHandlerContext) { self.context = context }
 
-    func handlerRemoved(context: ChannelHandlerContext) { self.context = nil }
+    func handlerRemoved(context: ChannelHandlerContext) { (self.context, socket) = (nil, nil) }
 
     func channelActive(context: ChannelHandlerContext) {
         guard owner != nil else { return context.close(promise: nil) }
@@ -178,8 +178,8 @@ final class DataConnection<Link: Sendable>: ChannelInboundHandler {
         beginning = nil
         // The preface of an accepted stream is in clear, and so are the first bytes of an unsealed
         // one.
-        let first = isAccepted ? bytes : outlet.output.seal(bytes)
-        context.writeAndFlush(wrapOutboundOut(ByteBuffer(bytes: first)), promise: nil)
+        socket = SocketOutput(context.channel)
+        write(isAccepted ? bytes : outlet.output.seal(bytes))
         owner?.becameWritable(link)
     }
 

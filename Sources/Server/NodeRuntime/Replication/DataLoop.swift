@@ -59,7 +59,10 @@ final class DataLoop<Partitions: PartitionAccess & Sendable> {
     }
 
     private func entrustSockets() {
-        outputs.witness?.hold(connections.values.compactMap(\.lentSocket))
+        guard outputs.witness?.hold(connections.values.compactMap(\.lentSocket)) == false else {
+            return
+        }
+        log.warning("the witness cannot hold all links to replicas: a crash may lose last writes")
     }
 
     @discardableResult

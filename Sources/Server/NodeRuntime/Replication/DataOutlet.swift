@@ -1,4 +1,4 @@
-import Glibc
+import HostSystem
 import NIOCore
 import ShardReplication
 
@@ -21,10 +21,9 @@ final class DataOutlet: LinkOutlet, @unchecked Sendable {
     func send(_ bytes: [UInt8]) -> Bool {
         guard let socket else { preconditionFailure("the link is not lent") }
         let sealed = output.seal(bytes)
-        // The event loop learns of an error by itself.
-        let count = Glibc.send(socket, sealed, sealed.count, Int32(MSG_DONTWAIT | MSG_NOSIGNAL))
+        let count = sealed.withUnsafeBytes { sendWithoutBlocking($0, on: socket) }
         if count == sealed.count { return true }
-        unsent = Array(sealed[max(count, 0)...])
+        unsent = Array(sealed[count...])
         return false
     }
 }

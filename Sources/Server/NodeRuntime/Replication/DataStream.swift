@@ -8,7 +8,6 @@
 
 import BusSecurity
 import EmberCluster
-import Glibc
 import NIOCore
 import WireCodec
 
@@ -70,12 +69,3 @@ extension Bus {
             frames: identity.greeting + (switching ?? []))
     }
 }
-
-/// Another descriptor of the socket, which stays open when NIO closes its own.
-func duplicate(_ socket: NIOBSDSocket.Handle) throws -> NIOBSDSocket.Handle {
-    let copy = fcntl(socket, F_DUPFD_CLOEXEC, 0)
-    guard copy >= 0 else { throw IOError(errnoCode: errno, reason: "dup") }
-    return copy
-}
-
-func closeSocket(_ socket: NIOBSDSocket.Handle) { _ = close(socket) }

@@ -52,7 +52,7 @@ extension RESPConnection {
 
     /// Sends the written replies, if the kernel has their writes and this node has held the lease
     /// since it composed them. The clock is read again for that, because the process may have been
-    /// stopped in between. No reply leaves by another way.
+    /// stopped in between. Only ``lendSocket(after:)`` is another way out.
     ///
     /// - Returns: False if the connection was closed.
     @inline(__always) @discardableResult
@@ -99,13 +99,33 @@ extension RESPConnection {
             "\(state.pointee.heldReplies) held replies of \(state.pointee.heldReplyBytes) bytes")
     }
 
+    /// Lets another thread send the only held reply, after the checks of ``release(_:)`` that need
+    /// this one.
+    ///
+    /// - Parameter offset: Of the last effect that the reply depends on.
+    /// - Returns: A descriptor for the caller to close; nil if this thread has to send the reply.
+    func lendSocket(after offset: UInt64) -> NIOBSDSocket.Handle? {
+        guard state.pointee.phase == .serving, state.pointee.announcement == .done,
+            state.pointee.heldReplyBytes <= server.settings.outputPauseBytes,
+            !state.pointee.isOutputFull, !state.pointee.isBehind
+        else { return nil }
+        server.serving.effects.send(through: offset)
+        return server.persistence?.commit() == false ? nil : socket.lend()
+    }
+
     /// The effects that the replies depend on are safe.
-    func writeHeld(_ output: ByteBuffer, isOfWrite: Bool) {
+    ///
+    /// - Parameter sentCount: Bytes that another thread has sent.
+    func writeHeld(_ output: ByteBuffer, from sentCount: Int = 0, isOfWrite: Bool) {
         countHeldReply(-1, bytes: -output.readableBytes)
         guard let context = state.pointee.context else { return }
-        noteDependencies(through: server.serving.effects.writtenOffset)
-        if isOfWrite { state.pointee.unsent.acknowledgesWrite = true }
-        socket.write(output)
+        if sentCount < output.readableBytes {
+            var rest = output
+            rest.moveReaderIndex(forwardBy: sentCount)
+            noteDependencies(through: server.serving.effects.writtenOffset)
+            if isOfWrite { state.pointee.unsent.acknowledgesWrite = true }
+            socket.write(rest)
+        }
         thread.flushLater(self, on: context.eventLoop)
     }
 

@@ -59,6 +59,7 @@ final class RESPConnection: ChannelInboundHandler {
 
     func handlerRemoved(context: ChannelHandlerContext) {
         state.pointee.context = nil
+        if state.pointee.heldReplies > 0 { thread.held.endLoan() }
         state.pointee.wait?.cancel()
         releaseWaiter()
         // The waiter refers to this connection.

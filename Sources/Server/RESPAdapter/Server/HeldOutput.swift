@@ -1,10 +1,14 @@
 import DataPath
 import EmberCluster
+import HostSystem
 import NIOCore
 import Synchronization
 
 /// The replies of one I/O thread that wait until their effects are safe. `HeldReplies` decides
 /// which may leave; this type hands them to their connections.
+///
+/// A reply that waits alone is lent to the thread that will make its effects safe. That thread
+/// sends it, which saves waking this one. Several replies share the cost of a wake-up.
 ///
 /// Owner: the event loop (hence unchecked). Only ``wake()`` runs on other threads. The state of the
 /// thread is used only while a reply is held, whose connection keeps it alive.
@@ -16,6 +20,13 @@ final class HeldOutput: @unchecked Sendable {
         let isOfWrite: Bool
     }
 
+    private enum Loan {
+        /// The descriptor is a duplicate, because NIO may close its own at any time.
+        case unsent(ByteBuffer, ReplyCondition, socket: NIOBSDSocket.Handle)
+        /// The kernel has taken so many bytes of the reply.
+        case sent(count: Int)
+    }
+
     /// How often the replies are checked when nothing is released, to notice a lost lease.
     private static let checkInterval = TimeAmount.milliseconds(100)
 
@@ -24,6 +35,8 @@ final class HeldOutput: @unchecked Sendable {
     private let executor: EventLoopExecutor
     private let state: UnsafeMutablePointer<IOThread.State>
     private var replies = HeldReplies<Output>()
+    /// Of the first reply. Until that is removed, its connection writes nothing.
+    private let loan = Mutex<Loan?>(nil)
     private var isCheckDue = false
     /// Whether the next release of effects has to wake the loop.
     private let awaitsRelease = Atomic<Bool>(false)
@@ -55,14 +68,16 @@ final class HeldOutput: @unchecked Sendable {
     /// may. Everything else stays, and the next release calls again.
     func writeReleased() {
         guard !replies.isEmpty else { return }
-        var safeOffset: UInt64
+        var marks: ReleaseMarks
         repeat {
-            safeOffset = effects.safeOffset
+            endLoan()
+            marks = effects.marks
             state.pointee.refresh(server, at: 0)
-            takeReleased(through: safeOffset)
-            guard !replies.isEmpty else { return }
+            takeReleased(by: marks)
+            guard !replies.isEmpty else { return awaitsRelease.store(false, ordering: .relaxed) }
+            lendOnlyReply()
             awaitsRelease.store(true, ordering: .sequentiallyConsistent)
-        } while effects.safeOffset != safeOffset
+        } while effects.safeOffset != marks.safe
         guard !isCheckDue else { return }
         isCheckDue = true
         eventLoop.assumeIsolated().scheduleTask(in: Self.checkInterval) {
@@ -71,13 +86,9 @@ final class HeldOutput: @unchecked Sendable {
         }
     }
 
-    private func takeReleased(through safeOffset: UInt64) {
+    private func takeReleased(by marks: ReleaseMarks) {
         while true {
-            let step = replies.next(
-                safeOffset: safeOffset, abandonedAfter: effects.abandonedAfter,
-                handedOverOffset: effects.handedOverOffset,
-                stalledReadOffset: effects.stalledReadOffset, state.pointee.gate)
-            switch step {
+            switch replies.next(marks, state.pointee.gate) {
             case .write(let output):
                 output.connection.writeHeld(output.bytes, isOfWrite: output.isOfWrite)
             case .close(let output): output.connection.closeWithoutReply(output.bytes)
@@ -86,9 +97,50 @@ final class HeldOutput: @unchecked Sendable {
         }
     }
 
+    private func lendOnlyReply() {
+        guard let (output, condition) = replies.only,
+            let socket = output.connection.lendSocket(after: condition.offset)
+        else { return }
+        loan.withLock { $0 = .unsent(output.bytes, condition, socket: socket) }
+    }
+
+    /// Also for a connection that closes, whose socket the loan would keep open.
+    func endLoan() {
+        switch loan.withLock({ $0.take() }) {
+        case .unsent(_, _, let socket)?: closeSocket(socket)
+        case .sent(let count)?:
+            let output = replies.removeFirst()
+            output.connection.writeHeld(output.bytes, from: count, isOfWrite: output.isOfWrite)
+        case nil: break
+        }
+    }
+
+    // MARK: Other threads
+
     /// Called on any thread, after effects were released.
     func wake() {
-        guard awaitsRelease.exchange(false, ordering: .sequentiallyConsistent) else { return }
+        guard awaitsRelease.load(ordering: .sequentiallyConsistent), !serveLoan(),
+            awaitsRelease.exchange(false, ordering: .sequentiallyConsistent)
+        else { return }
         executor.execute { self.writeReleased() }
+    }
+
+    /// Sends the lent reply if it may leave.
+    ///
+    /// - Returns: Whether the loop may sleep on. It removes a sent reply with its next turn.
+    private func serveLoan() -> Bool {
+        loan.withLock { loan in
+            guard case .unsent(let bytes, let condition, let socket)? = loan else { return false }
+            let marks = effects.marks
+            switch condition.verdict(marks, ServingGate(server.serving, at: NodeClock.now())) {
+            case .awaitEffects: return true
+            case .awaitLease, .close: return false
+            case .write:
+                let count = bytes.withUnsafeReadableBytes { sendWithoutBlocking($0, on: socket) }
+                closeSocket(socket)
+                loan = .sent(count: count)
+                return count == bytes.readableBytes
+            }
+        }
     }
 }

@@ -54,7 +54,7 @@ final class LeaseChecker: Checker {
         let isHeld = node.clock.now(at: world.time) < process.published.leaseDeadline
         let lease = isHeld ? "with a lease" : "without a lease"
         // The next primary has the effects of a handover's last replies.
-        let mayLeave = isHeld || process.published.effects.handedOverOffset > 0
+        let mayLeave = isHeld || process.published.effects.marks.handedOver > 0
         if !mayLeave || shard?.configEpoch != revision || state.seal != nil {
             world.fail("D6", "n\(node.index) lets a reply of \(revision) go, \(lease)")
         }

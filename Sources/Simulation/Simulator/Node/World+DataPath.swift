@@ -397,14 +397,10 @@ extension World {
             return checkHeld(node, process, at: process.busyUntil + 1_000)
         }
         let effects = process.published.effects
-        let safeOffset = effects.safeOffset
+        let marks = effects.marks
         refresh(node, process)
         draining: while true {
-            let step = process.held.next(
-                safeOffset: safeOffset, abandonedAfter: effects.abandonedAfter,
-                handedOverOffset: effects.handedOverOffset,
-                stalledReadOffset: effects.stalledReadOffset, process.gate)
-            switch step {
+            switch process.held.next(marks, process.gate) {
             case .write(let held)
             where mayLeave(under: process.gate.replyLease, behind: held.written, node, process):
                 effects.noteWaiting(-1)

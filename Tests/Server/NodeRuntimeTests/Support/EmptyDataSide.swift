@@ -1,5 +1,6 @@
 import ClusterEngine
 import EmberCluster
+import HostSystem
 import NodeDriver
 import Synchronization
 import WireCodec
