@@ -4,9 +4,14 @@ import ShardReplication
 /// A segment of the log, with the number of bytes that count.
 struct KeyLogPart {
     let firstNumber: UInt64
+    /// Stored, because each write needs it.
+    let name: String
     var byteCount: Int
 
-    var name: String { KeySegment.name(firstNumber) }
+    init(firstNumber: UInt64, byteCount: Int) {
+        (self.firstNumber, self.byteCount) = (firstNumber, byteCount)
+        name = KeySegment.name(firstNumber)
+    }
 }
 
 /// The place of a record.
