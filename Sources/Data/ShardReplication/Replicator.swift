@@ -188,6 +188,9 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     /// Until when a paused replica waits for more effects of a primary that named no target.
     package var drainEnd: Instant? { pause?.target == 0 && primary != nil ? pause?.drainEnd : nil }
 
+    /// Bytes of the primary have arrived and are not read yet, so ``drainEnd`` has to move.
+    package func noteUnreadInput() { pause?.hasProgress = true }
+
     /// Whether the primary hands over, and this replica's disk would refuse the clients' writes.
     /// Only a graceful failover has a target. In any other one the keys count more than the room.
     package var declinesHandover: Bool {

@@ -47,6 +47,14 @@ extension DataDriver {
         }
     }
 
+    /// After a stall or a slow script, the end of a drain can overtake effects that came in time.
+    func prolongDrain(at now: Instant) {
+        guard let end = replicator.drainEnd, end <= now, let id = replicator.primary?.id,
+            postponed.byteCount > 0 || ports.hasInput(DataLink(.replication, id))
+        else { return }
+        replicator.noteUnreadInput()
+    }
+
     /// Takes the next bytes of a link. They may be cut anywhere.
     package func receive(_ bytes: [UInt8], on link: DataLink, at now: Instant) {
         takeInput(at: now) {

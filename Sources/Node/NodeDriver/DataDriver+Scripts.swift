@@ -37,6 +37,7 @@ extension DataDriver {
             timers.set(.keys, to: now.advanced(by: Self.keyPollInterval))
             if !isStopped { armTimer() }
         } else {
+            prolongDrain(at: now)
             takePostponed(at: now)
             body()
             ports.endKeyWork()

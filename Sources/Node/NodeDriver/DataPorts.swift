@@ -41,6 +41,8 @@ package protocol DataPorts: AnyObject {
     func lend(_ link: DataLink) -> (any LinkOutlet)?
     /// Sends the bytes that the outlet has kept. Call it when no feed uses the outlet any more.
     func takeBack(_ link: DataLink)
+    /// Whether bytes of the peer wait in the kernel.
+    func hasInput(_ link: DataLink) -> Bool
     /// While a link is not read, its bytes wait in both kernels, and then at the peer.
     func setReading(_ isReading: Bool, on link: DataLink)
     /// Sends these last bytes if the connection takes them at once, and closes it.

@@ -40,6 +40,7 @@ private final class DrivenNode: DataPorts {
     private(set) var driver: DataDriver<UnguardedPartitions, UnguardedBacklog>!
     var link: DataLink?
     var takesBytes = true
+    var hasUnreadBytes = false
     var hasSlowScript = false
     var output: [UInt8] = []
     private(set) var deadlines: [Instant] = []
@@ -68,6 +69,7 @@ private final class DrivenNode: DataPorts {
     func send(_ bytes: [UInt8], on link: DataLink) { output += bytes }
     func lend(_ link: DataLink) -> (any LinkOutlet)? { takesBytes ? Outlet(of: self) : nil }
     func takeBack(_ link: DataLink) {}
+    func hasInput(_ link: DataLink) -> Bool { hasUnreadBytes }
     func setReading(_ isReading: Bool, on link: DataLink) {}
     func close(_ link: DataLink, farewell: [UInt8]) { self.link = nil }
     var disk: (any KeyDiskPort)?
@@ -154,12 +156,45 @@ private final class DrivenNode: DataPorts {
         #expect(replica.driver.store.offset == primary.driver.store.offset)
     }
 
+    private func pause(_ replica: DrivenNode, at time: Instant) {
+        let request = QuiesceRequest(shard: ShardWorld.shard, primarySince: 1)
+        let pause = PauseRequest(request, as: DataPauseID(rawValue: 1), resumeCount: 0)
+        replica.driver.handle(.pause(pause), at: time)
+    }
+
+    @Test(arguments: [false, true])
+    func `a paused replica that has stalled reads what has arrived`(isAskedAgain: Bool) {
+        let (primary, replica) = linked()
+        acknowledgeWrite(at: primary)
+        pause(replica, at: now)
+        replica.hasUnreadBytes = true
+        let later = now.advanced(by: .milliseconds(60))
+        if isAskedAgain { pause(replica, at: later) } else { replica.driver.timerFired(at: later) }
+        #expect(replica.pauseCount == 0)
+        replica.hasUnreadBytes = false
+        exchange(primary, replica, at: later)
+        #expect(replica.driver.store.offset == primary.driver.store.offset)
+    }
+
+    @Test func `a paused replica takes the effects that a slow script has kept waiting`() {
+        let (primary, replica) = linked()
+        pause(replica, at: now)
+        replica.hasSlowScript = true
+        // A heartbeat comes first, and is no progress.
+        primary.driver.timerFired(at: now.advanced(by: .milliseconds(250)))
+        #expect(!primary.output.isEmpty)
+        exchange(primary, replica)
+        acknowledgeWrite(at: primary)
+        exchange(primary, replica)
+        replica.hasSlowScript = false
+        replica.driver.timerFired(at: now.advanced(by: .milliseconds(300)))
+        #expect(replica.driver.store.offset == primary.driver.store.offset)
+    }
+
     @Test func `a paused replica takes the effects of a dead primary while they arrive`() throws {
         let (primary, replica) = linked()
         let link = try #require(replica.link)
-        let request = QuiesceRequest(shard: ShardWorld.shard, primarySince: 1)
-        let pause = PauseRequest(request, as: DataPauseID(rawValue: 1), resumeCount: 0)
-        replica.driver.handle(.pause(pause), at: now)
+        pause(replica, at: now)
         for step in 1...5 {
             let time = now.advanced(by: .milliseconds(40 * step))
             replica.driver.timerFired(at: time)

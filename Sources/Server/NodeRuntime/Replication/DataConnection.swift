@@ -111,6 +111,12 @@ final class DataConnection<Link: Sendable>: ChannelInboundHandler {
         }
     }
 
+    /// Whether bytes of the peer, or their end, wait in the kernel.
+    var hasInput: Bool {
+        guard let channel = context?.channel, channel.isActive else { return false }
+        return RawSocket(channel).map { RawSocket.haveInput([$0])[0] } ?? false
+    }
+
     // MARK: Sending
 
     /// Whether the connection is open and takes more.

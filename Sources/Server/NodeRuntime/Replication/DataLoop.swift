@@ -131,6 +131,8 @@ extension DataLoop: DataPorts {
 
     func takeBack(_ link: DataLink) { connections[link]?.takeBack() }
 
+    func hasInput(_ link: DataLink) -> Bool { connections[link]?.hasInput ?? false }
+
     func setReading(_ isReading: Bool, on link: DataLink) {
         connections[link]?.isReading = isReading
     }

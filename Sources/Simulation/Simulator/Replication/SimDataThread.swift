@@ -76,6 +76,12 @@ final class SimDataThread: DataPorts {
     /// A virtual connection takes each write as a whole.
     func takeBack(_ link: DataLink) {}
 
+    func hasInput(_ link: DataLink) -> Bool {
+        guard let (link, side) = end(of: link) else { return false }
+        let way = link.way(to: side)
+        return way.blockedSince == nil && way.inFlight.contains { $0.arrival <= world.time }
+    }
+
     func setReading(_ isReading: Bool, on link: DataLink) {
         if let (link, side) = end(of: link) { world.setReading(isReading, link, at: side) }
     }
