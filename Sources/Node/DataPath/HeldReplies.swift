@@ -84,7 +84,7 @@ package struct HeldReplies<Reply> {
         return entries[first...].compactMap { $0?.reply }
     }
 
-    /// For a reply that another thread has sent. There must be one.
+    /// Removes the first reply, whatever it waits for. There must be one.
     package mutating func removeFirst() -> Reply {
         guard let entry = entries[first].take() else {
             preconditionFailure("reply \(first) of \(entries.count) was removed before")

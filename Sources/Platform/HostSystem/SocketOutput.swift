@@ -66,7 +66,7 @@ package final class SocketOutput {
 
     package func noteQueued() { isQueueing = true }
 
-    /// For another thread that sends the next bytes. Nothing may be written here meanwhile.
+    /// For another thread that sends the next bytes. Only one of the two may write at a time.
     ///
     /// - Returns: A descriptor for the caller to close; nil while earlier bytes wait, after
     ///   ``share()``, or without a free descriptor.

@@ -71,7 +71,6 @@ package final class Witness: Sendable {
     /// drop its unsent output. A socket is not closed before a later call has left it out.
     ///
     /// - Returns: Whether all of them are held.
-    @discardableResult
     package func hold(_ sockets: [CInt]) -> Bool {
         // Also after a dismissal, to let go of them.
         process.withLock { _ in ember_witness_hold(offset.witness, sockets, sockets.count) }

@@ -83,6 +83,43 @@ import Testing
         }
     }
 
+    /// Returns when another thread has sent the client a reply.
+    private func sendLentReply(
+        _ node: TestNode, _ client: RESPClient, _ effects: EffectProgress
+    ) async throws {
+        try await client.send("INCR k\r\n")
+        try await wait(node) { $0 == 4 }
+        // The turn that has answered INFO has to end.
+        try await Task.sleep(for: .milliseconds(10))
+        effects.release(through: 1)
+        try await client.expectReply(is: ":1\r\n")
+    }
+
+    @Test func `a reply that has left without its thread holds up no later one`() async throws {
+        try await withReplicas { node, client, effects in
+            try await sendLentReply(node, client, effects)
+            node.control.published.publishLease(until: .zero)
+            try await client.expect("PING", is: "+PONG\r\n")
+        }
+    }
+
+    @Test func `a client whose reply has left without its thread can kill a script`() async throws {
+        try await withReplicas(configure: {
+            ($0.scripts.busyMilliseconds, $0.scripts.limitMilliseconds) = (2, 120_000)
+        }) { node, client, effects in
+            let other = try await node.client()
+            try await sendLentReply(node, client, effects)
+            try await other.send(words: ["EVAL", "while true do end", "0"])
+            let scripts = node.control.published.serving.scripts
+            for _ in 0..<10_000
+            where scripts.slow.busy(at: node.control.now(), scripts.settings) == nil {
+                try await Task.sleep(for: .milliseconds(1))
+            }
+            try await client.expect("SCRIPT", "KILL", is: "+OK\r\n")
+            #expect(try await other.reply().hasPrefix("-ERR"))
+        }
+    }
+
     @Test func `replies that wait alone stay whole while the socket fills`() async throws {
         try await withReplicas { node, client, effects in
             effects.release(through: 1)

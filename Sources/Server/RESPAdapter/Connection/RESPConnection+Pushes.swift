@@ -38,6 +38,7 @@ extension RESPConnection {
     /// Writes and flushes the pushes. Call it only between two batches.
     func flushPushes() {
         guard let context = state.pointee.context else { return }
+        if state.pointee.heldReplies > 0 { thread.held.removeSentReply() }
         // The client may have read everything since the last push.
         if state.pointee.unreadPushes.softSince != nil { limitUnreadPushes(context) }
         writePushes(context)

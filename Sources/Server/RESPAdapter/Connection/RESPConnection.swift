@@ -131,6 +131,8 @@ final class RESPConnection: ChannelInboundHandler {
             return context.fireUserInboundEventTriggered(event)
         }
         state.pointee.closesWhenServed = true
+        // The last reply closes the connection, so this thread has to send it.
+        if state.pointee.heldReplies > 0 { thread.held.endLoan() }
         if state.pointee.phase == .serving, !isInputClosed || !state.pointee.isBehind {
             state.pointee.phase = .closing
             finishBatch(context)
@@ -204,6 +206,7 @@ final class RESPConnection: ChannelInboundHandler {
             thread.state.pointee.reply.isEmpty,
             "\(thread.state.pointee.reply.count) bytes of another connection are left")
         state.pointee.isIdle = false
+        if state.pointee.heldReplies > 0 { thread.held.removeSentReply() }
         thread.state.pointee.refresh(server, at: 0)
         thread.state.pointee.gate.isClientTLS = state.pointee.isTLS
         state.pointee.isBusy = true

@@ -104,6 +104,7 @@ final class BusyResponder {
     }
 
     private func serveConnections(of thread: IOThread, during script: SlowScript) {
+        thread.held.removeSentReply()
         let idle = thread.pushes.connections.values.compactMap { connection in
             connection.mayServeWhileBusy
                 ? RawSocket(connection.info.channel).map { (connection, $0) } : nil

@@ -7,8 +7,9 @@ import Synchronization
 /// The replies of one I/O thread that wait until their effects are safe. `HeldReplies` decides
 /// which may leave; this type hands them to their connections.
 ///
-/// A reply that waits alone is lent to the thread that will make its effects safe. That thread
-/// sends it, which saves waking this one. Several replies share the cost of a wake-up.
+/// A reply that waits alone is lent to the thread that will make its effects safe: the data
+/// thread, or that of the key log. That thread sends it, which saves waking this one. Several
+/// replies share the cost of a wake-up.
 ///
 /// Owner: the event loop (hence unchecked). Only ``wake()`` runs on other threads. The state of the
 /// thread is used only while a reply is held, whose connection keeps it alive.
@@ -104,7 +105,13 @@ final class HeldOutput: @unchecked Sendable {
         loan.withLock { $0 = .unsent(output.bytes, condition, socket: socket) }
     }
 
-    /// Also for a connection that closes, whose socket the loan would keep open.
+    /// Removes the lent reply if it has left. The loop is not woken for that, so a connection calls
+    /// this before it asks whether it still has held replies.
+    func removeSentReply() {
+        if loan.withLock({ if case .sent? = $0 { true } else { false } }) { endLoan() }
+    }
+
+    /// Takes the lent reply back, or removes it if it has left. A loan keeps its socket open.
     func endLoan() {
         switch loan.withLock({ $0.take() }) {
         case .unsent(_, _, let socket)?: closeSocket(socket)
