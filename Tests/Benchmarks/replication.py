@@ -2,12 +2,14 @@
 
 import contextlib
 import os
+import re
 import shutil
 import statistics
 import time
 
 from bench import (
-    main, name_of, peers, pipelines, report, request_rate, run, send, valkey_server, wait_until)
+    ask, load, main, name_of, peers, pipelines, report, request_rate, run, send, valkey_server,
+    wait_until)
 from kills import measure_kills
 from pairs import Pair, write
 from visitors import Visitor
@@ -83,9 +85,12 @@ class Comparisons:
                     else acknowledged_rate_in_python(pairs[name], clients, self.scale)))
                 self.compare(what, rates, True, *bars)
 
+    def many_keys(self):
+        return list(pipelines(
+            [b"SET", b"key:%012d" % n, VALUE] for n in range(COPIED_KEYS // self.scale)))
+
     def measure_copy(self):
-        count = COPIED_KEYS // self.scale
-        requests = list(pipelines([b"SET", b"key:%012d" % n, VALUE] for n in range(count)))
+        requests = self.many_keys()
         results = self.in_turn("copy", lambda name: self.copy(name, requests))
         p99, longest, seconds = (
             {name: [each[column] for each in rounds] for name, rounds in results.items()}
@@ -96,19 +101,61 @@ class Comparisons:
         self.compare("copy: seconds", seconds, False, None, 1)
 
     def copy(self, name, requests):
-        """The p99 and the longest wait of a client in milliseconds, and the seconds of the copy."""
         with self.pair(name) as pair:
             send(pair.primary, requests)
-            visitor = Visitor(pair.primary, VISITED_SLOTS, pause=PAUSE)
-            visitor.start()
-            wait_until(lambda: len(visitor.waits) > VISITED_SLOTS, "the writes before the copy")
-            first, start = len(visitor.waits), time.monotonic()
-            pair.follow()
-            seconds = time.monotonic() - start
-            visitor.stop()
+            result = waits_during(pair.follow, pair.primary)
             pair.await_stream()
-        waits = sorted(visitor.waits[first:])
-        return waits[len(waits) * 99 // 100], waits[-1], seconds
+        return result
+
+    def measure_background(self):
+        requests, results = self.many_keys(), {}
+        for turn in range(self.rounds):
+            report(f"background: round {turn + 1} of {self.rounds}")
+            with self.pair(NODE) as pair:
+                send(pair.primary, requests)
+                for what, result in background_work(pair.primary, COPIED_KEYS // self.scale):
+                    results.setdefault(what, []).append(result)
+        for what, rounds in results.items():
+            p99, longest, seconds = map(statistics.median, zip(*rounds))
+            self.table.limit(f"{what}: p99 of a client", [p99], " ms", None)
+            self.table.limit("  longest wait", [longest], " ms", None)
+            self.table.limit("  it takes", [seconds], " s", None)
+
+
+def waits_during(work, port):
+    """The p99 and the longest wait of a paced client in milliseconds, and the seconds of `work`."""
+    visitor = Visitor(port, VISITED_SLOTS, pause=PAUSE)
+    visitor.start()
+    wait_until(lambda: len(visitor.waits) > VISITED_SLOTS, "the first writes")
+    first, start = len(visitor.waits), time.monotonic()
+    work()
+    seconds = time.monotonic() - start
+    visitor.stop()
+    waits = sorted(visitor.waits[first:])
+    return waits[len(waits) * 99 // 100], waits[-1], seconds
+
+
+def background_work(port, count):
+    """Gives the node each kind of work in turn, and yields its name and `waits_during`."""
+    def shows(field):
+        return re.search(rf"^{field}:[1-9]".encode(), ask(port, "INFO persistence memory"), re.M)
+
+    def carry_out(command, field):
+        ask(port, command)
+        wait_until(lambda: shows(field), f"the start of {command}")
+        wait_until(lambda: not shows(field), f"the end of {command}", 300)
+
+    shard = run("redis-cli", "-p", port, "CLUSTER", "MYSHARDID").strip()
+    url = f"http://127.0.0.1:{port + 1_000}/v1/shards/{shard}/rdb"
+    ask(port, "CONFIG SET activedefrag no")
+    wait_until(lambda: not shows("aof_rewrite_in_progress"), "the node's own rewrite", 300)
+    yield "rewrite", waits_during(
+        lambda: carry_out("BGREWRITEAOF", "aof_rewrite_in_progress"), port)
+    yield "save", waits_during(lambda: carry_out("BGSAVE", "rdb_bgsave_in_progress"), port)
+    yield "backup", waits_during(lambda: run("curl", "-sSf", "-o", os.devnull, url), port)
+    load(port, ([b"DEL", b"key:%012d" % n] for n in range(0, count, 2)))
+    yield "defragmentation", waits_during(
+        lambda: carry_out("CONFIG SET activedefrag yes", "active_defrag_running"), port)
 
 
 def valkey_benchmark():
@@ -134,7 +181,7 @@ def acknowledged_rate_in_python(pair, clients, scale):
 
 def measure(arguments, table, directory):
     named = set(arguments.parts) - {"small"}
-    parts = named or {"kills", "stopped", "async", "sync", "copy"}
+    parts = named or {"kills", "stopped", "async", "sync", "copy", "background"}
     if parts == {"namespaces"}:
         parts = {"kills", "stopped"}
     if "small" in arguments.parts:
@@ -143,7 +190,7 @@ def measure(arguments, table, directory):
         for part in ("kills", "stopped"):
             if part in parts:
                 measure_kills(arguments, directory, table, part == "stopped", has_hosts)
-    for part in ("async", "sync", "copy"):
+    for part in ("async", "sync", "copy", "background"):
         if part in parts:
             getattr(Comparisons(arguments, table, directory), f"measure_{part}")()
 

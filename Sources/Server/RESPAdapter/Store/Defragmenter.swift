@@ -72,11 +72,13 @@ final class Defragmenter: Sendable {
         var usage = initial
         var checkedAt = NodeClock.now()
         var movedByteCount = 0
+        var processor = ProcessorYield()
         while mayMove, !cursors.allSatisfy(\.isAtEnd) {
             // Processor time, so that a wait for a script does not lengthen the pause.
             let start = NodeClock.threadNanoseconds()
             for index in cursors.indices where !cursors[index].isAtEnd {
                 movedByteCount += step(in: index, from: &cursors[index])
+                processor.giveWay()
             }
             let work = Duration.nanoseconds(NodeClock.threadNanoseconds() - start)
             Self.sleep(for: policy.pause(after: work, usage))
