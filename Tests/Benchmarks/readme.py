@@ -20,6 +20,8 @@ KILLS = 20
 # Of the commands in which a round is one failure.
 FAILURES = {"failovers killed": 20, "failovers cut": 20, "failovers lease": 20,
             "endurance sync": 200}
+# A round of the other two takes minutes, and does not depend on the load of the machine.
+ROUNDS = {**FAILURES, "datatypes memory": 1, "cache": 1}
 # These run once. All others run once for each peer, which they take for redis-server.
 RUN_ONCE = ("replication", *FAILURES)
 HAS_SMALL = ("replication", "datatypes", "cache")
@@ -104,7 +106,7 @@ class Runs:
         arguments = argparse.Namespace(
             program=self.arguments.program, kills=KILLS,
             parts=parts + ["small"] * (is_small and name in HAS_SMALL),
-            rounds=1 if is_small else FAILURES.get(command, self.arguments.rounds))
+            rounds=1 if is_small else ROUNDS.get(command, self.arguments.rounds))
         report(f"readme: {command}, {peer or 'once'}")
         table = Table()
         with (environment(REDIS=self.peers.get(peer, redis_server()), PEERS=""),
