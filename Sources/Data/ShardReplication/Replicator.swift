@@ -86,7 +86,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         /// Without a target, what is on its way is taken until then.
         var drainEnd: Instant
         /// Effects that go on arriving move ``drainEnd`` up to here.
-        let drainEndMax: Instant
+        var drainEndMax: Instant
         /// Whether effects have arrived since ``drainEnd`` was set.
         var hasProgress = false
         let end: Instant
@@ -188,8 +188,13 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     /// Until when a paused replica waits for more effects of a primary that named no target.
     package var drainEnd: Instant? { pause?.target == 0 && primary != nil ? pause?.drainEnd : nil }
 
-    /// Bytes of the primary have arrived and are not read yet, so ``drainEnd`` has to move.
-    package func noteUnreadInput() { pause?.hasProgress = true }
+    /// ``drainEnd`` has passed with bytes of the primary unread. The time since does not count.
+    package func noteUnreadInput(at now: Instant) {
+        guard var moved = pause else { return }
+        moved.drainEndMax = moved.drainEndMax.advanced(by: moved.drainEnd.duration(to: now))
+        (moved.drainEnd, moved.hasProgress) = (now, true)
+        pause = moved
+    }
 
     /// Whether the primary hands over, and this replica's disk would refuse the clients' writes.
     /// Only a graceful failover has a target. In any other one the keys count more than the room.

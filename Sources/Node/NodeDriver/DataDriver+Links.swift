@@ -52,7 +52,7 @@ extension DataDriver {
         guard let end = replicator.drainEnd, end <= now, let id = replicator.primary?.id,
             postponed.byteCount > 0 || ports.hasInput(DataLink(.replication, id))
         else { return }
-        replicator.noteUnreadInput()
+        replicator.noteUnreadInput(at: now)
     }
 
     /// Takes the next bytes of a link. They may be cut anywhere.

@@ -162,13 +162,14 @@ private final class DrivenNode: DataPorts {
         replica.driver.handle(.pause(pause), at: time)
     }
 
-    @Test(arguments: [false, true])
-    func `a paused replica that has stalled reads what has arrived`(isAskedAgain: Bool) {
+    @Test(arguments: [false, true], [60, 900])
+    func `a paused replica that has stalled reads what has arrived`(isAskedAgain: Bool, stall: Int)
+    {
         let (primary, replica) = linked()
         acknowledgeWrite(at: primary)
         pause(replica, at: now)
         replica.hasUnreadBytes = true
-        let later = now.advanced(by: .milliseconds(60))
+        let later = now.advanced(by: .milliseconds(stall))
         if isAskedAgain { pause(replica, at: later) } else { replica.driver.timerFired(at: later) }
         #expect(replica.pauseCount == 0)
         replica.hasUnreadBytes = false
