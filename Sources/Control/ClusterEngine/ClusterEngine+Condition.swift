@@ -49,6 +49,10 @@ extension ClusterEngine {
     /// - Parameter deadline: Until when the data path may serve.
     mutating func watchLease(until deadline: Instant, at now: Instant) {
         guard let duration = holder.stoppedServing(with: deadline, at: now) else { return }
+        // The worst delays end in a failover, and no grant measures them.
+        if let sent = holder.unansweredSince {
+            delays.waitedForGrant(since: sent, at: now, lease: leaseLength)
+        }
         outbox.log(.leaseEnded(after: duration, why: reasonOfLeaseEnd(at: now)))
     }
 

@@ -130,6 +130,21 @@ import WireCodec
         #expect(roundTrip >= .milliseconds(800))
     }
 
+    @Test func `grants that never come are reported, too`() throws {
+        let cluster = try replicated(longAt: [])
+        lead(0, in: cluster)
+        for _ in 0..<LeaseRisk.delayCountMin {
+            #expect(cluster.view(1)?.condition.leaseRisk == nil)
+            cluster.filter = { message, _ in
+                if case .reply(_, .leased) = message { false } else { true }
+            }
+            #expect(cluster.run(for: .seconds(2)) { !cluster.holdsLease(1) })
+            cluster.filter = { _, _ in true }
+            cluster.run(for: .seconds(2))
+        }
+        #expect(cluster.view(1)?.condition.leaseRisk?.roundTrip != nil)
+    }
+
     @Test func `a difference is reported until the level rises, with the longest length`() throws {
         let cluster = try replicated(longAt: [1], isOld: true)
         lead(0, in: cluster)

@@ -142,7 +142,7 @@ import Testing
         let lease = Duration.milliseconds(450)
         var watch = DelayWatch()
         for start in [0, 90, 180, 270] {
-            watch.renewed(askedAt: at(start), at: at(600), lease: lease)
+            watch.waitedForGrant(since: at(start), at: at(600), lease: lease)
         }
         #expect(watch.risk(to: lease) == nil)
     }

@@ -85,7 +85,7 @@ extension ClusterEngine {
         let wasHeld = holder.deadline(for: key) > now
         // A first grant may have waited for the log, or for the end of another lease.
         if holder.deadline(for: key) != .zero, let sent = holder.sendTime(of: id) {
-            delays.renewed(askedAt: sent, at: now, lease: length)
+            delays.waitedForGrant(since: sent, at: now, lease: length)
         }
         guard holder.granted(id, for: key, lasting: length, at: now) else { return }
         if !wasHeld, holder.deadline(for: key) > now {

@@ -77,8 +77,8 @@ struct DelayWatch: Sendable {
         stalls.note(from: due, to: now, lease: lease)
     }
 
-    /// A renewal of the lease was granted.
-    mutating func renewed(askedAt start: Instant, at now: Instant, lease: Duration) {
+    /// A renewal was granted, or the lease has ended without it.
+    mutating func waitedForGrant(since start: Instant, at now: Instant, lease: Duration) {
         roundTrips.note(from: start, to: now, lease: lease)
     }
 
