@@ -59,7 +59,7 @@ package enum LinkMessage {
     /// The last message.
     case refusal(String)
 
-    enum Kind: UInt8 {
+    package enum Kind: UInt8 {
         case request = 1
         case acknowledgement = 2
         case digest = 3

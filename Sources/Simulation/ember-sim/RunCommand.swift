@@ -1,6 +1,7 @@
 // The commands that work on one seed.
 
 import ArgumentParser
+@_spi(Mutants) import EmberCluster
 import Simulator
 
 /// The options that name one run.
@@ -28,8 +29,15 @@ struct RunCommand: ParsableCommand {
 
     @OptionGroup var options: RunOptions
     @Flag(help: "Prints everything that happens.") var trace = false
+    #if EMBER_MUTANTS
+        @Option(help: "The name of a bug to plant.") var plant: String?
+    #endif
 
     func run() throws {
+        #if EMBER_MUTANTS
+            Mutant.planted = plant.flatMap { Mutant(rawValue: $0) }
+            if let plant, Mutant.planted == nil { throw UsageError("there is no bug \(plant)") }
+        #endif
         let (scenario, seed) = (options.scenario, options.seed)
         var sink: (@Sendable (String) -> Void)?
         if trace { sink = { print($0) } }

@@ -14,6 +14,8 @@ final class FeedChecker: Checker {
         let link: SimDataLink
         /// Of the connection, when the replica had caught up.
         let fullCount: Int
+        /// The offset at which the effects on the connection begin.
+        let start: UInt64
         /// The last write that was acknowledged since then.
         var acknowledged: StreamPlace?
 
@@ -36,8 +38,9 @@ final class FeedChecker: Checker {
                 let wire = world.connection(at: .init(process: node.processID, link: name))?.link,
                 link.isComplete, wire.way(to: .opener).byteCount < world.plan.connectionRoom
             else { continue }
-            known.append(
-                Follower(id: link.id, link: wire, fullCount: wire.way(to: .opener).fullCount))
+            let way = wire.way(to: .opener)
+            let start = link.sent - way.effectByteCount
+            known.append(Follower(id: link.id, link: wire, fullCount: way.fullCount, start: start))
         }
         followers[node.index] = known
     }
@@ -45,10 +48,10 @@ final class FeedChecker: Checker {
     func acknowledged(_ place: StreamPlace, by node: SimNode, in world: World) {
         guard let replicator = node.process?.replicator else { return }
         for (index, follower) in (followers[node.index] ?? []).enumerated() where follower.keepsUp {
-            guard let link = replicator.replicas.first(where: { $0.id == follower.id }),
+            guard replicator.replicas.contains(where: { $0.id == follower.id }),
                 place.history == replicator.store.histories?.current
             else { continue }
-            let sent = replicator.store.log.fedOffset(of: link.id) ?? link.sent
+            let sent = follower.start + follower.way.effectByteCount
             if sent < place.offset {
                 world.fail(
                     "D30",
@@ -61,11 +64,12 @@ final class FeedChecker: Checker {
 
     func ended(_ node: SimNode, in world: World) {
         heirs[node.index] = nil
-        // The replica's wait begins later than this, and its clock may run a little fast.
-        let timeout = ReplicationSettings().drainLimit.wholeNanoseconds * 9 / 10
+        // The manual: "The network stops the last packets of the dead process for 50 ms". The
+        // replica's clock may run a little fast.
+        let timeout: Int64 = 45_000_000
         for follower in followers.removeValue(forKey: node.index) ?? [] {
             let (end, way) = (follower.link[.opener], follower.way)
-            guard !follower.link.isSilent, !way.isUnread, !way.isHeld, way.blockedSince == nil,
+            guard !follower.link.isSilent, !way.isUnread, way.blockedSince == nil,
                 way.lastArrival < world.time + timeout,
                 world.process(end.process)?.replicator.isPaused == false
             else { continue }
@@ -76,9 +80,12 @@ final class FeedChecker: Checker {
     func unlinked(_ node: SimNode, in world: World) {
         guard let (follower, since) = heirs.removeValue(forKey: node.index),
             let place = follower.acknowledged, follower.way.disturbedAt < since,
-            let replicator = node.process?.replicator, replicator.isPaused,
-            replicator.ended.last?.end == .roleChanged, replicator.store.offset < place.offset
+            let replicator = node.process?.replicator, replicator.store.offset < place.offset
         else { return }
+        switch replicator.ended.last?.end {
+        case .roleChanged? where replicator.isPaused, .disconnected?: break
+        default: return
+        }
         world.fail(
             "D30",
             "n\(node.index) stops at \(replicator.store.offset), and its dead primary has sent and "

@@ -1,5 +1,6 @@
 import DataPath
 import NodeDriver
+import ShardReplication
 
 /// A connection from a replica to its primary, between the primaries of two shards, or for Pub/Sub.
 final class SimDataLink {
@@ -42,8 +43,22 @@ final class SimDataLink {
         var blockedSince: Int64?
         /// How often a write has left the connection full.
         var fullCount = 0
-        /// When bytes were last dropped or kept from the reader.
+        /// When the network has last dropped or blocked bytes.
         var disturbedAt: Int64 = -1
+        /// The bytes of the stream that a primary has sent.
+        private(set) var effectByteCount: UInt64 = 0
+
+        /// - Parameter bytes: Whole messages of the replication protocol.
+        mutating func countEffects(in bytes: [UInt8]) {
+            var start = 0
+            while start < bytes.count {
+                let count = bytes[start..<start + 4].reversed().reduce(0) { $0 << 8 | Int($1) }
+                if bytes[start + 4] == LinkMessage.Kind.effects.rawValue {
+                    effectByteCount += UInt64(count)
+                }
+                start += LinkMessage.headByteCount + count
+            }
+        }
     }
 
     /// As `DataConnection` sets it.

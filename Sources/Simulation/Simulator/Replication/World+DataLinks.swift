@@ -75,6 +75,7 @@ extension World {
     func transmit(_ bytes: [UInt8], on link: SimDataLink, to side: SimDataLink.Side) {
         // A connection that was reset carries nothing more.
         guard !link.way(to: side).isEnded else { return }
+        if link.carriesStream { link.update(to: side) { $0.countEffects(in: bytes) } }
         // Segments end anywhere.
         let cut = dataRandom.chance(200) ? 1 + dataRandom.below(bytes.count) : bytes.count
         for part in [bytes[..<cut], bytes[cut...]] where !part.isEmpty {
@@ -148,7 +149,7 @@ extension World {
 
     func setReading(_ isReading: Bool, _ link: SimDataLink, at side: SimDataLink.Side) {
         guard link.way(to: side).isHeld == isReading else { return }
-        link.update(to: side) { ($0.isHeld, $0.disturbedAt) = (!isReading, time) }
+        link.update(to: side) { $0.isHeld = !isReading }
         if isReading { wake(link, to: side) }
     }
 
