@@ -4,8 +4,8 @@ import ClusterEngine
 /// What the replies of one connection depend on, while they are written and not sent.
 ///
 /// ``release(after:isCommitted:clock:refreshedGate:)`` is the last check of every reply, also of
-/// one that has waited in ``HeldReplies`` (DESIGN D13). A reply that another thread sends is checked by
-/// its ``ReplyCondition`` alone.
+/// one that has waited in ``HeldReplies`` (DESIGN D13). A reply that another thread sends is
+/// checked by its ``ReplyCondition`` alone.
 package struct UnsentReplies {
     /// The lease under which the first of them was composed; nil if they depend on no key.
     package var lease: ReplyLease?

@@ -58,8 +58,7 @@ struct Node {
             keyFiles: try directory.keyFiles(of: keyspace, following: runtime.published, log: log),
             persistence: try recoverKeys(for: replication, of: runtime),
             imports: directory.imports(tls: tls, log: log),
-            exports: KeyExports(YieldingSource(keyspace)),
-            store: keyspace)
+            exports: KeyExports(YieldingSource(keyspace)), store: keyspace)
         service.audit.observe { [log] in log.audit($0) }
         let resp = try await ports.wait {
             try await RESPServer.start(
