@@ -47,6 +47,24 @@ extension RealProcesses {
             }
         }
 
+        @Test func `a failover stops the script of a replica`() async throws {
+            let options = ["--busy-reply-threshold-ms", "0", "--script-time-limit-ms", "600000"]
+            try await withShard(replicaCount: 1, options: options) { nodes in
+                let replica = nodes[1].client
+                #expect(try await nodes[0].client.redis("SET", "k", "v") == "OK")
+                async let reply = replica.redis("EVAL_RO", "while 1 do pcall(type) end", "0")
+                try await eventually(
+                    "the script is slow",
+                    holds: { try await !metrics(replica).contains("ember_keyspace_keys") })
+                try await nodes[0].kill()
+                #expect(try await reply.contains("TRYAGAIN"))
+                try await waitForPrimary(among: [nodes[1]])
+                #expect(try await replica.redis("GET", "k") == "v")
+                let slow = "for i = 1, 1e8 do end return 1"
+                #expect(try await replica.redis("EVAL_RO", slow, "0") == "1")
+            }
+        }
+
         private func metrics(_ client: NodeClient) async throws -> String {
             try await client.get("/metrics").text
         }

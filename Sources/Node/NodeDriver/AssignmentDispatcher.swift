@@ -95,6 +95,7 @@ package struct AssignmentDispatcher: Sendable {
         let slots = state.slots.slots(of: request.shard)
         let task = DataTask.pause(
             PauseRequest(request, as: id, resumeCount: resumeCount, slots: slots))
+        ports.published.serving.scripts.slow.noteCandidacy(member?.replication.isPrimary == false)
         if Mutant.pauseBeforeThreads.isPlanted { return ports.send(task) }
         ports.send(afterThreadsPolled: task)
     }
@@ -102,6 +103,7 @@ package struct AssignmentDispatcher: Sendable {
     /// Ends a pause. The lease is extended only after the data thread has resumed.
     package mutating func resume(through ports: some AssignmentPorts) {
         resumeCount += 1
+        ports.published.serving.scripts.slow.noteCandidacy(false)
         ports.send(.resume)
         awaitData(through: ports)
     }

@@ -63,6 +63,9 @@ final class ScriptWatch: ScriptSupervisor {
                 "ERR the script was stopped at script-time-limit (\(limit) ms), and is undone"
             )
         }
+        if !hasWritten, registry.slow.delaysFailover(after: elapsed) {
+            return .fail("TRYAGAIN the script was stopped, because this replica may take over")
+        }
         let script = slow ?? register(request.frame, isFunction: request.isFunction, since: start)
         if now >= nextProbe {
             nextProbe = now.advanced(by: Self.probeInterval)

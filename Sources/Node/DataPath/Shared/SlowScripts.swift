@@ -65,6 +65,7 @@ package final class SlowScripts: Sendable {
     private static let stallTime = Duration.milliseconds(100)
 
     private let state = Mutex(State())
+    private let isCandidate = Atomic(false)
 
     /// The script that became slow first.
     package var oldest: SlowScript? { state.withLock { $0.scripts.first } }
@@ -133,6 +134,17 @@ package final class SlowScripts: Sendable {
             state.reservedUntil = now.advanced(by: Self.stallTime * 3)
             return true
         }
+    }
+
+    // MARK: Failovers
+
+    /// Says whether this node is a replica that the leader waits for, to choose a primary.
+    package func noteCandidacy(_ isAsked: Bool) { isCandidate.store(isAsked, ordering: .relaxed) }
+
+    /// Whether a script of this age must end. The leader does not wait long for a replica, and may
+    /// choose one that lacks acknowledged writes.
+    func delaysFailover(after elapsed: Duration) -> Bool {
+        elapsed >= Self.stallTime && isCandidate.load(ordering: .relaxed)
     }
 
     // MARK: The watchdog
