@@ -2,7 +2,7 @@ import EmberCluster
 import Testing
 
 struct PlacementTests {
-    private func place(hosts: [String], zones: [String], replicas: Int) -> [[Int]] {
+    private func arrange(hosts: [String], zones: [String], replicas: Int) -> [[Int]] {
         let nodes = hosts.enumerated().map {
             JoinTarget(host: $1, respPort: UInt16(7_000 + $0), busPort: 1)
         }
@@ -11,14 +11,14 @@ struct PlacementTests {
 
     @Test func `where nothing else decides, the first nodes are the primaries`() {
         let (hosts, zones) = (Array(repeating: "h", count: 6), Array(repeating: "", count: 6))
-        #expect(place(hosts: hosts, zones: zones, replicas: 1) == [[0, 3], [1, 4], [2, 5]])
+        #expect(arrange(hosts: hosts, zones: zones, replicas: 1) == [[0, 3], [1, 4], [2, 5]])
         let mixed = ["a", "b", "a", "c", "b", "a"]
-        #expect(place(hosts: hosts, zones: mixed, replicas: 0) == (0..<6).map { [$0] })
+        #expect(arrange(hosts: hosts, zones: mixed, replicas: 0) == (0..<6).map { [$0] })
     }
 
     @Test func `hosts stand in for zones, and each gets a primary`() {
         let hosts = ["a", "a", "b", "b", "c", "c"]
-        let shards = place(hosts: hosts, zones: hosts.map { _ in "" }, replicas: 1)
+        let shards = arrange(hosts: hosts, zones: hosts.map { _ in "" }, replicas: 1)
         #expect(shards.map { $0.map { hosts[$0] } } == [["a", "b"], ["b", "c"], ["c", "a"]])
     }
 
@@ -30,7 +30,7 @@ struct PlacementTests {
             let zones = (0..<count * (replicas + 1)).map { _ in
                 "z\(Int.random(in: 0...3, using: &generator))"
             }
-            let shards = place(hosts: zones.map { _ in "h" }, zones: zones, replicas: replicas)
+            let shards = arrange(hosts: zones.map { _ in "h" }, zones: zones, replicas: replicas)
             #expect(shards.joined().sorted() == Array(zones.indices))
             for zone in Set(zones) {
                 let least = (zones.count { $0 == zone } + count - 1) / count

@@ -180,7 +180,7 @@ import Testing
         #expect(record(1, journal).primarySince > since)
     }
 
-    @Test func `a stranger, or a set without the successor, gets no shard`() {
+    @Test func `a non-member, or a set without the successor, gets no shard`() {
         var journal = replicated()
         journal.expectRefusal(.unknownNode(node(2)), of: failover(to: process(2), in: journal))
         let wrong = ClusterError.invalidArgument(

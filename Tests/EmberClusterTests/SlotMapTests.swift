@@ -9,7 +9,7 @@ import Testing
     func `a slot map does what an array of owners does`(seed: UInt64) {
         var draw = Draw(seed: seed)
         var map = SlotMap()
-        /// Per slot the place of its owner in `shards`.
+        /// Per slot the index of its owner in `shards`.
         var model = [Int?](repeating: nil, count: HashSlot.count)
         for step in 0..<15 {
             let slots = draw.int(0...9) == 0 ? .all : draw.slots()

@@ -50,11 +50,11 @@ struct Flaw: Error, CustomStringConvertible {
 
     /// Bytes were read, and other ones are written for the same value.
     init(_ name: String, _ bytes: [UInt8], writtenAs again: [UInt8]) {
-        let place = zip(bytes, again).prefix { $0 == $1 }.count
+        let offset = zip(bytes, again).prefix { $0 == $1 }.count
         self.init(
             """
-            \(name): from byte \(place) on \(bytes[place...].prefix(32)) is read, and written as \
-            \(again[place...].prefix(32))
+            \(name): from byte \(offset) on \(bytes[offset...].prefix(32)) is read, and written as \
+            \(again[offset...].prefix(32))
             """)
     }
 }

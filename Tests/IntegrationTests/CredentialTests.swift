@@ -22,7 +22,8 @@ extension RealProcesses {
             try await node.client.get("/v1/whoami", token.map(bearer) ?? [:]).status
         }
 
-        /// Starts the node, and checks that no stranger is served before it knows its users.
+        /// Starts the node, and checks that no anonymous client is served before it knows its
+        /// users.
         private func start(_ node: TestNode) async throws {
             try node.launch()
             try await eventually("node \(node.client.port) knows its users") { () -> Bool? in
@@ -51,9 +52,9 @@ extension RealProcesses {
                 let secret = ["--cluster-secret-file", folder + "/secret", "--log-level", "debug"]
                 let base = try Ports.base(for: 3)
                 // The third node has no token file. It is closed by what the log says.
-                let nodes = (0..<3).map { place in
-                    let token = place < 2 ? ["--bootstrap-token-file", folder + "/token"] : []
-                    return TestNode(port: base + place, in: folder, options: secret + token)
+                let nodes = (0..<3).map { index in
+                    let token = index < 2 ? ["--bootstrap-token-file", folder + "/token"] : []
+                    return TestNode(port: base + index, in: folder, options: secret + token)
                 }
                 defer { nodes.forEach { $0.destroy() } }
                 for node in nodes[..<2] { try await start(node) }
@@ -124,7 +125,8 @@ extension RealProcesses {
         }
 
         /// B42 of the field reports.
-        @Test func `a thousand strangers on the HTTP port cost little, and others are served`()
+        @Test
+        func `a thousand anonymous clients on the HTTP port cost little, and others are served`()
             async throws
         {
             try await withFolder { folder in

@@ -47,8 +47,8 @@ extension RealProcesses.Import {
             for client in clients { try await wait(for: "following", id, client) }
             try await cutOver(id, clients[0])
             try await expectSameKeys(in: [new], and: clients)
-            let places = nodes.flatMap { [$0.data, $0.log] }
-            #expect(try await run(["grep", "-rl", password] + places).text.isEmpty)
+            let paths = nodes.flatMap { [$0.data, $0.log] }
+            #expect(try await run(["grep", "-rl", password] + paths).text.isEmpty)
         }
     }
 

@@ -44,9 +44,9 @@ extension RealProcesses {
             try await withNodes(2) { nodes in
                 try await withFolder { folder in
                     let port = try Ports.base(for: 1)
-                    let guest = TestNode(port: port, in: folder, options: ["--bind", "::1"])
-                    defer { guest.destroy() }
-                    try guest.launch()
+                    let ipv6Node = TestNode(port: port, in: folder, options: ["--bind", "::1"])
+                    defer { ipv6Node.destroy() }
+                    try ipv6Node.launch()
                     let (entry, other) = (nodes[0].client, nodes[1].client)
                     for (host, port) in [("127.0.0.1", other.port), ("::1", port)] {
                         try await eventually(

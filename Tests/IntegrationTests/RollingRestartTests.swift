@@ -20,7 +20,7 @@ extension RealProcesses {
                 let writers = (0..<3).map { ClusterWriter(number: $0, through: ports) }
                 // A primary that leads the log, the replica that takes over from it and hands back,
                 // and the primary of another shard.
-                for place in [0, 3, 1] { try await restart(nodes[place]) }
+                for index in [0, 3, 1] { try await restart(nodes[index]) }
                 await writers.stopAndCheck(through: ports)
             }
         }

@@ -56,7 +56,7 @@ extension RealProcesses {
         }
 
         /// B42
-        @Test func `a thousand hostile strangers take little memory`() async throws {
+        @Test func `a thousand hostile clients take little memory`() async throws {
             try await withClosedNodes(1) { nodes in
                 let path =
                     try Environment.repository
@@ -66,7 +66,7 @@ extension RealProcesses {
                     within: .seconds(120))
                 let megabytes = try #require(Int(script.line), "\(script)")
                 #expect(megabytes <= 50)
-                print("strangers: \(megabytes) MB")
+                print("anonymous clients: \(megabytes) MB")
             }
         }
 

@@ -5,13 +5,13 @@ enum MutantRules {
     private static let definition = "Sources/EmberCluster/Support/Mutant.swift"
 
     /// Where the condition may be named: its definition, and the command that builds with it.
-    private static let places = [
+    private static let folders = [
         definition, "Sources/Simulation/ember-sim/", "Tests/Mutants/",
         "Tests/TidyTests/MutantRule",
     ]
 
     static func condition(_ file: SourceFile) -> [Finding] {
-        guard !places.contains(where: file.path.hasPrefix) else { return [] }
+        guard !folders.contains(where: file.path.hasPrefix) else { return [] }
         return Search.all(Array(condition.utf8), in: file.bytes).map {
             file.finding(
                 at: $0, "\(condition) would plant bugs in what is built here",
@@ -36,13 +36,13 @@ enum MutantRules {
     /// A bug that is listed, but stands nowhere in the code, could never be caught.
     static func unplanted(in files: [SourceFile]) -> [Finding] {
         guard let list = files.first(where: { $0.path == definition }) else {
-            return [Finding(path: definition, line: 0, reason: "missing", remedy: "mend this rule")]
+            return [Finding(path: definition, line: 0, reason: "missing", remedy: "fix this rule")]
         }
         let sources = files.filter { $0.path.hasPrefix("Sources/") && $0.path != definition }
         return String(decoding: list.code, as: UTF8.self).matches(of: #/case (\w+) = /#).compactMap
         {
-            let place = Array(".\($0.1).isPlanted".utf8)
-            guard !sources.contains(where: { !Search.all(place, in: $0.code).isEmpty }) else {
+            let use = Array(".\($0.1).isPlanted".utf8)
+            guard !sources.contains(where: { !Search.all(use, in: $0.code).isEmpty }) else {
                 return nil
             }
             return Finding(

@@ -99,7 +99,7 @@ import Testing
         expectNone(SizeRules.ratchet(long, listed: SizeRules.listedFunctions))
     }
 
-    @Test func `everything has its place`() {
+    @Test func `everything is in its folder`() {
         expectNone(repository.blobs.flatMap { LayoutRules.topLevel($0.path) })
     }
 

@@ -25,7 +25,7 @@ groups:
         annotations:
           runbook_url: deploy/docs/runbooks.md#noclusterscraped
           summary: "Prometheus has no metrics of any node"
-          action: "Start the nodes, or mend the scrape configuration and its discovery."
+          action: "Start the nodes, or fix the scrape configuration and its discovery."
       - alert: NodeNotScraped
         expr: up == 0 and on (job) ember_build_info
         for: 5m

@@ -20,7 +20,7 @@ extension ClusterEngine {
             let revision = min(removal, successor?.raftID ?? removal)
             return outbox.send(.removed(revision), to: peer.address)
         }
-        // A founder polls itself too, to find its place in the list.
+        // A founder polls itself too, to find its position in the list.
         if message.isOfForming { return dispatchForeign(message, from: peer, at: now) }
         // The sender of `findClone` may run on a copied disk, so its address is not recorded.
         if isSilent || peer.node == local.id || message.seeksClone {
@@ -37,7 +37,7 @@ extension ClusterEngine {
             guard to == local.raftID, !readmission.isPending, isReadable(body, from: peer)
             else { return }
             if isForcedSoleVoter, body.isOfLeader { return secondLeaderFound(peer, at: now) }
-            if body.asksForVote, dissent.deniesVote(to: peer.node, at: now) { return }
+            if body.asksForVote, voteVeto.deniesVote(to: peer.node, at: now) { return }
             if case .append(let request) = body.body {
                 recovery.noteCommitted(through: request.commit)
             }
@@ -127,7 +127,7 @@ extension ClusterEngine {
         case .reply(_, .joined(let acceptance)): joinAccepted(acceptance, from: peer, at: now)
         case .reply(_, .withdrawn(let nonce)): joinWithdrawn(with: nonce, from: peer, at: now)
         case .reply(let id, .refused(let error)):
-            refusedAbroad(error, id: id, from: peer, at: now)
+            refusedByOtherCluster(error, id: id, from: peer, at: now)
         case .hello, .raft, .gossipSync, .request, .reply, .removed, .streamPing, .streamPong: break
         }
     }

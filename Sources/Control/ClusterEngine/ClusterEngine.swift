@@ -41,7 +41,7 @@ package struct ClusterEngine: Sendable {
     var raft: RaftCore<ClusterCommand>
     var recovery = LogRecovery()
     var follower = LogFollower()
-    var dissent = Dissent()
+    var voteVeto = VoteVeto()
     var guide = LeaderGuide()
     var snapshots = SnapshotShelf()
 

@@ -63,7 +63,7 @@ extension LogError {
 }
 
 extension LogError: CustomStringConvertible {
-    /// The fault, its place, and the operator's remedy.
+    /// The fault, its location, and the operator's remedy.
     package var description: String {
         switch self {
         case .diskFull(let error): "\(error); free some space"

@@ -303,7 +303,7 @@ extension GossipCore {
         return nil
     }
 
-    /// Follows the members to their new positions; those who are new join at random places.
+    /// Follows the members to their new positions; those who are new join at random positions.
     mutating func moveProbeOrder(_ moves: [Int?]) {
         var isKept = [Bool](repeating: false, count: members.records.count)
         var walked = 0
@@ -327,15 +327,15 @@ extension GossipCore {
     }
 
     private mutating func insertIntoProbeOrder(_ position: Int) {
-        let place = Int.random(in: 0...probeOrder.count, using: &generator)
-        probeOrder.insert(Int32(position), at: place)
-        if place < probePosition { probePosition += 1 }
+        let turn = Int.random(in: 0...probeOrder.count, using: &generator)
+        probeOrder.insert(Int32(position), at: turn)
+        if turn < probePosition { probePosition += 1 }
     }
 
     private mutating func moveToFront(_ position: Int) {
-        guard let place = probeOrder.firstIndex(of: Int32(position)) else { return }
-        probeOrder.remove(at: place)
-        if place < probePosition { probePosition -= 1 }
+        guard let turn = probeOrder.firstIndex(of: Int32(position)) else { return }
+        probeOrder.remove(at: turn)
+        if turn < probePosition { probePosition -= 1 }
         probeOrder.insert(Int32(position), at: probePosition)
     }
 }

@@ -81,8 +81,8 @@ extension GossipCore {
         for position in members.positions where members[position].boot != 0 {
             let id = members.id(at: position)
             guard isWanted(id) else { continue }
-            let isPlaceKnown = members.heardAddress(at: position) != nil
-            guard isPlaceKnown || members[position].health != .alive else { continue }
+            let isAddressKnown = members.heardAddress(at: position) != nil
+            guard isAddressKnown || members[position].health != .alive else { continue }
             records.append(
                 GossipSync.Record(
                     id: id, address: members.address(at: position),

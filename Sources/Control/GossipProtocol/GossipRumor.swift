@@ -44,7 +44,7 @@ public struct GossipRumor: Hashable, Sendable {
         }
     }
 
-    /// Its place in the order of all statements about the subject.
+    /// Its position in the order of all statements about the subject.
     public var standing: MemberStanding {
         MemberStanding(boot: boot, incarnation: incarnation, health: health)
     }

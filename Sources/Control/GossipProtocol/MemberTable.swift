@@ -3,7 +3,7 @@ import EmberCluster
 /// The present beliefs about all listed members but this node, by position in the directory.
 ///
 /// Invariants: one record for each listed member; counts and digest are those of the records;
-/// nothing is kept aside of who is not listed. The place of this node itself, if it is listed,
+/// nothing is kept aside of who is not listed. The position of this node itself, if it is listed,
 /// holds a record that nobody reads.
 struct MemberTable: Sendable {
     let selfID: NodeID

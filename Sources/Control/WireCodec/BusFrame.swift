@@ -13,8 +13,8 @@ package import EmberCluster
 //       32      4  CRC32C of bytes 0..<32 and the payload
 //       36      n  payload
 //
-// Every field but the checksum is checked when the header is complete, so a stranger's length never
-// makes us wait for, or allocate, more than the limit of its kind.
+// Every field but the checksum is checked when the header is complete, so an outsider's length
+// never makes us wait for, or allocate, more than the limit of its kind.
 
 /// The content of a frame. Numbers stay as they are for ever; ranges are reserved so that the
 /// messages of one dialogue stand together.
@@ -135,8 +135,8 @@ package struct BusFrame: Hashable, Sendable {
 
 /// Cuts a connection's bytes into frames.
 ///
-/// An error is final: the stream has no place to start afresh, and the connection must be closed.
-/// Holds at most one frame and what arrived behind it.
+/// An error is final: the stream has no position to start afresh, and the connection must be
+/// closed. Holds at most one frame and what arrived behind it.
 package struct BusFrameDecoder: Sendable {
     private var buffer: [UInt8] = []
     /// Consumed bytes at the front of `buffer`, cut off now and then rather than frame by frame.

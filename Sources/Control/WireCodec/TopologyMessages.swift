@@ -48,7 +48,7 @@ package struct TopologyRequest: Hashable, Sendable {
     }
 }
 
-/// A place in the bytes of a whole state.
+/// A position in the bytes of a whole state.
 package struct StatePosition: Hashable, Sendable {
     /// With offset 0, the lowest index that is of use; zero for any. Otherwise the index of the
     /// state that is being sent.

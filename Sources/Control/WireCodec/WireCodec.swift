@@ -18,7 +18,7 @@
 /// A value with one binary form.
 ///
 /// `init(from:)` reads exactly what `encode(into:)` wrote, and throws on everything else: it meets
-/// bytes that a stranger sent.
+/// bytes that an outsider sent.
 package protocol WireCodable {
     func encode(into writer: inout WireWriter)
     init(from reader: inout WireReader) throws(WireError)

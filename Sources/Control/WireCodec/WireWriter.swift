@@ -52,7 +52,7 @@ package struct WireWriter: Sendable {
         bytes.append(contentsOf: value.utf8)
     }
 
-    /// Fills in a number whose place was written before its value was known.
+    /// Fills in a number whose position was written before its value was known.
     package mutating func overwrite(_ value: UInt32, at offset: Int) {
         precondition(offset + 4 <= bytes.count, "offset \(offset) of \(bytes.count) bytes")
         withUnsafeBytes(of: value.littleEndian) { source in

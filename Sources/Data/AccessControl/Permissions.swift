@@ -60,7 +60,7 @@ package final class Permissions: Sendable {
     package let isUnrestricted: Bool
     /// Whether some selector has read access to every key.
     package let readsAllKeys: Bool
-    /// By the place of the command.
+    /// By the index of the command.
     private let rows: [Row]
     private let keySpecs: [KeySpec]
     private let scopes: [Scope]
@@ -122,8 +122,8 @@ package final class Permissions: Sendable {
             let start = grants.count
             grants += table.all.map { _ in selector.allowsAllCommands ? .allowed : .denied }
             for rule in selector.commands {
-                let (places, word) = commands(named: rule.subject, in: table)
-                for grant in places.map({ start + $0 }) {
+                let (indices, word) = commands(named: rule.subject, in: table)
+                for grant in indices.map({ start + $0 }) {
                     if let word {
                         guard rule.allows, grants[grant] != .allowed else { continue }
                         grants[grant] = .firstArguments
@@ -135,29 +135,29 @@ package final class Permissions: Sendable {
                 }
             }
             for spec in table.all where spec.flags.contains(.noAuth) {
-                grants[start + spec.id.place] = .allowed
+                grants[start + spec.id.index] = .allowed
             }
         }
         return (grants, firstArguments)
     }
 
-    /// The places of the commands that a rule covers, and the first argument that it names.
+    /// The indices of the commands that a rule covers, and the first argument that it names.
     private static func commands(
         named subject: Bytes, in table: CommandTable
-    ) -> (places: [Int], firstArgument: Bytes?) {
-        func places(_ isCovered: (CommandSpec) -> Bool) -> [Int] {
-            table.all.filter(isCovered).map(\.id.place)
+    ) -> (indices: [Int], firstArgument: Bytes?) {
+        func indices(_ isCovered: (CommandSpec) -> Bool) -> [Int] {
+            table.all.filter(isCovered).map(\.id.index)
         }
         if subject.first == UInt8(ascii: "@") {
             let name = Array(subject[1...]).text
             if let category = CommandCategories(name: name) {
-                return (places { $0.categories.contains(category) }, nil)
+                return (indices { $0.categories.contains(category) }, nil)
             }
-            return (places { CommandNames.category(name, contains: $0) }, nil)
+            return (indices { CommandNames.category(name, contains: $0) }, nil)
         }
         let name = Array(subject.prefix { $0 != UInt8(ascii: "|") })
         let family = name.withUnsafeBytes { name in
-            places { equalsIgnoringCase(name, $0.container ?? $0.name) }
+            indices { equalsIgnoringCase(name, $0.container ?? $0.name) }
         }
         guard name.count < subject.count else { return (family, nil) }
         let rest = Array(subject[(name.count + 1)...])
@@ -169,14 +169,14 @@ package final class Permissions: Sendable {
 
     /// Nil if the request is allowed. The table has checked the number of its arguments.
     package func denial(of id: CommandID, _ frame: CommandFrame) -> Denial? {
-        let place = id.place
+        let index = id.index
         var furthest = Denial.command
         for number in scopes.indices {
-            let grant = number &* rows.count &+ place
+            let grant = number &* rows.count &+ index
             guard grants[grant] == .allowed || allowsFirstArgument(of: frame, grant) else {
                 continue
             }
-            guard let denial = denial(of: frame, rows[place], in: scopes[number]) else {
+            guard let denial = denial(of: frame, rows[index], in: scopes[number]) else {
                 return nil
             }
             if denial.progress > furthest.progress { furthest = denial }

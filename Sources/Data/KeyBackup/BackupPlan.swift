@@ -2,8 +2,8 @@ package import EmberCluster
 
 /// Decides which node is asked for which slots, until each slot is in exactly one file.
 ///
-/// The topology only says where to ask, and may be out of date: the nodes decide what they vouch
-/// for. Each shard has one file, and so at most one fetch at a time.
+/// The topology only says where to ask, and may be out of date: the nodes decide what they confirm
+///. Each shard has one file, and so at most one fetch at a time.
 package struct BackupPlan {
     /// A shard, as the topology shows it.
     package struct Shard: Sendable {
@@ -70,7 +70,7 @@ package struct BackupPlan {
 
     package var isComplete: Bool { missing.isEmpty }
 
-    /// Returns the fetches to begin now. Call ``end(_:vouched:)`` for each.
+    /// Returns the fetches to begin now. Call ``end(_:confirmed:)`` for each.
     ///
     /// - Parameter limit: The number of fetches that may run at a time.
     package mutating func start(
@@ -91,11 +91,11 @@ package struct BackupPlan {
         return Array(running[before...])
     }
 
-    /// - Parameter vouched: The slots that the file of the fetch has now.
-    package mutating func end(_ fetch: Fetch, vouched: SlotSet) {
+    /// - Parameter confirmed: The slots that the file of the fetch has now.
+    package mutating func end(_ fetch: Fetch, confirmed: SlotSet) {
         running.removeAll { $0 == fetch }
-        missing = missing.subtracting(vouched)
-        if fetch.slots.intersection(vouched).isEmpty {
+        missing = missing.subtracting(confirmed)
+        if fetch.slots.intersection(confirmed).isEmpty {
             failures[fetch.sources[0].node, default: 0] += 1
         }
     }

@@ -6,7 +6,7 @@ package import Keyspace
 ///     reading ──▶ confirming ──▶ reading | whole | broken
 ///        └──────▶ broken                  a value was lost while it was sent
 ///
-/// The stream gets its end only if the node vouches for every slot.
+/// The stream gets its end only if the node confirms every slot.
 package struct RDBExport: Sendable {
     package enum Step: Hashable, Sendable {
         case send([UInt8])
@@ -72,7 +72,10 @@ package struct RDBExport: Sendable {
     /// - Parameter state: A linearizable read that began after ``Step/confirm``; nil if it failed.
     package mutating func confirm(with state: ClusterState?) {
         guard case .confirming(let isLast) = phase else { preconditionFailure("nothing waits") }
-        guard let state else { return phase = .ended(isWhole: false) }
+        guard let state else {
+            phase = .ended(isWhole: false)
+            return
+        }
         let read = reader?.slot.index ?? HashSlot.count
         let doubted = claim.doubted(in: state).slots.first { $0.index >= confirmedEnd }
         confirmedEnd = min(read, doubted?.index ?? read)
@@ -104,7 +107,10 @@ package struct RDBExport: Sendable {
     }
 
     private mutating func read(from source: any RDBSource) {
-        guard var reader else { return phase = .confirming(isLast: true) }
+        guard var reader else {
+            phase = .confirming(isLast: true)
+            return
+        }
         let (start, hasMark) = (bytes.count, !reader.isWithinRecord)
         if bytes.isEmpty { bytes.reserveCapacity(2 * pieceByteCount) }
         if hasMark { bytes += repeatElement(0, count: StreamMark.byteCount) }
@@ -117,17 +123,21 @@ package struct RDBExport: Sendable {
         case .lost:
             bytes.removeSubrange(start...)
             // A checkpoint cannot stand within a record.
-            return phase = hasMark ? .confirming(isLast: true) : .ended(isWhole: false)
+            phase = hasMark ? .confirming(isLast: true) : .ended(isWhole: false)
+            return
         }
         unconfirmedByteCount += bytes.count - start
-        guard reader.isAtEnd else { return self.reader = reader }
+        guard reader.isAtEnd else {
+            self.reader = reader
+            return
+        }
         beginNextSlot()
         if unconfirmedByteCount >= checkpointDistance * pieceByteCount {
             phase = .confirming(isLast: false)
         }
     }
 
-    private mutating func fill(_ place: Int, _ mark: StreamMark) {
-        bytes.replaceSubrange(place..<place + StreamMark.byteCount, with: mark.bytes)
+    private mutating func fill(_ position: Int, _ mark: StreamMark) {
+        bytes.replaceSubrange(position..<position + StreamMark.byteCount, with: mark.bytes)
     }
 }

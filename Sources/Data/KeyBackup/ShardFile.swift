@@ -11,10 +11,10 @@ package protocol BackupOutput {
 
 /// One RDB file of a backup, while it is collected from one stream after the other.
 ///
-/// Keys are written as they arrive, and taken back unless a node vouches for their slot. The file
+/// Keys are written as they arrive, and taken back unless a node confirms their slot. The file
 /// gets its end last, so no server loads an unfinished one.
 package struct ShardFile {
-    /// A place in the file, with everything that is needed to go on from there.
+    /// A position in the file, with everything that is needed to go on from there.
     package struct Position: Sendable {
         package fileprivate(set) var byteCount = 0
         package fileprivate(set) var keyCount = 0
@@ -25,7 +25,7 @@ package struct ShardFile {
     }
 
     private let output: any BackupOutput
-    /// The slots that a node has vouched for.
+    /// The slots that a node has confirmed.
     package private(set) var slots = SlotSet()
     package private(set) var end = Position()
     /// The end of the keys of ``slots``.
@@ -49,13 +49,13 @@ package struct ShardFile {
     }
 
     /// The keys before the position are all keys of these slots, and of the earlier ones.
-    mutating func commit(_ vouched: SlotSet, upTo position: Position) {
-        precondition(slots.intersection(vouched).isEmpty, "slots \(vouched) come twice")
-        slots = slots.union(vouched)
+    mutating func commit(_ confirmed: SlotSet, upTo position: Position) {
+        precondition(slots.intersection(confirmed).isEmpty, "slots \(confirmed) come twice")
+        slots = slots.union(confirmed)
         committed = position
     }
 
-    /// Takes back the keys that no node has vouched for. Call this after each stream.
+    /// Takes back the keys that no node has confirmed. Call this after each stream.
     package mutating func rollBack() throws {
         guard end.byteCount > committed.byteCount else { return }
         try output.truncate(to: committed.byteCount)

@@ -19,7 +19,7 @@ enum StreamMark: Hashable {
     case keys(slot: Int, keyCount: Int, byteCount: Int)
     /// The node sends the value in pieces, and does not know its size beforehand.
     case largeKey(slot: Int)
-    /// The node vouches for all slots of the request that are lower than `end`.
+    /// The node confirms all slots of the request that are lower than `end`.
     case checkpoint(end: Int, checksum: UInt64)
 
     /// The bytes with which a stream begins.

@@ -15,7 +15,7 @@ struct StreamReader {
         /// A run of keys begins.
         case keys(slot: Int, keyCount: Int)
         case records(UnsafeRawBufferPointer)
-        /// The node vouches for the slots below this one.
+        /// The node confirms the slots below this one.
         case checkpoint(end: Int)
     }
 
@@ -35,7 +35,7 @@ struct StreamReader {
     /// - Parameter slots: The slots that were asked for.
     init(of slots: SlotSet) { self.slots = slots }
 
-    /// Whether the node has vouched for all slots. Only the end of the file follows.
+    /// Whether the node has confirmed all slots. Only the end of the file follows.
     var isWhole: Bool { confirmedEnd == HashSlot.count }
 
     /// - Throws: ``DamagedStream``, and what `handle` throws.

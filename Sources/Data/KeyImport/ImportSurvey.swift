@@ -49,13 +49,19 @@ package struct ImportSurvey: Hashable, Sendable {
     package mutating func note(_ name: [UInt8], ofType type: String?, usage: Reply) {
         // The key has expired since the scan.
         if type == "none" { return }
-        guard let type else { return isIncomplete = true }
+        guard let type else {
+            isIncomplete = true
+            return
+        }
         guard Self.storedTypes.contains(type) else {
             let kind: LeftOut.Kind =
                 type == "array" ? .type(.array) : .otherType(String(type.prefix(64)))
             return leftOut.note(LeftOut(kind, example: name))
         }
-        guard case .integer(let byteCount) = usage else { return isIncomplete = true }
+        guard case .integer(let byteCount) = usage else {
+            isIncomplete = true
+            return
+        }
         // A collection takes between half and all of its memory in Redis. A blocker must be sure.
         count(name, valueByteCount: Int(byteCount / 2))
     }

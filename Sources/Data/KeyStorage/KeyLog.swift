@@ -66,7 +66,7 @@ package struct KeyLog<Storage: Disk> {
     private var isCheckpointDirty: Bool
     /// Whether a checkpoint was ever on stable storage.
     private let hasCheckpoint: Bool
-    /// A lost checkpoint is not replaced before the log has the place that records the loss.
+    /// A lost checkpoint is not replaced before the log has the position that records the loss.
     private var withholdsCheckpoint: Bool
 
     init(_ disk: Storage, _ settings: KeyLogSettings, _ found: KeyLogScan, hasCheckpoint: Bool) {

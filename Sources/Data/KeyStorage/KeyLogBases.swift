@@ -14,7 +14,7 @@ struct KeyLogPart {
     }
 }
 
-/// The place of a record.
+/// The position of a record.
 struct KeyLogMark {
     let number: UInt64
     /// In its segment.
@@ -55,7 +55,7 @@ struct KeyLogBases {
         _ kind: StoreJournal.Kind, _ payload: UnsafeRawBufferPointer, at mark: KeyLogMark
     ) {
         switch kind {
-        case .effects, .place: break
+        case .effects, .position: break
         case .copy: if unfinished == nil { copiedByteCount += payload.count }
         case .base:
             (begun, copiedByteCount) = (mark, 0)
@@ -65,7 +65,7 @@ struct KeyLogBases {
             guard let first = unfinished?.last ?? begun else { return }
             whole = (first, mark)
             keyByteCount = unfinished == nil ? copiedByteCount : 0
-            if let number = (try? JournalPlace(payload))?.setAsideNumber {
+            if let number = (try? JournalPosition(payload))?.setAsideNumber {
                 setAside = (first.number, SetAsideID(.diverged, number))
             }
             (begun, unfinished, copiedByteCount) = (nil, nil, 0)

@@ -15,7 +15,7 @@ package enum KeyLogError: Error, Hashable, Sendable {
 }
 
 extension KeyLogError: CustomStringConvertible {
-    /// The fault, its place, and the operator's remedy.
+    /// The fault, its location, and the operator's remedy.
     package var description: String {
         switch self {
         case .disk: fault
@@ -28,7 +28,7 @@ extension KeyLogError: CustomStringConvertible {
         }
     }
 
-    /// The fault and its place.
+    /// The fault and its location.
     var fault: String {
         switch self {
         case .disk(let error): "\(error)"

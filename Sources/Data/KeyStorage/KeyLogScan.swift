@@ -128,9 +128,9 @@ struct KeyLogScan {
                 offset: segments.last?.byteCount ?? 0,
                 why: "it ends there, and flushed records from \(nextNumber) on are missing")
         }
-        let place = segments.last.flatMap { $0.firstNumber == number ? $0.byteCount : nil }
+        let faultOffset = segments.last.flatMap { $0.firstNumber == number ? $0.byteCount : nil }
         return .damaged(
-            file: KeySegment.name(number), offset: place ?? 0,
+            file: KeySegment.name(number), offset: faultOffset ?? 0,
             why: "record \(nextNumber) is not as it was written")
     }
 

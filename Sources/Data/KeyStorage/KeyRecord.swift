@@ -5,7 +5,7 @@
 //        4      4  kind, as in StoreJournal.swift
 //        8      8  length of the payload
 //       16      8  number of the record: one more than the record before it, also across segments
-//       24      8  records up to this number were flushed when this one was written. In a place,
+//       24      8  records up to this number were flushed when this one was written. In a position,
 //                  bit 63 says that the log has a checkpoint.
 //       32      n  payload
 //

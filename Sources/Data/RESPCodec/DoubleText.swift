@@ -80,7 +80,7 @@ private func writeFixed(_ value: Double, to text: UnsafeMutableRawBufferPointer)
     let scaled = bits * 100_000_000_000_000_000
     let (digits, rest, half) = (UInt64(scaled >> shift), scaled & mask, mask / 2 + 1)
     let roundsUp = rest > half || rest == half && digits % 2 == 1
-    return point + writeFraction(roundsUp ? digits + 1 : digits, places: 17, to: target + point)
+    return point + writeFraction(roundsUp ? digits + 1 : digits, decimals: 17, to: target + point)
 }
 
 private func writeDouble(_ value: Double, to text: UnsafeMutableRawBufferPointer) -> Int {
@@ -95,30 +95,30 @@ private func writeDouble(_ value: Double, to text: UnsafeMutableRawBufferPointer
     let point = start + writeDigits(whole, to: target + start)
     guard Double(whole) != magnitude else { return point }
 
-    var places = 17 - (point - start)
-    if whole == 0 { places = magnitude >= 0.1 ? 17 : magnitude >= 0.01 ? 18 : 19 }
+    var decimals = 17 - (point - start)
+    if whole == 0 { decimals = magnitude >= 0.1 ? 17 : magnitude >= 0.01 ? 18 : 19 }
     // 17 digits tell all doubles apart, so the fraction rounds neither to 0 nor to 1.
-    let fraction = roundedFraction(of: magnitude, places: places)
-    return point + writeFraction(fraction, places: places, to: target + point)
+    let fraction = roundedFraction(of: magnitude, decimals: decimals)
+    return point + writeFraction(fraction, decimals: decimals, to: target + point)
 }
 
 /// Writes the point and so many decimal places, without trailing zeros. Not all may be zeros.
 private func writeFraction(
-    _ digits: UInt64, places: Int, to target: UnsafeMutableRawPointer
+    _ digits: UInt64, decimals: Int, to target: UnsafeMutableRawPointer
 ) -> Int {
-    var (digits, places) = (digits, places)
-    while digits % 10 == 0 { (digits, places) = (digits / 10, places - 1) }
+    var (digits, decimals) = (digits, decimals)
+    while digits % 10 == 0 { (digits, decimals) = (digits / 10, decimals - 1) }
     target.storeBytes(of: UInt8(ascii: "."), as: UInt8.self)
-    let zeros = places - digitCount(digits)
+    let zeros = decimals - digitCount(digits)
     (target + 1).initializeMemory(as: UInt8.self, repeating: 0x30, count: zeros)
     return 1 + zeros + writeDigits(digits, to: target + 1 + zeros)
 }
 
 /// The first decimal places of a value between 2^-10 and 2^52, rounded half to even.
-private func roundedFraction(of value: Double, places: Int) -> UInt64 {
+private func roundedFraction(of value: Double, decimals: Int) -> UInt64 {
     // The fraction in units of 2^-64. It is exact, since the value has no smaller bits.
     let fraction = (value.significandBitPattern | 1 << 52) << (12 + value.exponent)
-    let scale = (0..<places).reduce(UInt64(1)) { scale, _ in scale &* 10 }
+    let scale = (0..<decimals).reduce(UInt64(1)) { scale, _ in scale &* 10 }
     let (digits, rest) = fraction.multipliedFullWidth(by: scale)
     return rest > 1 << 63 || rest == 1 << 63 && digits % 2 == 1 ? digits + 1 : digits
 }

@@ -106,11 +106,11 @@ package struct Backlog: Sendable {
 
     /// Journals the store's place, with the end of the stream as its offset.
     mutating func note(
-        _ kind: StoreJournal.Kind, _ place: JournalPlace, in cluster: EnteredCluster?
+        _ kind: StoreJournal.Kind, _ position: JournalPosition, in cluster: EnteredCluster?
     ) {
-        var place = place
-        place.offset = end
-        journal?.note(kind, place, in: cluster)
+        var position = position
+        position.offset = end
+        journal?.note(kind, position, in: cluster)
     }
 
     /// Journals that the generations of all slots are of this cluster.

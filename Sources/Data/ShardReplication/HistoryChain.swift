@@ -32,7 +32,7 @@ package struct History: Hashable, Sendable {
 
 /// A position in a shard's stream: a store there has the effects of the history up to the offset,
 /// and those of the histories before it.
-package struct StreamPlace: Hashable, Sendable {
+package struct HistoryPosition: Hashable, Sendable {
     package let history: History
     package let offset: UInt64
 

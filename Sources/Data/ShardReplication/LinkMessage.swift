@@ -21,8 +21,9 @@ package struct ReplicaRequest: Hashable, Sendable {
     /// Revision at which the shard got the primary that the replica asks, by what it knows of the
     /// log.
     package let since: Revision
-    /// The place of the replica's data in the stream; nil if it has none, or only a part of a copy.
-    package let place: StreamPlace?
+    /// The position of the replica's data in the stream; nil if it has none, or only a part of a
+    /// copy.
+    package let position: HistoryPosition?
 }
 
 /// A message of the replication protocol. Buffers in it are valid only while it is handled.
@@ -51,9 +52,9 @@ package enum LinkMessage {
     case complete
     /// The end of the primary's stream.
     case alive(end: UInt64, wantsAnswer: Bool)
-    /// Asks for the digest of a slot at this place of the stream.
+    /// Asks for the digest of a slot at this position of the stream.
     case compare(HashSlot)
-    /// Asks for a flush of the stream up to this place. Older versions, and replicas without a
+    /// Asks for a flush of the stream up to this position. Older versions, and replicas without a
     /// disk, do not answer.
     case flush
     /// The last message.
@@ -173,10 +174,10 @@ extension [UInt8] {
         add(request.boot.rawValue)
         add(request.shard)
         add(request.since)
-        add(request.place == nil ? 0 : 1 as UInt8)
-        guard let place = request.place else { return }
-        add(place.history)
-        add(place.offset)
+        add(request.position == nil ? 0 : 1 as UInt8)
+        guard let position = request.position else { return }
+        add(position.history)
+        add(position.offset)
     }
 
     /// Appends the id of a node, shard or cluster: 8, 8 and 4 bytes.
@@ -202,24 +203,25 @@ extension [UInt8] {
     }
 
     /// Layout: head of StoreJournal.swift.
-    mutating func add(_ place: JournalPlace) {
-        add(place.cluster == nil ? 0 : 1 as UInt8)
-        add(place.cluster ?? ClusterID(high: 0, middle: 0, low: 0))
-        add(place.offset)
-        add(place.histories == nil ? 0 : 1 as UInt8)
-        if let histories = place.histories { add(histories) }
-        let hasMore = place.isDamaged || place.cutBefore != 0 || place.setAsideNumber != nil
-        guard place.writer != nil || hasMore else { return }
-        add(place.writer == nil ? 0 : 1 as UInt8)
-        if let writer = place.writer {
+    mutating func add(_ position: JournalPosition) {
+        add(position.cluster == nil ? 0 : 1 as UInt8)
+        add(position.cluster ?? ClusterID(high: 0, middle: 0, low: 0))
+        add(position.offset)
+        add(position.histories == nil ? 0 : 1 as UInt8)
+        if let histories = position.histories { add(histories) }
+        let hasMore =
+            position.isDamaged || position.cutBefore != 0 || position.setAsideNumber != nil
+        guard position.writer != nil || hasMore else { return }
+        add(position.writer == nil ? 0 : 1 as UInt8)
+        if let writer = position.writer {
             add(writer.boot.rawValue)
             add(writer.place.rawValue)
             add(writer.flushesFirst ? 1 : 0 as UInt8)
         }
         guard hasMore else { return }
-        add(place.isDamaged ? 1 : 0 as UInt8)
-        add(place.cutBefore)
-        add(place.setAsideNumber ?? 0)
+        add(position.isDamaged ? 1 : 0 as UInt8)
+        add(position.cutBefore)
+        add(position.setAsideNumber ?? 0)
     }
 }
 
@@ -298,10 +300,11 @@ package struct BodyReader {
         let node = NodeID(high: try next(), middle: try next(), low: try next())
         let boot = Boot(rawValue: try next())
         let (shard, since) = (try shard(), try next(Revision.self))
-        let hasPlace = try next(UInt8.self) != 0
-        let place =
-            hasPlace ? StreamPlace(history: try history(), offset: try next()) : nil
-        return ReplicaRequest(node: node, boot: boot, shard: shard, since: since, place: place)
+        let hasPosition = try next(UInt8.self) != 0
+        let position =
+            hasPosition ? HistoryPosition(history: try history(), offset: try next()) : nil
+        return ReplicaRequest(
+            node: node, boot: boot, shard: shard, since: since, position: position)
     }
 
     mutating func histories() throws(LinkEnd) -> HistoryChain {
@@ -314,21 +317,21 @@ package struct BodyReader {
         return HistoryChain(former: former, current: try history())
     }
 
-    mutating func place() throws(LinkEnd) -> JournalPlace {
+    mutating func position() throws(LinkEnd) -> JournalPosition {
         let hasCluster = try next(UInt8.self) != 0
         let cluster = ClusterID(high: try next(), middle: try next(), low: try next())
         let offset = try next(UInt64.self)
         let histories = try next(UInt8.self) != 0 ? try histories() : nil
         let hasWriter = rest.isEmpty ? false : try next(UInt8.self) != 0
-        var place = JournalPlace(
+        var position = JournalPosition(
             cluster: hasCluster ? cluster : nil, histories: histories, offset: offset,
             writer: hasWriter ? try writer() : nil)
-        guard !rest.isEmpty else { return place }
-        place.isDamaged = try next(UInt8.self) != 0
-        place.cutBefore = try next()
+        guard !rest.isEmpty else { return position }
+        position.isDamaged = try next(UInt8.self) != 0
+        position.cutBefore = try next()
         let number = try next(UInt64.self)
-        place.setAsideNumber = number == 0 ? nil : number
-        return place
+        position.setAsideNumber = number == 0 ? nil : number
+        return position
     }
 
     private mutating func writer() throws(LinkEnd) -> JournalWriter {
@@ -338,13 +341,13 @@ package struct BodyReader {
     }
 }
 
-extension JournalPlace {
+extension JournalPosition {
     /// Reads the payload of a record. The layout is at the head of StoreJournal.swift.
     ///
     /// - Throws: ``LinkEnd/malformed(_:)``.
     package init(_ bytes: UnsafeRawBufferPointer) throws(LinkEnd) {
         var reader = BodyReader(bytes)
-        self = try reader.place()
+        self = try reader.position()
     }
 }
 

@@ -1,7 +1,8 @@
 @_spi(Mutants) import EmberCluster
 import Keyspace
 
-/// The unsent output of one link: the stream from ``sent`` on, and messages at their places in it.
+/// The unsent output of one link: the stream from ``sent`` on, and messages at their positions in
+/// it.
 struct LinkOutput: Sendable {
     /// A message, or a part of a copy, that goes between two effects.
     private struct Insert {

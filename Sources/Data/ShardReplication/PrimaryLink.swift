@@ -115,29 +115,29 @@ package struct PrimaryLink: Identifiable, Sendable {
             histories.current.since == request.since
         else { throw .notPrimary }
         let (start, end) = store.log.withBacklog { ($0.start, $0.end) }
-        if let place = request.place {
-            if place.history.shard == request.shard, place.history.since == request.since,
-                place.history != histories.current || place.offset > end
+        if let position = request.position {
+            if position.history.shard == request.shard, position.history.since == request.since,
+                position.history != histories.current || position.offset > end
             {
                 throw .primaryLostKeys
             }
-            var common = histories.commonEnd(with: place.history)
+            var common = histories.commonEnd(with: position.history)
             // This primary may have started without the keys of its shard. The replica may have the
             // only copy of them, and must keep it.
-            if common == nil, place.history.shard == request.shard,
-                histories.mayLackKeys(of: place.history)
+            if common == nil, position.history.shard == request.shard,
+                histories.mayLackKeys(of: position.history)
             {
                 throw .primaryLostKeys
             }
             // The same if damage has cut this primary's log, and the replica has more of it.
-            if place.history.shard == request.shard, place.history.since < store.cutBefore,
-                place.offset > common ?? 0
+            if position.history.shard == request.shard, position.history.since < store.cutBefore,
+                position.offset > common ?? 0
             {
                 throw .primaryLostKeys
             }
             if Mutant.forkIgnored.isPlanted, common != nil { common = .max }
-            if let common, place.offset <= common, (start...end).contains(place.offset) {
-                (output.sent, acknowledged, isComplete) = (place.offset, place.offset, true)
+            if let common, position.offset <= common, (start...end).contains(position.offset) {
+                (output.sent, acknowledged, isComplete) = (position.offset, position.offset, true)
                 if Mutant.backlogSentAgain.isPlanted { output.sent = start }
                 if Mutant.effectsSkipped.isPlanted { output.sent = end }
                 (phase, output.isAsking) = (.following, true)

@@ -34,8 +34,8 @@ package struct ReplicaLink: Identifiable, Sendable {
     /// Of the copy that is being taken.
     private var histories: HistoryChain?
     private var output: [UInt8] = []
-    /// The journal must be kept up to here before the request leaves. Its place says what this node
-    /// has, and the primary counts on that.
+    /// The journal must be kept up to here before the request leaves. Its position says what this
+    /// node has, and the primary counts on that.
     private let requestNeeds: UInt64
     private var progress = KeptProgress()
     /// When the last acknowledgement was sent.
@@ -141,10 +141,11 @@ package struct ReplicaLink: Identifiable, Sendable {
     private mutating func noteGivenUp<Partitions, Log>(
         _ store: ReplicatedStore<Partitions, Log>, _ histories: HistoryChain
     ) {
-        guard let place = store.place, let common = histories.commonEnd(with: place.history),
-            place.offset > common
+        guard let position = store.position,
+            let common = histories.commonEnd(with: position.history),
+            position.offset > common
         else { return }
-        givenUp = place.offset - common
+        givenUp = position.offset - common
     }
 
     private mutating func noteEnd<Partitions, Log>(

@@ -43,7 +43,7 @@ struct Fallback {
 
 /// The complete data of a member, in its memory or in its files.
 package struct CompleteData: Hashable, Sendable {
-    package let place: StreamPlace
+    package let position: HistoryPosition
     /// ``ReplicatedStore/isRecovered``.
     package let isRecovered: Bool
     /// ``ReplicatedStore/keptBoot``.
@@ -53,25 +53,25 @@ package struct CompleteData: Hashable, Sendable {
 extension ReplicatedStore {
     /// What this member would have as the primary of the shard; nil: nothing.
     package func completeData(of shard: ShardID) -> CompleteData? {
-        if let place, place.history.shard == shard {
-            return CompleteData(place: place, isRecovered: isRecovered, keptBoot: keptBoot)
+        if let position, position.history.shard == shard {
+            return CompleteData(position: position, isRecovered: isRecovered, keptBoot: keptBoot)
         }
         guard let fallback, let history = fallback.histories?.current, history.shard == shard else {
             return nil
         }
         if Mutant.completeFilesForgotten.isPlanted { return nil }
         return CompleteData(
-            place: StreamPlace(history: history, offset: fallback.offset),
+            position: HistoryPosition(history: history, offset: fallback.offset),
             isRecovered: fallback.isRecovered, keptBoot: fallback.keptBoot)
     }
 
-    /// The place that a replica names to its primary. Offset 0 asks for a copy, because each stream
-    /// begins at 1. The history still keeps an empty primary from sending one.
-    func placeToContinue(in shard: ShardID) -> StreamPlace? {
-        guard let place = completeData(of: shard)?.place else { return nil }
+    /// The position that a replica names to its primary. Offset 0 asks for a copy, because each
+    /// stream begins at 1. The history still keeps an empty primary from sending one.
+    func positionToContinue(in shard: ShardID) -> HistoryPosition? {
+        guard let position = completeData(of: shard)?.position else { return nil }
         // The stream may overflow the disk before its deletions arrive, while a copy fits.
         let wantsCopy = needsCopy || histories == nil || refusedByteCount.map(isOutgrown) == true
-        return wantsCopy ? StreamPlace(history: place.history, offset: 0) : place
+        return wantsCopy ? HistoryPosition(history: position.history, offset: 0) : position
     }
 
     /// Whether a replica must not take so many bytes of the stream. A log that fills the disk could

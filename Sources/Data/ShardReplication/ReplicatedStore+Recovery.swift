@@ -7,7 +7,7 @@ package import Keyspace
 /// What the records of a journal say, as far as they are read.
 struct Recovery {
     /// The last one; nil before the first.
-    var place: JournalPlace?
+    var position: JournalPosition?
     /// The slot of the last copy of keys. The slots before it are complete.
     var copiedSlot = 0
     /// Whether a base has begun that is not whole. Its copies only repeat earlier records.
@@ -63,17 +63,17 @@ extension ReplicatedStore {
                 }
             guard count == body.count else { throw .malformed("a unit that is cut") }
             if kind == .effects { _ = log.withBacklog { $0.append(body) } }
-        case .place, .restart, .base, .whole:
-            let place = try JournalPlace(body)
-            if kind == .base, recovery?.place != nil {
+        case .position, .restart, .base, .whole:
+            let position = try JournalPosition(body)
+            if kind == .base, recovery?.position != nil {
                 recovery?.skipsCopies = true
                 recovery?.copiedSlot = 0
             }
-            if recovery?.place == nil, kind == .base || kind == .restart { incompleteSlot = 0 }
+            if recovery?.position == nil, kind == .base || kind == .restart { incompleteSlot = 0 }
             if kind == .whole { incompleteSlot = nil }
-            recovery?.place = place
-            (histories, cluster) = (place.histories, place.cluster)
-            if place.offset != offset { log.withBacklog { $0.restart(at: place.offset) } }
+            recovery?.position = position
+            (histories, cluster) = (position.histories, position.cluster)
+            if position.offset != offset { log.withBacklog { $0.restart(at: position.offset) } }
         }
     }
 
@@ -89,10 +89,10 @@ extension ReplicatedStore {
     ) {
         guard let found = recovery.take() else { preconditionFailure("no recovery has begun") }
         (self.writer, incompleteSlot) = (writer, nil)
-        judge(found.place, lacking: loss)
+        judge(found.position, lacking: loss)
         let isAccepted = isDamaged && acceptsLoss
         if isAccepted { isDamaged = false }
-        let journal = StoreJournal(at: journalPlace, byteCount: found.journaled)
+        let journal = StoreJournal(at: journalPosition, byteCount: found.journaled)
         log.withBacklog { $0.journal = journal }
         hasUnloggedChanges = false
         (isRecovered, hasFoundNothing) = (histories != nil, histories == nil && !acceptsLoss)
@@ -103,7 +103,7 @@ extension ReplicatedStore {
             endBase(before: found.copiedSlot)
         } else if loss != .nothing || isAccepted {
             // The next process finds no trace of the cut in the files.
-            note(.place)
+            note(.position)
         }
         keyspace.setSink(log)
         guard isNew else { return }
@@ -113,7 +113,7 @@ extension ReplicatedStore {
     }
 
     /// Finds out what the store may lack.
-    private func judge(_ last: JournalPlace?, lacking loss: JournalLoss) {
+    private func judge(_ last: JournalPosition?, lacking loss: JournalLoss) {
         (isDamaged, cutBefore) = (last?.isDamaged ?? false, last?.cutBefore ?? 0)
         if loss == .flushed || loss == .slots { (isDamaged, cutBefore) = (true, .max) }
         if loss == .unknown {

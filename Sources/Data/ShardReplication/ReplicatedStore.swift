@@ -32,7 +32,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     package var disk: (any StoreDisk)? {
         didSet { keyspace.setSavesOrphans(disk != nil) }
     }
-    /// Whether damage has cut the log, and neither a primary nor an operator has vouched for the
+    /// Whether damage has cut the log, and neither a primary nor an operator has confirmed the
     /// keys since. Such a store does not lead unless an operator wants it to.
     package internal(set) var isDamaged = false
     /// Whether the process has found no keys of any history on its disk, and no operator has
@@ -81,8 +81,8 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     package var offset: UInt64 { log.offset }
 
     /// Nil while the keys are of no history.
-    package var place: StreamPlace? {
-        histories.map { StreamPlace(history: $0.current, offset: offset) }
+    package var position: HistoryPosition? {
+        histories.map { HistoryPosition(history: $0.current, offset: offset) }
     }
 
     /// Bytes that the journal has had so far.
@@ -108,13 +108,13 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         // Later writes belong to the new history, so the fork comes first.
         if histories == nil { histories = HistoryChain(history) }
         histories?.fork(to: history, at: offset)
-        // Offset 0 is no place in a stream; see ``placeToContinue(in:)``.
+        // Offset 0 is no position in a stream; see ``positionToContinue(in:)``.
         if offset == 0 { log.withBacklog { $0.restart(at: 1) } }
         let cut = min(cutBefore, history.since)
         markComplete()
         (cutBefore, self.isFollowed) = (cut, isFollowed)
         log.withBacklog { $0.journal?.hasPeers = isFollowed }
-        if isEmptied { noteEndOfCopy() } else { note(.place) }
+        if isEmptied { noteEndOfCopy() } else { note(.position) }
         hasUnloggedChanges = !attachLog()
         keyspace.take(.primary)
         journalCluster()
@@ -175,18 +175,18 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
 
     /// Journals the store's place.
     func note(_ kind: StoreJournal.Kind, settingAside number: UInt64? = nil) {
-        var place = journalPlace
-        place.setAsideNumber = number
+        var position = journalPosition
+        position.setAsideNumber = number
         let cluster = keyspace.entered
-        log.withBacklog { [place] in $0.note(kind, place, in: cluster) }
+        log.withBacklog { [position] in $0.note(kind, position, in: cluster) }
     }
 
-    var journalPlace: JournalPlace {
-        var place = JournalPlace(
+    var journalPosition: JournalPosition {
+        var position = JournalPosition(
             cluster: cluster, histories: histories, offset: offset, writer: writer)
-        place.writer?.boot = keptBoot
-        (place.isDamaged, place.cutBefore) = (isDamaged, cutBefore)
-        return place
+        position.writer?.boot = keptBoot
+        (position.isDamaged, position.cutBefore) = (isDamaged, cutBefore)
+        return position
     }
 
     /// Records that the store has everything that this process has acknowledged so far.
@@ -200,7 +200,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// The primary has what this store has, and goes on from there.
     func proceed(_ histories: HistoryChain) {
         (self.histories, isDamaged, refusedByteCount) = (histories, false, nil)
-        note(.place)
+        note(.position)
     }
 
     /// The store has had everything that the primary had.
@@ -208,7 +208,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         isConfirmed = true
         guard keptBoot != boot else { return }
         markComplete()
-        note(.place)
+        note(.position)
     }
 
     /// Whether the disk would take the writes of clients.
@@ -323,7 +323,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         // Without a history there is a part of a copy, or nothing.
         guard histories != nil else { return }
         writer?.flushesFirst = true
-        note(.place)
+        note(.position)
     }
 
     /// Whether a base has begun, in this process or a former one, and is not whole.

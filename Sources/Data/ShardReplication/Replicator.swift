@@ -148,7 +148,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         }
         let request = ReplicaRequest(
             node: node, boot: boot, shard: assignment.shard, since: assignment.since,
-            place: store.placeToContinue(in: assignment.shard))
+            position: store.positionToContinue(in: assignment.shard))
         lastLink += 1
         primary = ReplicaLink(
             id: lastLink, to: target, asking: request, keptThrough: store.journaled, at: now)

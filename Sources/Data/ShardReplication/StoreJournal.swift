@@ -3,19 +3,20 @@
 //
 //   effects   units of the stream, which grows by them
 //   place     the store's place: its cluster, the histories of its keys, and the stream's offset
-//   restart   a place. The store is empty, and the keys of another store follow. Once `whole` has
+//   restart   a position. The store is empty, and the keys of another store follow. Once `whole`
+//   has
 //             come, all earlier records are void. Until then this one and all later ones are void.
 //             A base behind records that did not fit the disk is written in this way too.
-//   base      a place. Copies of all keys follow. Once `whole` has come, earlier records are not
+//   base      a position. Copies of all keys follow. Once `whole` has come, earlier records are not
 //             needed any more. Until then the copies are not needed, and the next process goes on
 //             with the slot of the last one.
 //   copy      units that make some keys what they are at this point of the stream
-//   whole     a place. The keys that `restart` or `base` has announced are complete.
+//   whole     a position. The keys that `restart` or `base` has announced are complete.
 //
-// A place is: has a cluster (1 byte), cluster (20), offset (8), has histories (1), their chain as
-// in LinkMessage.swift; since 0.2.0 also has a writer (1), its boot (8), place (8), and whether it
-// flushes first (1); then, only if one of them is not 0: is damaged (1), cut before (8), set-aside
-// number (8). Numbers are little-endian. A place may grow at its end.
+// A position is: has a cluster (1 byte), cluster (20), offset (8), has histories (1), their chain
+// as in LinkMessage.swift; since 0.2.0 also has a writer (1), its boot (8), position (8), and
+// whether it flushes first (1); then, only if one of them is not 0: is damaged (1), cut before (8),
+// set-aside number (8). Numbers are little-endian. A position may grow at its end.
 
 package import EmberCluster
 import Keyspace
@@ -26,7 +27,7 @@ package struct StoreJournal: Sendable {
     package enum Kind: UInt8, Sendable {
         case effects = 1
         case copy
-        case place
+        case position
         case restart
         case base
         case whole
@@ -100,32 +101,33 @@ package struct StoreJournal: Sendable {
             bytes += part
         }
 
-        fileprivate mutating func add(_ kind: Kind, _ place: JournalPlace) {
+        fileprivate mutating func add(_ kind: Kind, _ position: JournalPosition) {
             begin(kind)
-            bytes.add(place)
+            bytes.add(position)
         }
     }
 
     private var batch = Batch()
-    /// The last place that was journaled. Its offset is not kept current.
-    private var place: JournalPlace
+    /// The last position that was journaled. Its offset is not kept current.
+    private var position: JournalPosition
     /// ``EnteredCluster/number`` of its cluster.
     private var clusterNumber: UInt64 = 0
     /// ``Batch/hasPeers``.
     var hasPeers: Bool?
-    /// Bytes that were journaled since the start. A place counts as one, so every record raises it.
+    /// Bytes that were journaled since the start. A position counts as one, so every record raises
+    /// it.
     package private(set) var byteCount: UInt64
 
     /// - Parameters:
-    ///   - place: Where the store stands, by the records on the disk.
+    ///   - position: Where the store stands, by the records on the disk.
     ///   - byteCount: Of the journal that this one replaces.
-    package init(at place: JournalPlace = JournalPlace(), byteCount: UInt64 = 0) {
-        self.place = place
+    package init(at position: JournalPosition = JournalPosition(), byteCount: UInt64 = 0) {
+        self.position = position
         self.byteCount = byteCount
     }
 
-    /// Whether the last place says that damage has cut the log.
-    package var isDamaged: Bool { place.isDamaged }
+    /// Whether the last position says that damage has cut the log.
+    package var isDamaged: Bool { position.isDamaged }
 
     /// Memory of the records that nobody has taken.
     package var waitingByteCount: Int { batch.byteCount }
@@ -150,35 +152,35 @@ package struct StoreJournal: Sendable {
         byteCount &+= UInt64(units.count)
     }
 
-    /// The store has another place. Its cluster is the last one that the store has entered.
-    mutating func note(_ kind: Kind, _ place: JournalPlace, in entered: EnteredCluster?) {
-        let cluster = self.place.cluster
-        self.place = place
-        self.place.cluster = cluster
+    /// The store has another position. Its cluster is the last one that the store has entered.
+    mutating func note(_ kind: Kind, _ position: JournalPosition, in entered: EnteredCluster?) {
+        let cluster = self.position.cluster
+        self.position = position
+        self.position.cluster = cluster
         if let entered, entered.number > clusterNumber {
-            (self.place.cluster, clusterNumber) = (entered.id, entered.number)
+            (self.position.cluster, clusterNumber) = (entered.id, entered.number)
         }
-        add(kind, offset: place.offset)
-        self.place.setAsideNumber = nil
+        add(kind, offset: position.offset)
+        self.position.setAsideNumber = nil
     }
 
     /// The generations of all slots are of this cluster from now on.
     mutating func enter(_ entered: EnteredCluster, offset: UInt64) {
         guard entered.number > clusterNumber else { return }
-        let isOther = place.cluster != entered.id
-        (place.cluster, clusterNumber) = (entered.id, entered.number)
-        if isOther { add(.place, offset: offset) }
+        let isOther = position.cluster != entered.id
+        (position.cluster, clusterNumber) = (entered.id, entered.number)
+        if isOther { add(.position, offset: offset) }
     }
 
     private mutating func add(_ kind: Kind, offset: UInt64) {
-        place.offset = offset
-        batch.add(kind, place)
+        position.offset = offset
+        batch.add(kind, position)
         byteCount &+= 1
     }
 }
 
 /// Where a store stands, as its journal says.
-package struct JournalPlace: Hashable, Sendable {
+package struct JournalPosition: Hashable, Sendable {
     /// Whose generations the slots have.
     package var cluster: ClusterID?
     package var histories: HistoryChain?

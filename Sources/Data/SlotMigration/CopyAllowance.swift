@@ -15,7 +15,10 @@ struct CopyAllowance: Sendable {
     mutating func refill(_ rate: UInt64, at now: Instant) {
         let seconds = Double(refilledAt.duration(to: now).wholeNanoseconds) / 1e9
         refilledAt = now
-        guard rate > 0 else { return bytes = .infinity }
+        guard rate > 0 else {
+            bytes = .infinity
+            return
+        }
         bytes = min(bytes + Double(rate) * seconds, Double(rate) * Self.memory)
     }
 

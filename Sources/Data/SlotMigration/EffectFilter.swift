@@ -29,7 +29,7 @@ struct EffectFilter: Sendable {
         (self.slots, copied) = (self.slots.subtracting(slots), copied.subtracting(slots))
     }
 
-    /// The last part of the slot's copy stands at this place of the stream.
+    /// The last part of the slot's copy stands at this position of the stream.
     mutating func noteCopied(_ slot: HashSlot) { copied.insert(slot) }
 
     func checkInvariants() {

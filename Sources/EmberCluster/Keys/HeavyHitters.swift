@@ -35,7 +35,7 @@ package struct HeavyHitters<Counts: Tally>: Hashable, Sendable {
 
     package private(set) var items: [Item] = []
     package private(set) var floor: UInt64 = 0
-    private var places: [[UInt8]: Int] = [:]
+    private var indices: [[UInt8]: Int] = [:]
 
     package init() {}
 
@@ -43,28 +43,28 @@ package struct HeavyHitters<Counts: Tally>: Hashable, Sendable {
     package init?(items: [Item], floor: UInt64) {
         (self.items, self.floor) = (items, floor)
         index()
-        guard places.count == items.count else { return nil }
+        guard indices.count == items.count else { return nil }
     }
 
     /// The items by their counted weight, the heaviest first.
     package var heaviest: [Item] { sorted { $0.counts.weight } }
 
     package mutating func add(_ counts: Counts, to name: [UInt8]) {
-        if let place = places[name] { return items[place].counts.add(counts) }
-        places[name] = items.count
+        if let index = indices[name] { return items[index].counts.add(counts) }
+        indices[name] = items.count
         items.append(Item(name: name, counts: counts, missed: floor))
         if items.count >= 2 * Self.capacity { trim() }
     }
 
     /// Adds the counts of another stream, and trims.
     package mutating func merge(_ other: HeavyHitters) {
-        for place in items.indices where other.places[items[place].name] == nil {
-            items[place].missed = items[place].missed.addingClamped(other.floor)
+        for index in items.indices where other.indices[items[index].name] == nil {
+            items[index].missed = items[index].missed.addingClamped(other.floor)
         }
         for var item in other.items {
-            if let place = places[item.name] {
-                items[place].counts.add(item.counts)
-                items[place].missed = items[place].missed.addingClamped(item.missed)
+            if let index = indices[item.name] {
+                items[index].counts.add(item.counts)
+                items[index].missed = items[index].missed.addingClamped(item.missed)
             } else {
                 item.missed = item.missed.addingClamped(floor)
                 items.append(item)
@@ -92,8 +92,8 @@ package struct HeavyHitters<Counts: Tally>: Hashable, Sendable {
     }
 
     private mutating func index() {
-        places.removeAll(keepingCapacity: true)
-        for (place, item) in items.enumerated() { places[item.name] = place }
+        indices.removeAll(keepingCapacity: true)
+        for (index, item) in items.enumerated() { indices[item.name] = index }
     }
 }
 

@@ -146,21 +146,21 @@ package struct KeyAnalysis: Hashable, Sendable {
     package mutating func add(
         _ name: UnsafeRawBufferPointer, type: String, length: UInt64, _ usage: KeyUsage
     ) {
-        guard let place = place(of: type) else { return }
-        types[place].usage.add(usage)
+        guard let index = index(of: type) else { return }
+        types[index].usage.add(usage)
         prefixes.add(usage, to: options.prefix(of: name))
         // Most keys enter no list, so their names are not copied.
         let count = options.topCount
         guard
-            types[place].largest.admits(usage.memoryBytes, by: \.memoryBytes, count: count)
-                || types[place].longest.admits(length, by: \.length, count: count)
+            types[index].largest.admits(usage.memoryBytes, by: \.memoryBytes, count: count)
+                || types[index].longest.admits(length, by: \.length, count: count)
         else { return }
         let key = LargeKey(
             name: Array(name.prefix(Self.nameByteLimit)),
             isTruncated: name.count > Self.nameByteLimit, slot: keySlot(name), length: length,
             memoryBytes: usage.memoryBytes)
-        types[place].largest.rank([key], by: \.memoryBytes, count: count)
-        types[place].longest.rank([key], by: \.length, count: count)
+        types[index].largest.rank([key], by: \.memoryBytes, count: count)
+        types[index].longest.rank([key], by: \.length, count: count)
     }
 
     /// Brings the analysis within the limits of its wire form.
@@ -169,21 +169,21 @@ package struct KeyAnalysis: Hashable, Sendable {
     /// Adds the analysis of other keys.
     package mutating func merge(_ other: KeyAnalysis) {
         for more in other.types {
-            guard let place = place(of: more.type) else { continue }
-            types[place].usage.add(more.usage)
-            types[place].largest.rank(more.largest, by: \.memoryBytes, count: options.topCount)
-            types[place].longest.rank(more.longest, by: \.length, count: options.topCount)
+            guard let index = index(of: more.type) else { continue }
+            types[index].usage.add(more.usage)
+            types[index].largest.rank(more.largest, by: \.memoryBytes, count: options.topCount)
+            types[index].longest.rank(more.longest, by: \.length, count: options.topCount)
         }
         prefixes.merge(other.prefixes)
     }
 
     /// Adds the type if it is new; nil if there is no room for it.
-    private mutating func place(of type: String) -> Int? {
-        if let place = types.firstIndex(where: { $0.type == type }) { return place }
+    private mutating func index(of type: String) -> Int? {
+        if let index = types.firstIndex(where: { $0.type == type }) { return index }
         guard types.count < Self.typeLimit else { return nil }
-        let place = types.firstIndex { $0.type > type } ?? types.count
-        types.insert(TypeAnalysis(type: type), at: place)
-        return place
+        let index = types.firstIndex { $0.type > type } ?? types.count
+        types.insert(TypeAnalysis(type: type), at: index)
+        return index
     }
 }
 

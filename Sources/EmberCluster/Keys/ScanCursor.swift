@@ -4,7 +4,7 @@
 //     <fingerprint>-{<hash tag of the slot>}-<position>             at the slot's owner
 //     <fingerprint>.<opening>-{<hash tag of the slot>}-<position>   at the target of an open slot
 
-/// A place in the keys of one slot. All lower slots are done.
+/// A position in the keys of one slot. All lower slots are done.
 package struct ScanCursor: Hashable, Sendable {
     package let slot: HashSlot
     /// ``OpenSlot/opening`` while the scan reads the keys at the target. Otherwise 0.

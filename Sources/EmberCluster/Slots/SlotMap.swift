@@ -135,7 +135,7 @@ public struct SlotMap: Hashable, Sendable {
         if let known = shards.firstIndex(of: shard) { return UInt16(known + 1) }
         var isUsed = [Bool](repeating: false, count: shards.count + 1)
         for owner in owners { isUsed[Int(owner)] = true }
-        // A shard that lost its last slot leaves its place to the next: the list stays bounded.
+        // A shard that lost its last slot leaves its index to the next: the list stays bounded.
         if let free = shards.indices.first(where: { !isUsed[$0 + 1] }) {
             shards[free] = shard
             return UInt16(free + 1)

@@ -50,7 +50,7 @@ public enum Mutant: String, CaseIterable, Sendable {
     case termNotPersisted = "C1-term-not-persisted"
     case ackBeforeFlush = "C3-ack-before-flush"
     case truncationNotRecorded = "C5-truncation-not-recorded"
-    case oldWriteVouches = "C6-old-write-vouches"
+    case oldWriteConfirms = "C6-old-write-confirms"
     case fileNotFlushed = "C7-file-not-flushed"
     case appliedBeforeDurable = "C9-applied-before-durable"
     case badRecordAccepted = "C11-bad-record-accepted"

@@ -50,16 +50,17 @@ package final class AuditBuffer: Sendable {
 
     private struct State {
         var changes: [AuditRecord] = []
-        /// Apart from the others, so that a flood of strangers cannot hide guessed passwords.
+        /// Apart from the others, so that a flood of anonymous clients cannot hide guessed
+        /// passwords.
         var ofUsers = Refusals()
-        var ofStrangers = Refusals()
+        var ofAnonymous = Refusals()
         var observer: (@Sendable (AuditRecord) -> Void)?
     }
 
-    /// Different refusals of users in one batch, and as many of strangers. For each of the two, one
-    /// more record counts all others.
+    /// Different refusals of users in one batch, and as many of anonymous clients. For each of the
+    /// two, one more record counts all others.
     package static let refusalLimit = 32
-    /// Refusals of users that the observer gets in a second, and as many of strangers.
+    /// Refusals of users that the observer gets in a second, and as many of anonymous clients.
     package static let reportLimit = 10
     /// Stands for a name that no user has.
     package static let unknownUser = "(unknown)"
@@ -75,7 +76,7 @@ package final class AuditBuffer: Sendable {
 
     var isEmpty: Bool {
         state.withLock {
-            $0.changes.isEmpty && $0.ofUsers.isEmpty && $0.ofStrangers.isEmpty
+            $0.changes.isEmpty && $0.ofUsers.isEmpty && $0.ofAnonymous.isEmpty
         }
     }
 
@@ -89,9 +90,9 @@ package final class AuditBuffer: Sendable {
                 }
                 return state.observer
             case .refusal:
-                let isStranger = record.user.isEmpty || record.user == Self.unknownUser
+                let isAnonymous = record.user.isEmpty || record.user == Self.unknownUser
                 let isReported =
-                    isStranger ? state.ofStrangers.add(record) : state.ofUsers.add(record)
+                    isAnonymous ? state.ofAnonymous.add(record) : state.ofUsers.add(record)
                 return isReported ? state.observer : nil
             }
         }
@@ -106,9 +107,9 @@ package final class AuditBuffer: Sendable {
             switch kind {
             case .change: swap(&batch, &state.changes)
             case .refusal:
-                batch = state.ofStrangers.all + state.ofUsers.all
+                batch = state.ofAnonymous.all + state.ofUsers.all
                 batch.sort { $0.time < $1.time }
-                state.ofStrangers.removeAll()
+                state.ofAnonymous.removeAll()
                 state.ofUsers.removeAll()
             }
             return batch

@@ -8,7 +8,7 @@ package import Keyspace
 /// Some keys of a scan.
 package struct KeyPage<Key: Sendable>: Sendable {
     package var keys: [Key]
-    /// The place of the next key; nil when the scan is complete.
+    /// The position of the next key; nil when the scan is complete.
     package var cursor: ScanCursor?
     /// The rest of the page's budget.
     package var budget: KeyScan.Budget
@@ -147,7 +147,7 @@ extension ClusterError {
 }
 
 extension KeyFilter {
-    /// The cursor, or the place at which a scan with this filter goes on from it.
+    /// The cursor, or the position at which a scan with this filter goes on from it.
     fileprivate func start(at cursor: ScanCursor?) -> ScanCursor? {
         KeyScan(self, from: cursor, budget: KeyScan.Budget(visits: 0), now: 0).cursor
     }

@@ -144,9 +144,9 @@ extension ClusterService {
         in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
         var plan = try plan(.bootstrap(manifest), idempotencyKey, in: view)
-        let strangers = manifest.nodes.filter { view.state.member(at: $0) == nil }
-        plan.steps = strangers.map(ChangePlan.Step.addNode)
-        let silent = strangers.filter { zones[$0] == nil }
+        let newNodes = manifest.nodes.filter { view.state.member(at: $0) == nil }
+        plan.steps = newNodes.map(ChangePlan.Step.addNode)
+        let silent = newNodes.filter { zones[$0] == nil }
         if let first = silent.first {
             plan.warnings.append(.targetsSilent(first, count: silent.count))
         }
@@ -157,7 +157,7 @@ extension ClusterService {
             // The job would find this out when it comes to the slots.
             plan.blockers.append(.slotBusy(run.range.start, owner: run.shard))
         } else {
-            try plan.place(manifest, in: zones, view.state)
+            try plan.arrange(manifest, in: zones, view.state)
         }
         return plan
     }
@@ -254,7 +254,7 @@ extension ClusterService {
 
 extension ChangePlan {
     /// Adds the steps that make shards of the nodes.
-    fileprivate mutating func place(
+    fileprivate mutating func arrange(
         _ manifest: BootstrapManifest, in known: [JoinTarget: String], _ state: ClusterState
     ) throws(ClusterError) {
         let shards = manifest.placement(zones: manifest.nodes.map { known[$0] ?? "" })

@@ -107,9 +107,9 @@ extension ChangePlan {
         {
             return warnings.append(.repeatsUpload(job.id, keyCount: count))
         }
-        let place = upload.slots.count == HashSlot.count ? "the cluster has" : "these slots have"
+        let subject = upload.slots.count == HashSlot.count ? "the cluster has" : "these slots have"
         var message =
-            "\(place) \(count) keys already; remove them, or let keys of the same name be "
+            "\(subject) \(count) keys already; remove them, or let keys of the same name be "
             + "overwritten (merge)"
         // A job that has all bytes ends without its client.
         if let job = state.lastImport, job.status == .succeeded, job.importOrder?.upload == upload {

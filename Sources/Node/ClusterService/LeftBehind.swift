@@ -17,8 +17,8 @@ package struct LeftBehind: Hashable, Sendable {
     /// Says which keys stay where.
     package var clause: String {
         let keys = keyCount.map { "\($0) keys" } ?? "any keys"
-        let place = slots.count == 1 ? "slot \(slots)" : "\(slots.count) slots"
-        return "\(keys) of \(place) stay on node \(node.short)"
+        let slotsText = slots.count == 1 ? "slot \(slots)" : "\(slots.count) slots"
+        return "\(keys) of \(slotsText) stay on node \(node.short)"
     }
 }
 

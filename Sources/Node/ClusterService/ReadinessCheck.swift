@@ -192,6 +192,6 @@ extension ClusterService {
     /// Clients should use this node if each check is ok or advisory.
     package var readiness: [ReadinessCheck] { ReadinessCheck.all(self) }
 
-    /// The only check that a restart mends: no thread is stuck.
+    /// The only check that a restart fixes: no thread is stuck.
     package var liveness: ReadinessCheck { ReadinessCheck.threads(self) }
 }

@@ -130,9 +130,9 @@ package struct TrackingTable: Sendable {
     }
 
     private mutating func add(_ client: UInt64, at position: Int) {
-        let place = entries[position].readers.lowerBound { $0 >= client }
-        guard entries[position].readers.dropFirst(place).first != client else { return }
-        entries[position].readers.insert(client, at: place)
+        let insertionIndex = entries[position].readers.lowerBound { $0 >= client }
+        guard entries[position].readers.dropFirst(insertionIndex).first != client else { return }
+        entries[position].readers.insert(client, at: insertionIndex)
         byteCount += 8
         readerCount += 1
     }

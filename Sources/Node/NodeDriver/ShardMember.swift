@@ -225,7 +225,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         var isDamaged = store.isDamaged
         if Mutant.damagedPrimaryLeads.isPlanted { isDamaged = false }
         let position = data.map {
-            StreamPosition(history: $0.place.history.since, offset: $0.place.offset)
+            StreamPosition(history: $0.position.history.since, offset: $0.position.offset)
         }
         let lacksFiles = replicator.assignment == nil && store.hasFoundNothing
         return StreamReport(

@@ -6,8 +6,8 @@
 //            ──▶ records: length of what follows (4), XChaCha20-Poly1305 with tag
 //
 // The stream's key is BLAKE2b, keyed with the key of the ring, over both random parts. A record's
-// nonce is its place in the stream, and its length is bound: nothing can be repeated, left out or
-// put in another order. Numbers are little-endian.
+// nonce is its position in the stream, and its length is bound: nothing can be repeated, left out
+// or put in another order. Numbers are little-endian.
 
 private let greetingMagic = Array("EMBC".utf8)
 private let prefaceMagic = Array("EMBS".utf8)
@@ -15,10 +15,10 @@ private let streamVersion: UInt8 = 1
 private let randomByteCount = 32
 private let recordByteLimit = 64 << 10
 
-/// One direction's key and place.
+/// One direction's key and position.
 private struct RecordCipher: Sendable {
     private let key: [UInt8]
-    private var place: UInt64 = 0
+    private var sequenceNumber: UInt64 = 0
 
     init(_ key: BusKey, greeting: ArraySlice<UInt8>, preface: ArraySlice<UInt8>) {
         self.key = Sodium.hash(
@@ -27,8 +27,8 @@ private struct RecordCipher: Sendable {
 
     private mutating func nextNonce() -> [UInt8] {
         var nonce: [UInt8] = []
-        nonce.append(littleEndian: place)
-        place += 1
+        nonce.append(littleEndian: sequenceNumber)
+        sequenceNumber += 1
         return nonce + [UInt8](repeating: 0, count: Sodium.nonceByteCount - nonce.count)
     }
 

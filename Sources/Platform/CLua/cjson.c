@@ -1,7 +1,7 @@
 // The `cjson` library: its settings and its encoder. It behaves as Lua CJSON 2.1.0.
 //
 // Debian's build allocates outside of the memory limit, cannot be stopped, and counts its buffers
-// in `int` (CVE-2022-24834). No guard around it could mend that.
+// in `int` (CVE-2022-24834). No guard around it could fix that.
 #include <limits.h>
 #include <math.h>
 

@@ -19,7 +19,7 @@ final class HTTPExchange {
     private let server: HTTPServerCore
     private let connection: OpaquePointer
     /// The connection of this request. The object lives as long as the connection.
-    private let guest: HTTPConnection?
+    private let httpConnection: HTTPConnection?
     private let method: HTTPMethod
     private let path: String
     private let header: HeaderDigest
@@ -45,7 +45,7 @@ final class HTTPExchange {
     ) {
         self.server = server
         self.connection = connection
-        self.guest = ember_mhd_socket_context(connection).map {
+        self.httpConnection = ember_mhd_socket_context(connection).map {
             Unmanaged<HTTPConnection>.fromOpaque($0).takeUnretainedValue()
         }
         self.startedAt = server.observer.served.map { _ in NodeClock.now() }
@@ -70,14 +70,14 @@ final class HTTPExchange {
 
     /// The header is there.
     func begin() -> MHD_Result {
-        guest?.headerArrived()
-        guest?.tls?.noteProgress()
+        httpConnection?.headerArrived()
+        httpConnection?.tls?.noteProgress()
         let framing = header.framing
         let denial = admit()
         refusal = denial ?? refusal(of: framing)
         if lacksCertificate { refusal = .certificateRequired }
         if isCrowdedOut { refusal = .tooManyConnections }
-        // A body without a length could be long, and a stranger's is not waited for.
+        // A body without a length could be long, and an anonymous client's is not waited for.
         if framing == .ambiguous || denial != nil && framing == .chunked { return finish() }
         let isRefused = refusal != nil || match.endpoint.body.isDiscarded
         if isRefused, framing.isLonger(than: Self.discardLimit) || header.expectsContinue {
@@ -107,7 +107,7 @@ final class HTTPExchange {
             stream.close()
             sentCount = stream.sentCount
         }
-        guest?.replied()
+        httpConnection?.replied()
         guard let served = server.observer.served, let startedAt else { return }
         served(
             AccessRecord(
@@ -125,7 +125,8 @@ final class HTTPExchange {
         let head = HTTPRequestHead(
             method: method, path: path, template: match.endpoint.template, host: header.host,
             origin: header.origin, bearerToken: header.bearerToken,
-            certificateName: guest?.tls?.certificateName, lacksCertificate: lacksCertificate,
+            certificateName: httpConnection?.tls?.certificateName,
+            lacksCertificate: lacksCertificate,
             connection: connection)
         switch server.application.admit(head, to: match.endpoint) {
         case .granted(let client): identity = client
@@ -172,7 +173,7 @@ final class HTTPExchange {
 
     private func receive(_ bytes: UnsafeRawBufferPointer) -> MHD_Result {
         bodyCount += bytes.count
-        guest?.tls?.noteProgress()
+        httpConnection?.tls?.noteProgress()
         let isDiscarded = match.endpoint.body.isDiscarded
         if refusal == nil, !isDiscarded, bodyCount > bodyLimit {
             refusal = .payloadTooLarge(limit: bodyLimit)
@@ -188,17 +189,17 @@ final class HTTPExchange {
 
     /// Whether the request must be refused, because its connection may only request vital paths.
     private var isCrowdedOut: Bool {
-        guard let guest, guest.isSurplus else { return false }
+        guard let httpConnection, httpConnection.isSurplus else { return false }
         return !server.configuration.vitalPaths.contains(match.endpoint.template)
     }
 
     private var lacksCertificate: Bool {
-        guest?.tls?.lacksRequiredCertificate == true
+        httpConnection?.tls?.lacksRequiredCertificate == true
             && !server.configuration.anonymousPaths.contains(path)
     }
 
     private func finish() -> MHD_Result {
-        guest?.requestArrived()
+        httpConnection?.requestArrived()
         if refusal == nil, server.isClosing.load(ordering: .sequentiallyConsistent) {
             refusal = .shuttingDown(isRead: method.isRead, wasStarted: false)
         }
@@ -235,8 +236,8 @@ final class HTTPExchange {
             headers: connection.headers, body: body,
             clientAddress: PeerAddress(ember_mhd_client_address(connection)), requestID: requestID)
         request.identity = identity
-        request.isTLS = guest?.tls != nil
-        request.certificateName = guest?.tls?.certificateName
+        request.isTLS = httpConnection?.tls != nil
+        request.certificateName = httpConnection?.tls?.certificateName
         return request
     }
 
@@ -276,13 +277,13 @@ final class HTTPExchange {
         guard let reply = MHDReply.make(response, stream) else { return .NO }
         defer { MHD_destroy_response(reply) }
         MHDReply.add("X-Request-Id", requestID.description, to: reply)
-        if server.isDraining.load(ordering: .relaxed) || guest?.isSurplus == true {
+        if server.isDraining.load(ordering: .relaxed) || httpConnection?.isSurplus == true {
             MHDReply.add("Connection", "close", to: reply)
         }
         status = response.status
         let isBodyless = method == .head || response.status == 304
         sentCount = isBodyless ? 0 : response.body?.count ?? 0
-        guest?.replyBegins(isStream: stream != nil)
+        httpConnection?.replyBegins(isStream: stream != nil)
         let result = MHD_queue_response(connection, UInt32(response.status), reply)
         stream?.endIfRevoked()
         if result == .YES { stream?.start() }

@@ -19,9 +19,9 @@ package struct RequestID: Hashable, Sendable, CustomStringConvertible {
         // 13 digits of base 32 hold 64 bits and fit into a Swift string without an allocation.
         let digits: StaticString = "0123456789abcdefghjkmnpqrstvwxyz"
         self.description = String(unsafeUninitializedCapacity: 13) { buffer in
-            for place in 0..<13 {
-                buffer[place] =
-                    digits.utf8Start[Int(truncatingIfNeeded: number >> (5 * place)) & 31]
+            for index in 0..<13 {
+                buffer[index] =
+                    digits.utf8Start[Int(truncatingIfNeeded: number >> (5 * index)) & 31]
             }
             return 13
         }

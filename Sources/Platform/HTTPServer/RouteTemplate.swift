@@ -1,4 +1,4 @@
-/// A path with named places, `/v1/nodes/{id}`. Each segment is a literal or one name.
+/// A path with named placeholders, `/v1/nodes/{id}`. Each segment is a literal or one name.
 package struct RouteTemplate: Hashable, Sendable, CustomStringConvertible {
     enum Segment: Hashable {
         case literal(String)

@@ -35,7 +35,7 @@ package struct HTTPRouter<Failure: HTTPFailure>: HTTPApplication {
     /// All routes in the order of registration.
     package private(set) var routes: [Route] = []
     private var tree = RouteTree()
-    private let equip: @Sendable (inout Definition) -> Void
+    private let configure: @Sendable (inout Definition) -> Void
 
     /// An operation while it is being added.
     package struct Definition: Sendable {
@@ -47,9 +47,9 @@ package struct HTTPRouter<Failure: HTTPFailure>: HTTPApplication {
         package var handler: Route.Choosing
     }
 
-    /// - Parameter equip: Gives each operation what it shares with others of its kind.
-    package init(equipping equip: @escaping @Sendable (inout Definition) -> Void = { _ in }) {
-        self.equip = equip
+    /// - Parameter configure: Gives each operation what it shares with others of its kind.
+    package init(configuring configure: @escaping @Sendable (inout Definition) -> Void = { _ in }) {
+        self.configure = configure
     }
 
     // MARK: Registration
@@ -88,7 +88,7 @@ package struct HTTPRouter<Failure: HTTPFailure>: HTTPApplication {
             method: method, template: template, operationID: operationID,
             isPrepared: prepared != nil,
             deadline: deadline, handler: handler)
-        equip(&definition)
+        configure(&definition)
         let endpoint = HTTPEndpoint(
             template: template, body: body, deadline: definition.deadline, prepared: prepared
         ) { [handler = definition.handler] request in

@@ -158,15 +158,16 @@ extension JSONIssue {
             String(decoding: bytes.prefix { $0 != 0 }, as: UTF8.self)
         }
         let near = text.indices.first { text[$0...].hasPrefix(" near ") }
-        let place = near.map { String(text[$0...]) } ?? ""
+        let location = near.map { String(text[$0...]) } ?? ""
         switch json_error_code(&error) {
         case json_error_null_character, json_error_null_byte_in_key:
-            return "the character U+0000 is not taken" + place
-        case json_error_premature_end_of_input: return "the document ends too early" + place
-        case json_error_end_of_input_expected: return "the document goes on after its end" + place
-        case json_error_invalid_utf8: return "this is not UTF-8" + place
-        case json_error_duplicate_key: return "a field is given twice" + place
-        case json_error_numeric_overflow: return "a number is too large" + place
+            return "the character U+0000 is not taken" + location
+        case json_error_premature_end_of_input: return "the document ends too early" + location
+        case json_error_end_of_input_expected:
+            return "the document goes on after its end" + location
+        case json_error_invalid_utf8: return "this is not UTF-8" + location
+        case json_error_duplicate_key: return "a field is given twice" + location
+        case json_error_numeric_overflow: return "a number is too large" + location
         case json_error_out_of_memory: return "the document takes too much memory"
         default: return text
         }

@@ -90,7 +90,8 @@ package final class TLSHandler: ChannelDuplexHandler {
 
     package func handlerAdded(context: ChannelHandlerContext) {
         socket = SocketOutput(context.channel)
-        // The channel keeps its buffer, and GnuTLS has a second one. Strangers must not fill both.
+        // The channel keeps its buffer, and GnuTLS has a second one. Anonymous clients must not
+        // fill both.
         if isServer, let options = context.channel.syncOptions {
             let small = AdaptiveRecvByteBufferAllocator(
                 minimum: 64, initial: 2_048, maximum: 8 << 10)

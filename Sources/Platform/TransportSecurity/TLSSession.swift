@@ -15,7 +15,7 @@ package final class TLSSession {
     }
 
     /// TLS 1.2 and 1.3, with forward secrecy and authenticated encryption. Finite-field groups are
-    /// left out, because a stranger could make the node compute in one of 8192 bits.
+    /// left out, because an anonymous client could make the node compute in one of 8192 bits.
     private static let algorithms = """
         NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:-CIPHER-ALL:+AES-128-GCM:+AES-256-GCM:\
         +CHACHA20-POLY1305:-KX-ALL:+ECDHE-ECDSA:+ECDHE-RSA:-GROUP-ALL:+GROUP-X25519:\

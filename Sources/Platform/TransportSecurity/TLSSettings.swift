@@ -25,12 +25,12 @@ package struct TLSSettings: Sendable {
     package var clientCertificateFile: String?
     /// Nil: the key is in ``clientCertificateFile``.
     package var clientKeyFile: String?
-    /// More authorities for servers. They cannot vouch for clients, so they may be public ones.
+    /// More authorities for servers. They cannot certify clients, so they may be public ones.
     package var outgoingCAFile: String?
     package var clientAuthentication = ClientAuthentication.off
     package var userField = UserField.off
-    /// How long a handshake may take. Lower: clients on bad links fail. Higher: strangers occupy
-    /// connections for longer.
+    /// How long a handshake may take. Lower: clients on bad links fail. Higher: anonymous clients
+    /// occupy connections for longer.
     package var handshakeTimeout = Duration.seconds(10)
 
     package init() {}

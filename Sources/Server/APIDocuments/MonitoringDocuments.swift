@@ -1,4 +1,4 @@
-/// Something in the cluster that an operator should know or mend.
+/// Something in the cluster that an operator should know or fix.
 public struct FindingDocument: Codable, Hashable, Sendable {
     /// The same for as long as the finding lasts, and on every node.
     public var id: String

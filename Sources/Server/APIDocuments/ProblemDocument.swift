@@ -30,7 +30,7 @@ public struct ProblemDocument: Codable, Hashable, Sendable {
     public var revision: UInt64?
     /// Base URL of the leader's API.
     public var leader_url: String?
-    /// The faults of the request, place by place.
+    /// The faults of the request, field by field.
     public var errors: [FaultDocument]?
     /// The obstacles.
     public var blockers: [BlockerDocument]?

@@ -131,14 +131,14 @@ extension Problem {
         }
     }
 
-    /// - Parameter place: a JSON pointer, or the name of a parameter or header field.
-    init(fault message: String, at place: String) {
-        self.init(.invalidArgument, place.isEmpty ? message : "\(place): \(message)")
-        let isPointer = place.isEmpty || place.hasPrefix("/")
+    /// - Parameter location: a JSON pointer, or the name of a parameter or header field.
+    init(fault message: String, at location: String) {
+        self.init(.invalidArgument, location.isEmpty ? message : "\(location): \(message)")
+        let isPointer = location.isEmpty || location.hasPrefix("/")
         faults = [
             isPointer
-                ? FaultDocument(pointer: place, code: "invalid_value", message: message)
-                : FaultDocument(parameter: place, code: "invalid_value", message: message)
+                ? FaultDocument(pointer: location, code: "invalid_value", message: message)
+                : FaultDocument(parameter: location, code: "invalid_value", message: message)
         ]
     }
 

@@ -30,7 +30,7 @@ final class ControlLoop: BusReceiver {
     private var isStorageFull = false
     private var accessGeneration: UInt64 = 0
     private let counters: BusCounters
-    private var strangers = (since: Instant.zero, last: Instant.zero, recurrence: Recurrence())
+    private var foreignPeers = (since: Instant.zero, last: Instant.zero, recurrence: Recurrence())
     private var otherVersions = Recurrence()
     private var skips = Recurrence()
     private var secretFailures = Recurrence()
@@ -166,7 +166,7 @@ final class ControlLoop: BusReceiver {
             warn(error, about: address)
         }
         switch (error as? WireError)?.reason {
-        case .foreignCluster: warnOfStranger(at: address)
+        case .foreignCluster: warnOfForeignPeer(at: address)
         case .unknownVersion: warnOfVersion(error, at: address)
         default: break
         }
@@ -194,12 +194,12 @@ final class ControlLoop: BusReceiver {
     /// Logs a sender from another cluster at a member's address. This is normal for a moment while
     /// nodes change clusters. If it continues, a node with another disk uses the address, or the
     /// reverse.
-    private func warnOfStranger(at address: String) {
+    private func warnOfForeignPeer(at address: String) {
         let now = NodeClock.now()
-        if strangers.last.advanced(by: .seconds(10)) <= now { strangers.since = now }
-        strangers.last = now
-        guard strangers.since.advanced(by: .seconds(10)) <= now,
-            let count = strangers.recurrence.happened(at: now)
+        if foreignPeers.last.advanced(by: .seconds(10)) <= now { foreignPeers.since = now }
+        foreignPeers.last = now
+        guard foreignPeers.since.advanced(by: .seconds(10)) <= now,
+            let count = foreignPeers.recurrence.happened(at: now)
         else { return }
         log.warning(
             "a node of another cluster speaks to this one; is it at the address of a member?",

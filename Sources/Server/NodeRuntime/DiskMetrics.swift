@@ -24,9 +24,9 @@ package final class DiskMetrics: Sendable {
 
     func add(_ duration: Duration) {
         let seconds = Double(duration.wholeNanoseconds) / 1e9
-        let place = Self.bounds.firstIndex { seconds <= $0 } ?? Self.bounds.count
+        let bucket = Self.bounds.firstIndex { seconds <= $0 } ?? Self.bounds.count
         state.withLock {
-            $0.counts[place] += 1
+            $0.counts[bucket] += 1
             $0.seconds += seconds
         }
     }

@@ -96,12 +96,12 @@ final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sen
     }
 
     func copy() async throws(KeyFilesError) -> any KeyFile {
-        guard let place = copies.add(limit: Self.copyLimit) else {
+        guard let ticket = copies.add(limit: Self.copyLimit) else {
             throw .tooManyCopies(Self.copyLimit)
         }
-        let name = Self.copyPrefix + "\(place.number)"
+        let name = Self.copyPrefix + "\(ticket.number)"
         let result = await onThread { [self] () throws(KeyFilesError) in try write(name) }
-        return KeyFileCopy(name, byteCount: try check(result), on: disk, place)
+        return KeyFileCopy(name, byteCount: try check(result), on: disk, ticket)
     }
 
     /// - Returns: The size of the file.
@@ -156,7 +156,7 @@ final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sen
 /// Counts the copies that readers have, and names them.
 private final class CopyCount: Sendable {
     /// One copy. It counts until it is released.
-    final class Place: Sendable {
+    final class Ticket: Sendable {
         let number: Int
         private let count: CopyCount
 
@@ -171,14 +171,14 @@ private final class CopyCount: Sendable {
     private let state = Mutex((open: 0, last: 0))
 
     /// - Returns: Nil if there are as many as there may be.
-    func add(limit: Int) -> Place? {
+    func add(limit: Int) -> Ticket? {
         let number = state.withLock { state -> Int? in
             guard state.open < limit else { return nil }
             state.open += 1
             state.last += 1
             return state.last
         }
-        return number.map { Place($0, in: self) }
+        return number.map { Ticket($0, in: self) }
     }
 }
 
@@ -196,13 +196,13 @@ private final class KeyFileCopy<Storage: Disk & Sendable>: KeyFile {
     let byteCount: Int
     private let name: String
     private let disk: Storage
-    private let place: CopyCount.Place
+    private let ticket: CopyCount.Ticket
 
-    init(_ name: String, byteCount: Int, on disk: Storage, _ place: CopyCount.Place) {
+    init(_ name: String, byteCount: Int, on disk: Storage, _ ticket: CopyCount.Ticket) {
         self.name = name
         self.byteCount = byteCount
         self.disk = disk
-        self.place = place
+        self.ticket = ticket
     }
 
     deinit { try? disk.remove(name) }

@@ -54,14 +54,14 @@ extension FaultDocument {
     /// The fault as the node words it.
     var line: String { line(at: parameter ?? pointer ?? "") }
 
-    /// The fault with the name that its place has on the command line.
+    /// The fault with the name that its location has on the command line.
     var lineInOurTerms: String {
-        let place = parameter ?? pointer ?? ""
-        return line(at: Self.options[place] ?? String(place.trimmingPrefix("/parameters/")))
+        let location = parameter ?? pointer ?? ""
+        return line(at: Self.options[location] ?? String(location.trimmingPrefix("/parameters/")))
     }
 
-    private func line(at place: String) -> String {
-        place.isEmpty ? message : "\(place): \(message)"
+    private func line(at location: String) -> String {
+        location.isEmpty ? message : "\(location): \(message)"
     }
 }
 

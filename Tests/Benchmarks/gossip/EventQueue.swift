@@ -27,14 +27,14 @@ struct EventQueue {
         let event = Event(at: instant, order: scheduled, node: Int32(node), item: item)
         heap.append(event)
         heap.withUnsafeMutableBufferPointer { heap in
-            var place = heap.count - 1
-            while place > 0 {
-                let parent = (place - 1) / 4
+            var index = heap.count - 1
+            while index > 0 {
+                let parent = (index - 1) / 4
                 guard event.precedes(heap[parent]) else { break }
-                heap[place] = heap[parent]
-                place = parent
+                heap[index] = heap[parent]
+                index = parent
             }
-            heap[place] = event
+            heap[index] = event
         }
     }
 
@@ -42,9 +42,9 @@ struct EventQueue {
         let last = heap.removeLast()
         guard !heap.isEmpty else { return }
         heap.withUnsafeMutableBufferPointer { heap in
-            var place = 0
+            var index = 0
             while true {
-                let firstChild = 4 * place + 1
+                let firstChild = 4 * index + 1
                 guard firstChild < heap.count else { break }
                 var least = firstChild
                 for child in (firstChild + 1)..<max(firstChild + 1, min(firstChild + 4, heap.count))
@@ -52,10 +52,10 @@ struct EventQueue {
                     least = child
                 }
                 guard heap[least].precedes(last) else { break }
-                heap[place] = heap[least]
-                place = least
+                heap[index] = heap[least]
+                index = least
             }
-            heap[place] = last
+            heap[index] = last
         }
     }
 }

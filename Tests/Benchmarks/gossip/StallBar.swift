@@ -71,7 +71,10 @@ struct StallBar {
             let death = Death(id: event.id, boot: event.boot, incarnation: event.incarnation)
             guard event.new == .dead, counted.insert(death).inserted else { return }
             let stall = stalls[GossipFleet.index(of: event.id)]
-            guard !stall.excuses(fleet.now) else { return outcome.excusedDeaths += 1 }
+            guard !stall.excuses(fleet.now) else {
+                outcome.excusedDeaths += 1
+                return
+            }
             outcome.falseDeaths += 1
             guard outcome.examples.count < 5 else { return }
             outcome.examples.append(

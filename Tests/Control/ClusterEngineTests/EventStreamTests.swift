@@ -100,9 +100,9 @@ import Testing
         #expect(Set(all.map(\.position.entry.term)).count == 2)
         for node in cluster.nodes.indices {
             if node != leader { #expect(watched.events(of: node, after: starts[node]) == all) }
-            for (place, last) in all.enumerated() {
+            for (index, last) in all.enumerated() {
                 let rest = watched.events(of: node, resumingAt: last.position)
-                #expect(rest == Array(all[(place + 1)...]), "node \(node) after \(place)")
+                #expect(rest == Array(all[(index + 1)...]), "node \(node) after \(index)")
             }
         }
     }

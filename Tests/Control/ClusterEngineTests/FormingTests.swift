@@ -22,7 +22,7 @@ import WireCodec
     private func formed(_ count: Int, replicas: Int, zones: [String] = []) -> VirtualCluster {
         let settings = Self.settings(count, replicas: replicas)
         let cluster = VirtualCluster(nodes: count, seed: 1, settings: settings, zones: zones)
-        #expect(cluster.runUntilPlaced(0..<count), "\(cluster.trace)")
+        #expect(cluster.runUntilAssigned(0..<count), "\(cluster.trace)")
         return cluster
     }
 
@@ -30,7 +30,7 @@ import WireCodec
         throws
     {
         let cluster = formed(4, replicas: 1, zones: ["a", "a", "b", "b", "a", "b"])
-        #expect(cluster.runUntilPlaced([cluster.addNode(), cluster.addNode()]))
+        #expect(cluster.runUntilAssigned([cluster.addNode(), cluster.addNode()]))
         let state = try #require(cluster.state(5))
         #expect(
             state.shards.map { state.slots.slots(of: $0.id).count }.sorted() == [0, 8192, 8192])
@@ -51,7 +51,7 @@ import WireCodec
         #expect("\(String(describing: answer))".contains("--founders"))
         #expect("\(String(describing: cluster.meet(0, 1)))".contains("--founders"))
         cluster.start(2)
-        #expect(cluster.runUntilPlaced(0..<3))
+        #expect(cluster.runUntilAssigned(0..<3))
     }
 
     @Test(arguments: [
@@ -78,7 +78,7 @@ import WireCodec
     @Test func `a founder finds itself under another name, but not under two`() {
         var settings = Self.settings(2)
         settings.forming.founders = (0..<2).map { Self.founder($0, host: "localhost") }
-        #expect(VirtualCluster(nodes: 2, seed: 4, settings: settings).runUntilPlaced(0..<2))
+        #expect(VirtualCluster(nodes: 2, seed: 4, settings: settings).runUntilAssigned(0..<2))
         settings.forming.founders.append(Self.founder(1))
         let cluster = VirtualCluster(nodes: 2, seed: 4, settings: settings)
         cluster.run(for: .seconds(5))
@@ -99,7 +99,7 @@ import WireCodec
         #expect(cluster.state(0)?.nodes.count == 3)
         #expect(cluster.view(3)?.condition.hasLeft == true)
         let new = cluster.addNode()
-        #expect(cluster.runUntilPlaced([new]))
+        #expect(cluster.runUntilAssigned([new]))
         #expect(cluster.state(new)?.nodes[cluster.id(new)]?.shard == shard)
     }
 
@@ -114,7 +114,7 @@ import WireCodec
         #expect(cluster.state(0)?.slots(servedBy: former) == slots)
         #expect(cluster.obstacle(0)?.contains("take the slots from that shard") == true)
         _ = cluster.answer(1, .propose(.unassignSlots(slots, from: nil)))
-        #expect(cluster.runUntilPlaced([0]), "\(cluster.trace)")
+        #expect(cluster.runUntilAssigned([0]), "\(cluster.trace)")
         #expect(cluster.state(0)?.nodes.count == 3)
     }
 
@@ -123,13 +123,13 @@ import WireCodec
     {
         let cluster = formed(3, replicas: 2)
         let primary = cluster.addNode()
-        #expect(cluster.runUntilPlaced([primary]))
+        #expect(cluster.runUntilAssigned([primary]))
         let replicas = [cluster.addNode(), cluster.addNode()]
-        #expect(cluster.runUntilPlaced(replicas))
+        #expect(cluster.runUntilAssigned(replicas))
         _ = cluster.answer(0, .propose(.configure(SettingsChange(failsOver: false))))
         let former = cluster.id(primary)
         cluster.wipe(primary)
-        #expect(cluster.runUntilPlaced([primary]), "\(cluster.trace)")
+        #expect(cluster.runUntilAssigned([primary]), "\(cluster.trace)")
         let state = try #require(cluster.state(primary))
         let shard = state.shards.first { $0.primary == cluster.id(primary) }
         #expect(shard.map { Set($0.replicas) } == Set(replicas.map(cluster.id)))
@@ -158,7 +158,7 @@ import WireCodec
         let cluster = formed(3 * (replicas + 1), replicas: replicas)
         let shard = (0...replicas).map { _ in
             let node = cluster.addNode()
-            #expect(cluster.runUntilPlaced([node]))
+            #expect(cluster.runUntilAssigned([node]))
             return node
         }
         _ = cluster.answer(0, .propose(.configure(SettingsChange(failsOver: false))))
@@ -219,7 +219,7 @@ import WireCodec
         #expect(cluster.obstacle(members[1])?.contains(text) == true, "\(cluster.trace)")
         #expect(cluster.obstacle(members[1])?.hasSuffix("remove member \(former.short)") == true)
         _ = cluster.answer(0, .propose(.removeNode(former)))
-        #expect(cluster.runUntilPlaced([members[1]]))
+        #expect(cluster.runUntilAssigned([members[1]]))
     }
 
     @Test func `a member with a long lease keeps wiped founders from making a second cluster`() {
@@ -230,7 +230,7 @@ import WireCodec
             settings.leaseLength = .seconds(30)
             settings.raft.electionTimeout = .seconds(10)
         }
-        #expect(cluster.runUntilPlaced(0..<2))
+        #expect(cluster.runUntilAssigned(0..<2))
         cluster.wipe(0)
         cluster.run(for: .seconds(10))
         #expect(cluster.state(0)?.isBlank == true, "\(cluster.trace)")
@@ -260,32 +260,32 @@ import WireCodec
         cluster.run(for: .seconds(5))
         #expect(cluster.obstacle(new)?.contains("--bootstrap-token-file") == true)
         cluster.nodes[new].engine?.posture = .closedByFile
-        #expect(cluster.runUntilPlaced([new]))
+        #expect(cluster.runUntilAssigned([new]))
     }
 
     @Test func `founders can be named for a cluster that an operator has formed`() {
         let cluster = VirtualCluster.bootstrapped(3, seed: 5)
         cluster.settings = Self.settings(2, replicas: 1)
         let new = cluster.addNode()
-        #expect(cluster.runUntilPlaced([new]))
+        #expect(cluster.runUntilAssigned([new]))
         #expect(cluster.state(new)?.role(of: cluster.id(new)) == .replica)
     }
 
     @Test(arguments: [JoinIntent.meet, .invite])
-    func `a stranger does not take a waiting founder away`(intent: JoinIntent) {
+    func `a non-member does not take a waiting founder away`(intent: JoinIntent) {
         let cluster = VirtualCluster(nodes: 2, seed: 6, settings: Self.settings(2))
         cluster.kill(1)
         cluster.settings = .brisk
-        let stranger = cluster.addNode()
+        let outsider = cluster.addNode()
         cluster.run(for: .seconds(1))
-        let answer = cluster.answer(stranger, .meet(Self.founder(0), intent))
+        let answer = cluster.answer(outsider, .meet(Self.founder(0), intent))
         #expect("\(String(describing: answer))".contains("waits for its --founders"))
-        #expect(cluster.state(0)?.isBlank == true && cluster.state(stranger)?.isBlank == true)
+        #expect(cluster.state(0)?.isBlank == true && cluster.state(outsider)?.isBlank == true)
         cluster.settings = Self.settings(2)
         cluster.start(1)
-        #expect(cluster.runUntilPlaced(0..<2))
+        #expect(cluster.runUntilAssigned(0..<2))
         #expect(cluster.state(0)?.slots.isComplete == true)
-        #expect(cluster.meet(stranger, 0) == .success(.met(cluster.id(0))))
+        #expect(cluster.meet(outsider, 0) == .success(.met(cluster.id(0))))
     }
 
     @Test func `a replacement that is given slots leaves its predecessor in its shard`() throws {
@@ -336,7 +336,7 @@ extension VirtualCluster {
     fileprivate func obstacle(_ node: Int) -> String? { nodes[node].engine?.formingObstacle }
 
     /// Until each of these nodes has its role in a cluster.
-    fileprivate func runUntilPlaced(_ indices: some Collection<Int>) -> Bool {
+    fileprivate func runUntilAssigned(_ indices: some Collection<Int>) -> Bool {
         run(for: .seconds(30)) {
             indices.allSatisfy { index in
                 guard let state = state(index) else { return false }

@@ -85,7 +85,7 @@ import WireCodec
         cluster.nodes[0].engine?.posture = .closedByFile
         cluster.nodes[2].engine?.posture = .closedByFile
         try add("evil", through: 1, of: cluster)
-        // A stranger can close an open node.
+        // An outsider can close an open node.
         for posture in [AccessPosture.open, .closed] {
             cluster.nodes[1].engine?.posture = posture
             #expect(invite(0, at: 1, of: cluster) == .failure(.closedToMeeting))

@@ -197,9 +197,9 @@ import Testing
     /// The primaries are the oldest nodes.
     private func nodes(shards: Int, of size: Int) -> [VoterPlan.Candidate] {
         var all = nodes(UInt64(shards * size))
-        for place in all.indices {
-            all[place].shard = ShardID(high: UInt64(place % shards), middle: 0, low: 0)
-            all[place].isReplica = place >= shards
+        for index in all.indices {
+            all[index].shard = ShardID(high: UInt64(index % shards), middle: 0, low: 0)
+            all[index].isReplica = index >= shards
         }
         return all
     }
@@ -231,9 +231,9 @@ import Testing
         for _ in 0..<1_000 {
             var all = nodes(
                 shards: .random(in: 3...6, using: &random), of: .random(in: 2...3, using: &random))
-            for place in all.indices {
-                all[place].zone = "\(Int.random(in: 0..<3, using: &random))"
-                all[place].isReplica = .random(using: &random)
+            for index in all.indices {
+                all[index].zone = "\(Int.random(in: 0..<3, using: &random))"
+                all[index].isReplica = .random(using: &random)
             }
             let voters = all.map(\.id.rawValue).shuffled(using: &random).prefix(5)
             let converged = converged(configuration(voters.sorted()), all, leader: voters[0])

@@ -43,30 +43,30 @@ struct CrashTests {
         disk.crashingOperation = operation
         let run = ScriptedRun(on: disk, settings: settings)
         #expect(!run.hasEnded)
-        let place = Comment(rawValue: "operation \(operation), seed \(seed)")
+        let comment = Comment(rawValue: "operation \(operation), seed \(seed)")
         let survivor = disk.afterCrash(using: &generator)
-        try crashWhileRecovering(survivor, run, place, using: &generator)
+        try crashWhileRecovering(survivor, run, comment, using: &generator)
         var (log, recovered) = try TestLog.open(on: survivor, settings: settings)
-        #expect(run.explains(recovered), place)
-        try goOn(&log, after: recovered, on: survivor, place)
+        #expect(run.explains(recovered), comment)
+        try goOn(&log, after: recovered, on: survivor, comment)
     }
 
     /// A second crash, in the middle of the recovery from the first.
     private func crashWhileRecovering(
-        _ survivor: MemoryDisk, _ run: ScriptedRun, _ place: Comment,
+        _ survivor: MemoryDisk, _ run: ScriptedRun, _ comment: Comment,
         using generator: inout SplitMix64
     ) throws {
         let disk = survivor.copy()
         disk.crashingOperation = Int.random(in: 0..<6, using: &generator)
         _ = try? TestLog.open(on: disk)
         let (_, recovered) = try TestLog.open(on: disk.afterCrash(using: &generator))
-        #expect(run.explains(recovered), place)
+        #expect(run.explains(recovered), comment)
     }
 
     /// A recovered log takes further writes, and they are found too.
     private func goOn(
         _ log: inout TestLog, after recovered: RecoveredLog<TestCommand>, on disk: MemoryDisk,
-        _ place: Comment
+        _ comment: Comment
     ) throws {
         let last = recovered.entries.last?.index ?? recovered.snapshot?.point.index ?? .zero
         let added = (1...3).map { entry(last.rawValue + $0, term: 9) }
@@ -74,9 +74,9 @@ struct CrashTests {
         try log.flush()
         var generator = SplitMix64(seed: 1)
         let (_, again) = try TestLog.open(on: disk.afterCrash(using: &generator))
-        #expect(again.entries == recovered.entries + added, place)
-        #expect(again.hardState.term == Term(9), place)
-        #expect(again.snapshot == recovered.snapshot, place)
+        #expect(again.entries == recovered.entries + added, comment)
+        #expect(again.hardState.term == Term(9), comment)
+        #expect(again.snapshot == recovered.snapshot, comment)
     }
 
     @Test func `what recovery reported survives the next crash, even after a failed flush`() throws

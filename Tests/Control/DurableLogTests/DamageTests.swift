@@ -29,12 +29,12 @@ struct DamageTests {
                 let damaged = disk.copy()
                 damaged[segment][offset] ^= 0x10
                 let error = #expect(throws: LogError.self) { try open(damaged) }
-                guard case .damaged(let file, let place, _)? = error else {
+                guard case .damaged(let file, let faultOffset, _)? = error else {
                     Issue.record("byte \(offset): \(String(describing: error))")
                     continue
                 }
                 #expect(file == segment)
-                #expect(place == start, "byte \(offset)")
+                #expect(faultOffset == start, "byte \(offset)")
             }
         }
     }

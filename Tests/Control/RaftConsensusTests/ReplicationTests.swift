@@ -193,7 +193,7 @@ import Testing
         }
     }
 
-    @Test func `the end of an old write does not vouch for entries that replaced its own`() throws {
+    @Test func `the end of an old write does not confirm entries that replaced its own`() throws {
         var random = SplitMix64(seed: 3)
         var core = Core(
             id: RaftID(1), recovered: .founding(voters: [1, 2, 3].map { RaftID($0) }),

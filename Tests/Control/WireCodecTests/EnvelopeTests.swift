@@ -50,7 +50,7 @@ struct EnvelopeTests {
         }
     }
 
-    @Test func `a stranger's frame is refused from its header alone`() {
+    @Test func `an outsider's frame is refused from its header alone`() {
         func reason(_ offset: Int, _ value: UInt8) -> WireError.Reason? {
             var header = Array(frame(.message, []).prefix(BusFrame.headerByteCount))
             header[offset] = value

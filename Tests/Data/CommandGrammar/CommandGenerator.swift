@@ -122,15 +122,15 @@ package struct CommandGenerator {
     private mutating func mutate(_ request: inout Request) {
         let odd = Self.oddWords[below(Self.oddWords.count)]
         guard request.count > 1 else { return request.append(odd) }
-        let (place, other) = (1 + below(request.count - 1), 1 + below(request.count - 1))
+        let (position, other) = (1 + below(request.count - 1), 1 + below(request.count - 1))
         switch below(8) {
-        case 0: request.remove(at: place)
-        case 1: request.removeSubrange(place...)
+        case 0: request.remove(at: position)
+        case 1: request.removeSubrange(position...)
         case 2: request.append(odd)
-        case 3: request += request[place...].prefix(2)
-        case 4: request.swapAt(place, other)
-        case 5: request[place] = request[place].map { (65...90).contains($0) ? $0 + 32 : $0 }
-        default: request[place] = odd
+        case 3: request += request[position...].prefix(2)
+        case 4: request.swapAt(position, other)
+        case 5: request[position] = request[position].map { (65...90).contains($0) ? $0 + 32 : $0 }
+        default: request[position] = odd
         }
     }
 }

@@ -102,7 +102,7 @@ struct ExportTests {
         #expect(try keys(inFile: stream).first { $0.name == "{a}large" }?.value == Self.large)
     }
 
-    @Test func `a slot that is emptied within a value is not vouched for`() throws {
+    @Test func `a slot that is emptied within a value is not confirmed`() throws {
         var export = try self.export()
         let first = run(&export, pieces: 3).pieces
         store.apply(.empty(high, generation: log.state.generations[high]))
@@ -147,7 +147,7 @@ struct ExportTests {
         #expect(try keys(inFile: bytes).map(\.name) == ["{b}small"])
     }
 
-    @Test mutating func `a slot that was open meanwhile is not vouched for`() throws {
+    @Test mutating func `a slot that was open meanwhile is not confirmed`() throws {
         var export = try self.export()
         log.open(high, from: log.shards[0], to: log.shards[1])
         #expect((try? self.export()) == nil)
@@ -173,14 +173,14 @@ struct ExportTests {
     @Test func `a stream that is cut or damaged anywhere brings no wrong key`() throws {
         let stream = try wholeStream()
         // The end of the file follows the last checkpoint.
-        for place in stride(from: 0, to: stream.count - 9, by: 7) {
+        for position in stride(from: 0, to: stream.count - 9, by: 7) {
             var flipped = stream
-            flipped[place] ^= 0x10
-            for bad in [Array(stream[..<place]), flipped] {
+            flipped[position] ^= 0x10
+            for bad in [Array(stream[..<position]), flipped] {
                 let (file, bytes) = try self.file(of: bad)
                 let expected = [(low, "7"), (high, Self.large)].filter { file.slots.contains($0.0) }
-                #expect(try keys(inFile: bytes).map(\.value) == expected.map(\.1), "\(place)")
-                #expect(file.slots != both || place > stream.count - 9 - 15, "\(place)")
+                #expect(try keys(inFile: bytes).map(\.value) == expected.map(\.1), "\(position)")
+                #expect(file.slots != both || position > stream.count - 9 - 15, "\(position)")
             }
         }
     }

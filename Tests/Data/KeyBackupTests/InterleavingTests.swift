@@ -237,7 +237,7 @@ struct InterleavingTests {
                 try !next.step(in: cluster, into: &files[index])
             else { continue }
             try files[index].rollBack()
-            plan.end(next.fetch, vouched: files[index].slots)
+            plan.end(next.fetch, confirmed: files[index].slots)
             running.removeAll { $0 === next }
         }
         try #require(plan.isComplete, "slots \(plan.missing) never come")

@@ -35,8 +35,8 @@ import Testing
         #expect(topology.primaryReports == nil && topology.missingAddress == address(1))
 
         // A server of another cluster has got the address.
-        let stranger = "ff h:1@1 myself,master - 0 1 9 connected 0-16383"
-        topology.update([try report(1, "role:master", nodes: stranger)])
+        let foreignNodes = "ff h:1@1 myself,master - 0 1 9 connected 0-16383"
+        topology.update([try report(1, "role:master", nodes: foreignNodes)])
         #expect(topology.primaries.count == 2 && topology.report(of: address(1)) == nil)
     }
 
@@ -57,9 +57,9 @@ import Testing
         var state = try oneNode()
         let second = NodeID(high: 2, middle: 0, low: 0)
         let high = SlotSet([SlotRange(start: 8_192, end: 16_383)!])
-        let place = NodeAddress(host: "h", respPort: 4, httpPort: 5, busPort: 6)
+        let other = NodeAddress(host: "h", respPort: 4, httpPort: 5, busPort: 6)
         let commands: [ClusterCommand] = [
-            .addNode(NodeAdmission(id: second, address: place, slots: SlotSet(), nonce: 1)),
+            .addNode(NodeAdmission(id: second, address: other, slots: SlotSet(), nonce: 1)),
             .unassignSlots(high, from: nil), .releaseSlots(state.shards.first!.id, upTo: 4),
             .assignSlots([SlotAssignment(shard: ShardID(ofFirstPrimary: second), slots: high)]),
         ]

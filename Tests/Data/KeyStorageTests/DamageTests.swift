@@ -167,7 +167,7 @@ import Testing
         // A replica does not serve them, and still stands for them.
         repaired.store.follow(primaryOf: KeptStore.shard)
         #expect(repaired.send("DBSIZE").hasPrefix("-LOADING"))
-        #expect(repaired.store.completeData(of: KeptStore.shard)?.place.offset == 0)
+        #expect(repaired.store.completeData(of: KeptStore.shard)?.position.offset == 0)
     }
 
     @Test func `a torn end is repaired, and the node knows that it may lack writes`() throws {

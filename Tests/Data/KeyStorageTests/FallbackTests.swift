@@ -47,9 +47,9 @@ import Testing
 
     @Test(arguments: [false, true])
     func `a replica stands for its files during a copy, and goes back to them`(leads: Bool) throws {
-        let (digest, place) = (own.digest, own.store.place)
+        let (digest, position) = (own.digest, own.store.position)
         try beginCopy(from: successor(at: own.store.offset))
-        #expect(own.store.completeData(of: KeptStore.shard)?.place == place)
+        #expect(own.store.completeData(of: KeptStore.shard)?.position == position)
         if leads { own.lead(since: 8) } else { own.store.abandonCopy(in: KeptStore.shard) }
         #expect(own.digest == digest)
         #expect(own.send("GET", "{t0}1").hasPrefix("$50"))

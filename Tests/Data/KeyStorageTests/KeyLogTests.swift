@@ -8,13 +8,13 @@ import Testing
 @testable import Simulator
 
 @Suite struct KeyLogTests {
-    @Test func `the place in the shard's stream is kept with the keys`() throws {
+    @Test func `the position in the shard's stream is kept with the keys`() throws {
         let volume = SimVolume()
         let first = try KeptStore(volume)
         first.lead(since: 5)
         try first.fill(10)
         let second = try KeptStore(volume)
-        #expect(second.store.place == first.store.place)
+        #expect(second.store.position == first.store.position)
         #expect(second.repair == nil)
         #expect(second.send("GET", "{t0}1").hasPrefix("-LOADING"))
         second.lead(since: 9)
@@ -55,7 +55,7 @@ import Testing
         } else {
             let next = try KeptStore(volume)
             #expect(next.repair == "nothing was ever flushed")
-            #expect(next.store.place == nil)
+            #expect(next.store.position == nil)
             next.lead(since: 2)
             try next.fill(10)
             #expect(try KeptStore(volume).digest == next.digest)
@@ -99,7 +99,7 @@ import Testing
         let own = try KeptStore(volume)
         own.lead(since: 1)
         try own.fill(20)
-        let (digest, place) = (own.digest, own.store.place)
+        let (digest, position) = (own.digest, own.store.position)
         let other = try KeptStore(SimVolume())
         other.lead(since: 2, isFollowed: true)
         for number in 0..<30 { other.send("SET", "{t1}\(number)", "1") }
@@ -117,14 +117,14 @@ import Testing
         let aborted = try KeptStore(volume.platter())
         #expect(aborted.repair == "an unfinished copy was dropped")
         #expect(aborted.digest == digest)
-        #expect(aborted.store.place == place)
+        #expect(aborted.store.position == position)
 
         own.store.endCopy(try #require(other.store.histories))
         try own.commit()
         let whole = try KeptStore(volume)
         #expect(whole.repair == nil)
         #expect(whole.digest == other.digest)
-        #expect(whole.store.place == other.store.place)
+        #expect(whole.store.position == other.store.position)
     }
 
     /// Takes a part of a copy, as over a link that breaks.
@@ -153,7 +153,7 @@ import Testing
             let kept = try KeptStore(volume)
             kept.lead(since: 1)
             try kept.fill(20)
-            let (digest, place, size) = (kept.digest, kept.store.place, kept.log.byteCount)
+            let (digest, position, size) = (kept.digest, kept.store.position, kept.log.byteCount)
             volume.operationsUntilCrash = operations == 0 ? nil : operations
             for _ in 0..<10 { try? beginCopy(into: kept) }
             if operations == 0 { #expect(kept.log.byteCount < size + 10_000) }
@@ -161,7 +161,7 @@ import Testing
             volume.operationsUntilCrash = nil
             let next = try KeptStore(volume)
             #expect(next.digest == digest, "after \(operations) operations")
-            #expect(next.store.place == place)
+            #expect(next.store.position == position)
         }
     }
 
@@ -170,7 +170,7 @@ import Testing
         let kept = try KeptStore(volume)
         kept.lead(since: 1)
         try kept.fill(20)
-        let (digest, place) = (kept.digest, kept.store.place)
+        let (digest, position) = (kept.digest, kept.store.position)
         try beginCopy(into: kept)
         // The end of the first copy and the begin of the second are written together.
         let other = try KeptStore(SimVolume())
@@ -183,7 +183,7 @@ import Testing
         try beginCopy(into: kept)
         let next = try KeptStore(volume)
         #expect(next.digest == digest)
-        #expect(next.store.place == place)
+        #expect(next.store.position == position)
     }
 
     /// DESIGN D6: whether a member that comes back has all that it had acknowledged.
@@ -224,7 +224,7 @@ import Testing
         #expect(try KeptStore(volume, at: elsewhere).store.keptBoot == second.store.boot)
     }
 
-    @Test func `damage before the last flush stops the node and names the place`() throws {
+    @Test func `damage before the last flush stops the node and names the position`() throws {
         let volume = SimVolume()
         let kept = try KeptStore(volume)
         kept.lead(since: 1)

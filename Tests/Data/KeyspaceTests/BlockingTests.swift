@@ -153,7 +153,7 @@ final class BlockedClient: @unchecked Sendable {
         #expect(waiterCount(store) == 0)
     }
 
-    @Test func `a new role suspends the waiters, and they keep their places`() {
+    @Test func `a new role suspends the waiters, and they keep their positions`() {
         let store = makeStore()
         let clients = (0..<3).map { _ in BlockedClient(store, "BLPOP k 0") }
         store.keyspace.take(.quiesced)

@@ -80,7 +80,8 @@ private final class RunningCopy {
         guard kind == .migration else {
             let first = RandomWriter.slots.dropFirst(copiedCount).map(\.index).min()
             let failures = first.map(ExpectedFailures.fromSlot) ?? .never
-            return _ = try reader.apply(stream, to: receiver.store, ignoring: failures)
+            _ = try reader.apply(stream, to: receiver.store, ignoring: failures)
+            return
         }
         var copied = SlotSet()
         for slot in RandomWriter.slots.prefix(copiedCount) { copied.insert(slot) }
@@ -152,7 +153,10 @@ private final class CopyWorld {
         guard index < copies.count else { return copies.append(newCopy()) }
         let copy = copies[index]
         // A receiver may go away at any time.
-        guard writer.below(200) > 0 else { return _ = copies.remove(at: index) }
+        guard writer.below(200) > 0 else {
+            _ = copies.remove(at: index)
+            return
+        }
         for _ in 0...writer.below(6) { try copy.copyPart() }
         // A whole copy goes on as a replica for a while.
         if copy.slot == nil, writer.below(3) == 0 { try finish(copies.remove(at: index)) }

@@ -29,11 +29,11 @@ struct TapeText {
                 position += EffectHead.byteCount + head.bodyByteCount
                 let body = UnsafeRawBufferPointer(
                     rebasing: bytes[EffectHead.byteCount...].prefix(head.bodyByteCount))
-                let place = head.slot.map { "\($0)" } ?? "all"
+                let slotsText = head.slot.map { "\($0)" } ?? "all"
                 guard head.kind == .commands else {
-                    return "\(place): \(head.kind) \(body.first.map { "\($0)" } ?? "none")"
+                    return "\(slotsText): \(head.kind) \(body.first.map { "\($0)" } ?? "none")"
                 }
-                return "\(place): \(commands(body).joined(separator: "; "))"
+                return "\(slotsText): \(commands(body).joined(separator: "; "))"
             }
             units.append(unit)
         }

@@ -108,7 +108,10 @@ extension ElementTable {
         get { name.withUnsafeBytes { value(of: $0).map { Array($0) } } }
         set {
             name.withUnsafeBytes { name in
-                guard let newValue else { return _ = remove(name) }
+                guard let newValue else {
+                    _ = remove(name)
+                    return
+                }
                 newValue.withUnsafeBytes { _ = set(name, to: $0) }
             }
         }

@@ -155,7 +155,7 @@ import Testing
         node.expectKeptUntilSaved()
     }
 
-    @Test func `earlier jobs do not vouch for the keys that an assignment leaves`() {
+    @Test func `earlier jobs do not account for the keys that an assignment leaves`() {
         let node = Primary(isOwner: true)
         node.move(from: node.own, to: node.other)
         node.move(from: node.other, to: node.own)

@@ -135,7 +135,7 @@ import Testing
         }
     }
 
-    @Test func `a value that its checksum vouches for may be nonsense all the same`() {
+    @Test func `a value that passes its checksum may be nonsense all the same`() {
         let bodies: [[UInt8]] = [
             [], [0], [0, 5, 1], [0, 0x81, 0xFF, 0, 0, 0, 0, 0, 0, 0], [0, 0xC4], [0, 1, 2, 3],
             [0, 0xC3, 2, 5, 0xE0, 0], [0, 0xC3, 3, 40, 0x20, 9, 9], [0, 0xC3, 1, 0x80], [99, 0],

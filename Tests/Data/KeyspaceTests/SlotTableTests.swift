@@ -40,7 +40,7 @@ import Testing
             }
             let partition = store.keyspace.layout.partition(of: slot)
             store.keyspace.partitions.withPartition(partition) { partition in
-                let table = partition.contents.tables[partition.layout.place(of: slot)]
+                let table = partition.contents.tables[partition.layout.tableIndex(of: slot)]
                 sawRehash = sawRehash || table.isRehashing
             }
             guard step % 1_500 == 0 else { continue }

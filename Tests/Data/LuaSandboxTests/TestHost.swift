@@ -28,7 +28,7 @@ final class TestHost: ScriptHost {
         return reply(version, limit) { state.run(digest, $0, host: self) }
     }
 
-    /// The reply with spaces for its line ends, and without the place of an error.
+    /// The reply with spaces for its line ends, and without the position of an error.
     func eval(_ source: String, version: RESPVersion = .two, limit: Int = .max) -> String {
         let text = Self.text(bytes(of: source, version: version, limit: limit))
         return text.split(separator: " script: ").first.map(String.init) ?? ""

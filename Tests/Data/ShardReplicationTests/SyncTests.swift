@@ -175,7 +175,7 @@ import WireCodec
         private func failOver() {
             let candidates = others.compactMap { member in
                 world.nodes.firstIndex { $0.replicator.node == member.node }
-            }.filter { world.nodes[$0].replicator.store.place?.history.since == since }
+            }.filter { world.nodes[$0].replicator.store.position?.history.since == since }
             guard !candidates.isEmpty else { return }
             let former = primary
             primary = candidates[below(candidates.count)]

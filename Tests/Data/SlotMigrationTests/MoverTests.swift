@@ -150,7 +150,7 @@ import Testing
         let slot = keySlot("{hot}").index
         #expect(world.move(slots(slot...slot), from: 0) != nil)
         for round in 0..<400 {
-            // Units of all lengths, so that the stream is cut at each place of one.
+            // Units of all lengths, so that the stream is cut at each position of one.
             for number in 0..<60 {
                 world.set(
                     "{hot}\(number)", String(repeating: "x", count: (7 * round + number) % 90))

@@ -50,10 +50,10 @@ private final class LyingMembers: Attacker {
         rate = random.pick([1, 5, 20, 50])
     }
 
-    func frames(inPlaceOf frame: [UInt8]) -> [[UInt8]] {
+    func frames(replacing frame: [UInt8]) -> [[UInt8]] {
         let payload = Array(frame.dropFirst(BusFrame.headerByteCount))
         remember(payload)
-        guard mutator.random.chance(rate), let lie = lie(inPlaceOf: payload),
+        guard mutator.random.chance(rate), let lie = lie(replacing: payload),
             let cluster = try? ClusterID(wireBytes: Array(frame[8..<28])),
             let kind = FrameKind(rawValue: frame[5]),
             let changed = BusFrame.bytes(kind: kind, cluster: cluster, payload: { $0.raw(lie) })
@@ -61,7 +61,7 @@ private final class LyingMembers: Attacker {
         return mutator.random.chance(50) ? [changed] : [frame, changed]
     }
 
-    func datagrams(inPlaceOf datagram: [UInt8]) -> [[UInt8]] {
+    func datagrams(replacing datagram: [UInt8]) -> [[UInt8]] {
         guard mutator.random.chance(rate) else { return [datagram] }
         let payload = Array(datagram.dropFirst(GossipDatagram.headerByteCount))
         for _ in 0..<8 {
@@ -79,11 +79,11 @@ private final class LyingMembers: Attacker {
         if heard.count > 64 { heard.removeFirst(32) }
     }
 
-    private func lie(inPlaceOf payload: [UInt8]) -> [UInt8]? {
+    private func lie(replacing payload: [UInt8]) -> [UInt8]? {
         if mutator.random.chance(40), let message = try? BusMessage(wireBytes: payload),
             case .raft(let from, let to, let raft) = message
         {
-            let lie = BusMessage.raft(from: from, to: to, lie(inPlaceOf: raft)).wireBytes
+            let lie = BusMessage.raft(from: from, to: to, lie(replacing: raft)).wireBytes
             return (try? BusMessage(wireBytes: lie)).map { _ in lie }
         }
         for _ in 0..<8 {
@@ -102,7 +102,7 @@ private final class LyingMembers: Attacker {
     }
 
     private func lie(
-        inPlaceOf message: RaftMessage<ClusterCommand>
+        replacing message: RaftMessage<ClusterCommand>
     ) -> RaftMessage<ClusterCommand> {
         let term = Term(number(near: message.term.rawValue))
         return RaftMessage(term: term, body: body(in: term, like: message.body))

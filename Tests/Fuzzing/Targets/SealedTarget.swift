@@ -4,8 +4,8 @@ import EmberCluster
 /// Input of a bus port with a secret. Only data that was sealed with the secret passes: once, and
 /// in the order of its stream.
 ///
-/// Nonces are drawn by the system, so a case that is repeated is damaged in the same places and is
-/// not the same bytes.
+/// Nonces are drawn by the system, so a case that is repeated is damaged in the same positions and
+/// is not the same bytes.
 enum SealedTarget: FuzzTarget {
     static let name = "sealed"
     static let casesPerSecond = 1_000.0
@@ -13,9 +13,9 @@ enum SealedTarget: FuzzTarget {
 
     static func run(_ random: inout SplitMix64) throws(Flaw) {
         let ring = try makeRing("secret of this cluster", "the one before it, still known")
-        let stranger = try makeRing("secret of another cluster")
+        let otherRing = try makeRing("secret of another cluster")
         for _ in 0..<8 {
-            try checkDatagrams(ring, stranger, &random)
+            try checkDatagrams(ring, otherRing, &random)
             try checkStream(ring, &random)
         }
     }
@@ -35,10 +35,10 @@ enum SealedTarget: FuzzTarget {
     // MARK: Datagrams
 
     private static func checkDatagrams(
-        _ ring: KeyRing, _ stranger: KeyRing, _ random: inout SplitMix64
+        _ ring: KeyRing, _ otherRing: KeyRing, _ random: inout SplitMix64
     ) throws(Flaw) {
         var mutator = Mutator(&random)
-        var (sealer, forger) = (DatagramSealer(ring: ring), DatagramSealer(ring: stranger))
+        var (sealer, forger) = (DatagramSealer(ring: ring), DatagramSealer(ring: otherRing))
         var opener = DatagramOpener(ring: ring)
         var due: [[UInt8]: Int] = [:]
         var sealed: [[UInt8]] = []

@@ -56,7 +56,7 @@ enum StateTarget: FuzzTarget {
         }
     }
 
-    /// As a member of it, or as a stranger to it.
+    /// As a member of it, or as a non-member to it.
     private static func start(
         from state: ClusterState, _ draw: inout Draw, _ random: inout SplitMix64
     ) {

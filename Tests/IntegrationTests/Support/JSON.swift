@@ -14,9 +14,9 @@ struct JSON: CustomStringConvertible {
 
     subscript(name: String) -> JSON { JSON(value: (value as? [String: Any])?[name]) }
 
-    subscript(place: Int) -> JSON {
+    subscript(index: Int) -> JSON {
         let items = list
-        return items.indices.contains(place) ? items[place] : JSON(value: nil)
+        return items.indices.contains(index) ? items[index] : JSON(value: nil)
     }
 
     var list: [JSON] { (value as? [Any])?.map { JSON(value: $0) } ?? [] }

@@ -1,6 +1,6 @@
 import Foundation
 
-/// The place for a cluster of `emberctl dev`: a folder and ports of its own.
+/// The position for a cluster of `emberctl dev`: a folder and ports of its own.
 struct LocalCluster {
     let base: Int
     /// For `XDG_STATE_HOME`.

@@ -60,15 +60,15 @@ import Testing
         }
     }
 
-    @Test func `a flood of strangers does not hide the refusal of a user`() {
+    @Test func `a flood of anonymous clients does not hide the refusal of a user`() {
         let lines = Mutex<[String]>([])
         service.audit.observe { record in lines.withLock { $0.append(record.user) } }
         for number in 0..<200 {
             let name = number % 2 == 0 ? "" : AuditBuffer.unknownUser
-            let stranger = Caller(
+            let anonymous = Caller(
                 principal: Principal(name: name, role: nil), address: "10.0.0.\(number):1",
                 action: "AUTH")
-            service.recordRefusal(of: stranger, because: "no credentials")
+            service.recordRefusal(of: anonymous, because: "no credentials")
         }
         service.recordRefusal(of: .alice, because: "wrong password")
         let (reported, batch) = (lines.withLock { $0 }, service.audit.take(.refusal))

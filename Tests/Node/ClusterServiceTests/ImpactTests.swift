@@ -88,7 +88,7 @@ extension ViewDraft {
         FindingRules(view, ClusterSummary(view), wallTime: 0).all.merged
     }
 
-    @Test func `a dead replica is one finding, and its removal does not mend the verdict`() {
+    @Test func `a dead replica is one finding, and its removal does not improve the verdict`() {
         var draft = Self.six
         (draft.health[5], draft.restarted) = (.dead, [5])
         #expect(findings(draft.view).map(\.code) == [.nodeDown])

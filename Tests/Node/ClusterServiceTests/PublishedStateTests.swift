@@ -16,7 +16,7 @@ import Testing
         return draft
     }
 
-    /// Waits for a view in a task, which has its place in the queue when this returns.
+    /// Waits for a view in a task, which has its position in the queue when this returns.
     private func waiter(
         on published: PublishedState, by deadline: Instant = .distantFuture, applied: UInt64
     ) async -> Task<ClusterView, Never> {

@@ -41,9 +41,9 @@ import Testing
 
     @Test func `another secret does not open`() throws {
         var sealer = DatagramSealer(ring: try ring(firstSecret))
-        var stranger = DatagramOpener(ring: try ring(secondSecret))
+        var otherOpener = DatagramOpener(ring: try ring(secondSecret))
         let error = try #require(throws: BusSecurityError.self) {
-            try open(sealer.seal(packet), &stranger)
+            try open(sealer.seal(packet), &otherOpener)
         }
         #expect(error == .unknownKey(sealer.ring.primary.id))
     }

@@ -78,7 +78,7 @@ import Testing
         #expect(StreamOpener.isSealed(Array("EM".utf8)) == nil)
     }
 
-    @Test func `a stranger's greeting ends the stream`() throws {
+    @Test func `an outsider's greeting ends the stream`() throws {
         for greeting in [
             [UInt8](repeating: 1, count: 37), [UInt8](repeating: 1, count: 38),
             Array("EMBC".utf8) + [2] + [UInt8](repeating: 0, count: 32),

@@ -108,13 +108,14 @@ private final class ObservingApplication: HTTPApplication {
     ) async throws {
         var settings = try authority.nodeSettings(clients: .required)
         settings.userField = .commonName
-        let stranger = try CertificateAuthority()
+        let otherAuthority = try CertificateAuthority()
         try await withServer(settings) { server, context in
             #expect(try get(server, "/name", as: authority.issue("alice"), version) == "alice")
             #expect(try get(server, "/livez", version) == "alive")
             #expect(try get(server, "/name", version)?.contains("client certificate") == true)
             let refused = [
-                try stranger.issue("admin"), stranger.root, try authority.issue("old", days: -1),
+                try otherAuthority.issue("admin"), otherAuthority.root,
+                try authority.issue("old", days: -1),
                 try authority.issue("server", purposes: "serverAuth"),
             ]
             for pair in refused { #expect(try get(server, "/name", as: pair, version) == nil) }

@@ -183,7 +183,7 @@ private func complaints<T: Decodable>(_ type: T.Type, _ text: String) -> [String
         #expect(try written(UInt64(Int64.max)) == "9223372036854775807")
     }
 
-    @Test func `nested containers and super encoders keep their place`() throws {
+    @Test func `nested containers and super encoders keep their location`() throws {
         #expect(try written(Nested(line: 7, list: [1, 2])) == #"{"at":{"line":7},"list":[[1,2]]}"#)
         #expect(try written(Derived()) == #"{"base":{"id":1},"name":"n"}"#)
         #expect(try read(Derived.self, #"{"base":{"id":9},"name":"x"}"#).id == 9)
@@ -204,7 +204,7 @@ private func complaints<T: Decodable>(_ type: T.Type, _ text: String) -> [String
         }
     }
 
-    @Test func `every fault names its place`() {
+    @Test func `every fault names its location`() {
         let good = #""target":"b","mode":"forced""#
         #expect(
             complaints(Move.self, #"{"slots":[{"start":0,"end":70000}],\#(good)}"#) == [

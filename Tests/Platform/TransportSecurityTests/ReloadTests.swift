@@ -13,12 +13,13 @@ import TransportSecurity
     }
 
     /// The reload fails for this reason, and leaves the certificates as they are.
-    private func expectRefusal(_ reason: String, at place: SourceLocation = #_sourceLocation) {
+    private func expectRefusal(_ reason: String, at location: SourceLocation = #_sourceLocation) {
         let before = context.status.certificates
         let result = context.reload()
-        #expect("\(result)".contains(reason), sourceLocation: place)
-        #expect(context.status.reloadFailure.map { .failed($0) } == result, sourceLocation: place)
-        #expect(context.status.certificates == before, sourceLocation: place)
+        #expect("\(result)".contains(reason), sourceLocation: location)
+        #expect(
+            context.status.reloadFailure.map { .failed($0) } == result, sourceLocation: location)
+        #expect(context.status.certificates == before, sourceLocation: location)
     }
 
     private func cut(_ name: String, by count: Int) throws {

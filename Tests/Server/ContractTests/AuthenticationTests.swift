@@ -126,7 +126,9 @@ extension RunningAPI {
 
     /// B42 of the field reports.
     @Test(arguments: [["Content-Length": "8000000"], ["Transfer-Encoding": "chunked"]])
-    func `a stranger is refused before its body is read`(framing: [String: String]) async throws {
+    func `an anonymous client is refused before its body is read`(framing: [String: String])
+        async throws
+    {
         try await RunningAPI.run { api async throws in
             api.cluster.close()
             var request = Request(method: "POST", target: "/v1/cluster/restore", fields: framing)

@@ -20,8 +20,8 @@ struct CompatibilityTests {
     @Test func `the baseline of the real contract survives its text`() throws {
         let baseline = Baseline(try Contract.load())
         #expect(try Baseline(text: baseline.text) == baseline)
-        #expect(baseline.places["out Node > zone"]?["type"] == .string("string"))
-        #expect(baseline.places["GET /v1/cluster/problems"]?["role"] == .string("viewer"))
+        #expect(baseline.locations["out Node > zone"]?["type"] == .string("string"))
+        #expect(baseline.locations["GET /v1/cluster/problems"]?["role"] == .string("viewer"))
     }
 
     // MARK: The checker itself

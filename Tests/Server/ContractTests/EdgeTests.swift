@@ -22,14 +22,14 @@ import Testing
     }
 
     private func expectProblem(
-        _ reply: Reply, _ status: Int, _ code: String, at place: String? = nil
+        _ reply: Reply, _ status: Int, _ code: String, at location: String? = nil
     ) throws {
         #expect(reply.status == status, "\(reply.text)")
         #expect(reply.contentType == "application/problem+json")
         let problem = try reply.json()
         #expect(problem["code"]?.string == code)
         let fault = problem["errors"]?[0]
-        #expect((fault?["pointer"] ?? fault?["parameter"])?.string == place, "\(reply.text)")
+        #expect((fault?["pointer"] ?? fault?["parameter"])?.string == location, "\(reply.text)")
         let contract = try Contract.load()
         #expect(
             SchemaValidator(contract: contract).issues(problem, contract.schema("Problem")) == [])

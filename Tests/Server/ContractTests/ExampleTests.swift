@@ -2,22 +2,22 @@ import Testing
 
 struct ExampleTests {
     private struct Example {
-        let place: String
+        let location: String
         let value: JSONValue
         let schema: JSONValue
     }
 
     /// Every example of a media type: `example`, and each of `examples`.
-    private static func examples(_ content: JSONValue?, at place: String) -> [Example] {
+    private static func examples(_ content: JSONValue?, at location: String) -> [Example] {
         (content?.object ?? [:]).flatMap { type, media -> [Example] in
             guard let schema = media["schema"] else { return [] }
             var found = (media["examples"]?.object ?? [:]).compactMap { name, example in
                 example["value"].map {
-                    Example(place: "\(place) \(type) \(name)", value: $0, schema: schema)
+                    Example(location: "\(location) \(type) \(name)", value: $0, schema: schema)
                 }
             }
             if let value = media["example"] {
-                found.append(Example(place: "\(place) \(type)", value: value, schema: schema))
+                found.append(Example(location: "\(location) \(type)", value: value, schema: schema))
             }
             return found
         }
@@ -39,23 +39,24 @@ struct ExampleTests {
         let contract = try Contract.load()
         let validator = SchemaValidator(contract: contract)
         for example in Self.examples(contract) {
-            #expect(validator.issues(example.value, example.schema) == [], "\(example.place)")
+            #expect(validator.issues(example.value, example.schema) == [], "\(example.location)")
         }
     }
 
     @Test func `every operation has examples of its request and of its success`() throws {
         let contract = try Contract.load()
-        let places = Self.examples(contract).map(\.place)
+        let locations = Self.examples(contract).map(\.location)
         for operation in contract.operations {
             if operation.definition["requestBody"] != nil {
-                #expect(places.contains { $0.hasPrefix("\(operation.id) body") }, "\(operation.id)")
+                #expect(
+                    locations.contains { $0.hasPrefix("\(operation.id) body") }, "\(operation.id)")
             }
             for status in contract.statuses(of: operation)
             where (200..<300).contains(status)
                 && contract.response(operation, status: status)?["content"] != nil
             {
                 #expect(
-                    places.contains { $0.hasPrefix("\(operation.id) \(status)") },
+                    locations.contains { $0.hasPrefix("\(operation.id) \(status)") },
                     "\(operation.id) \(status)")
             }
         }

@@ -41,7 +41,7 @@ import Testing
         try await RunningAPI.run { api in
             let provocation = Provocation(api.cluster)
             let before = try await subjects(api, code)
-            let (subject, isMended) = provocation.provoke(code)
+            let (subject, isFixed) = provocation.provoke(code)
             #expect(!before.contains(subject) || code == .noCredentials)
             let found = try await problems(api, "code=\(code.rawValue)")
             let finding = try #require(found.first { $0["subject"]?.string == subject }, "\(found)")
@@ -50,7 +50,7 @@ import Testing
             #expect(finding["severity"]?.string == severity.rawValue)
             try await runCommands(of: finding, api)
             let after = try await subjects(api, code)
-            #expect(!isMended || !after.contains(subject))
+            #expect(!isFixed || !after.contains(subject))
         }
     }
 

@@ -16,12 +16,12 @@ struct PlanTests {
             host: address.host, respPort: address.respPort, busPort: address.busPort)
     }
 
-    @Test func `a join adds a stranger, and a member not again`() throws {
-        let stranger = try ClusterService.planJoin(target(8), idempotencyKey: nil, in: view)
-        #expect(stranger.steps == [.addNode(target(8))])
-        #expect(stranger.warnings == [])
-        #expect(stranger.blockers == [])
-        #expect(stranger.revision == view.state.revision)
+    @Test func `a join adds a non-member, and a member not again`() throws {
+        let unknown = try ClusterService.planJoin(target(8), idempotencyKey: nil, in: view)
+        #expect(unknown.steps == [.addNode(target(8))])
+        #expect(unknown.warnings == [])
+        #expect(unknown.blockers == [])
+        #expect(unknown.revision == view.state.revision)
         let member = try ClusterService.planJoin(target(1), idempotencyKey: nil, in: view)
         #expect(member.steps == [])
         #expect(member.warnings == [.isMember(target(1))])
@@ -147,10 +147,10 @@ struct PlanTests {
     }
 
     @Test func `what is wrong with the request is thrown, and not planned`() {
-        let stranger = ShardID(ofFirstPrimary: NodeID(high: 99, middle: 1, low: 1))
-        #expect(throws: ClusterError.unknownShard(stranger)) {
+        let missing = ShardID(ofFirstPrimary: NodeID(high: 99, middle: 1, low: 1))
+        #expect(throws: ClusterError.unknownShard(missing)) {
             try ClusterService.planAssignment(
-                [SlotAssignment(shard: stranger, slots: SlotSet([.all]), expectedEpoch: nil)],
+                [SlotAssignment(shard: missing, slots: SlotSet([.all]), expectedEpoch: nil)],
                 in: view)
         }
         let unknown = NodeID(high: 99, middle: 1, low: 1)

@@ -98,14 +98,14 @@ import Testing
             let operation = try #require(contract.operations.first { $0.path == path })
             api.cluster.follow { $0.refusal = .noLeader }
             var state = ClusterState(id: ClusterID(high: 1, middle: 2, low: 3))
-            let strangers = state
+            let foreignState = state
             let address = StubCluster.address(0)
             #expect(
                 state.apply(.form(founder: StubCluster.nodeIDs[0], address: address), at: 1)
                     == .changed)
             let seal = ClusterSeal(target: Self.target, contact: address, nonce: 4)
             #expect(state.apply(.seal(seal), at: 2) == .changed)
-            for known in [state, strangers] {
+            for known in [state, foreignState] {
                 api.cluster.publish { view in
                     StubCluster.view(known, members: OrderedTable(), raft: view.raft).with { raft in
                         raft.leader = nil

@@ -27,18 +27,18 @@ import Testing
     /// The blocker of the dry run must also refuse the request.
     private func expect(
         _ request: Request, blockedBy code: String?, warning: String? = nil, at api: RunningAPI,
-        _ place: SourceLocation = #_sourceLocation
+        _ location: SourceLocation = #_sourceLocation
     ) async throws {
         var dryRun = request
         dryRun.target += "?dry_run"
         let plan = try await api.send(dryRun).json()
-        #expect(plan["blockers"]?.array != nil, "\(plan)", sourceLocation: place)
-        #expect(plan["blockers"]?.array?.first?["code"]?.string == code, sourceLocation: place)
+        #expect(plan["blockers"]?.array != nil, "\(plan)", sourceLocation: location)
+        #expect(plan["blockers"]?.array?.first?["code"]?.string == code, sourceLocation: location)
         let warnings = plan["warnings"]?.strings ?? []
-        #expect(warnings.count == (warning == nil ? 0 : 1), sourceLocation: place)
-        #expect(warnings.allSatisfy { $0.contains(warning ?? "") }, sourceLocation: place)
+        #expect(warnings.count == (warning == nil ? 0 : 1), sourceLocation: location)
+        #expect(warnings.allSatisfy { $0.contains(warning ?? "") }, sourceLocation: location)
         let reply = try await api.send(request)
-        #expect((reply.status < 300) == (code == nil), "\(reply.text)", sourceLocation: place)
+        #expect((reply.status < 300) == (code == nil), "\(reply.text)", sourceLocation: location)
     }
 
     // MARK: Uploads

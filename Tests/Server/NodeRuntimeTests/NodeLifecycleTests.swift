@@ -164,14 +164,14 @@ import WireCodec
             }
         }
         let leader = nodes[0].service.view.leader?.id
-        let place = try #require(nodes.firstIndex { $0.id != leader })
-        await nodes[place].stop()
-        nodes[place] = try await TestNode.start(directory("\(place + 1)"), respPort: 7_009)
-        let (id, address) = (nodes[place].id, nodes[place].address)
+        let index = try #require(nodes.firstIndex { $0.id != leader })
+        await nodes[index].stop()
+        nodes[index] = try await TestNode.start(directory("\(index + 1)"), respPort: 7_009)
+        let (id, address) = (nodes[index].id, nodes[index].address)
         for node in nodes {
             await node.sees("its new address") { $0.state.nodes[id]?.address == address }
         }
-        try await nodes[place].addSlots(slots(0, 99))
+        try await nodes[index].addSlots(slots(0, 99))
         for node in nodes { await node.stop() }
     }
 

@@ -67,16 +67,16 @@ import WireCodec
     @Test func `a node without the secret, or with another, is not let in`() async throws {
         let one = try await start("a", 7_001, BusProtection(ring: try ring(first)))
         let clear = try await start("b", 7_002, nil)
-        let stranger = try await start("c", 7_003, BusProtection(ring: try ring(second)))
+        let outsider = try await start("c", 7_003, BusProtection(ring: try ring(second)))
         // All at once: a meeting that gets no answer is given up after five seconds.
         await withTaskGroup(of: Void.self) { group in
-            for (asking, asked) in [(one, clear), (clear, one), (stranger, one)] {
+            for (asking, asked) in [(one, clear), (clear, one), (outsider, one)] {
                 group.addTask {
                     await #expect(throws: ClusterError.self) { _ = try await asking.meet(asked) }
                 }
             }
         }
-        for node in [one, clear, stranger] {
+        for node in [one, clear, outsider] {
             #expect(node.service.view.state.nodes.count == 1)
             await node.stop()
         }
@@ -84,15 +84,15 @@ import WireCodec
 
     @Test func `a datagram in clear, and one that is repeated, are refused`() async throws {
         let node = try await start("a", 7_001, BusProtection(ring: try ring(first)))
-        let stranger = RawSocket(.datagram, to: node.address.busPort)
+        let outsider = RawSocket(.datagram, to: node.address.busPort)
         let cluster = node.service.view.state.id
-        stranger.send([UInt8]("EMBG in clear".utf8))
+        outsider.send([UInt8]("EMBG in clear".utf8))
         var sealer = DatagramSealer(ring: try ring(first))
         let packet = GossipPacket(
             sender: node.id, boot: 1, topologyHint: .none, body: .gossip, rumors: [])
         let sealed = sealer.seal(try #require(GossipDatagram.bytes(cluster: cluster, packet)))
-        stranger.send(sealed)
-        stranger.send(sealed)
+        outsider.send(sealed)
+        outsider.send(sealed)
         let counters = node.runtime.busCounters
         await node.sees("two refusals, one packet") { _ in
             counters.refused.value >= 2 && counters.datagramsReceived.value >= 1
@@ -105,8 +105,8 @@ import WireCodec
 
     @Test func `a stream in clear is closed`() async throws {
         let node = try await start("a", 7_001, BusProtection(ring: try ring(first)))
-        let stranger = RawSocket(.stream, to: node.address.busPort)
-        stranger.send([UInt8](repeating: 0x45, count: 100))
+        let outsider = RawSocket(.stream, to: node.address.busPort)
+        outsider.send([UInt8](repeating: 0x45, count: 100))
         let counters = node.runtime.busCounters
         await node.sees("a refusal") { _ in counters.refused.value == 1 }
         #expect(counters.messagesReceived.value == 0)
@@ -179,8 +179,8 @@ import WireCodec
         one.runtime.published.access.configure(hasClusterSecret: true)
         try await one.service.changeUser(named: "ann") { $0.isEnabled = true }
         await other.sees("the user") { $0.state.users["ann"] != nil }
-        let stranger = RawSocket(.datagram, to: other.address.busPort)
-        stranger.send([UInt8]("EMBG in clear".utf8))
+        let outsider = RawSocket(.datagram, to: other.address.busPort)
+        outsider.send([UInt8]("EMBG in clear".utf8))
         let counters = other.runtime.busCounters
         await other.sees("a refusal") { _ in counters.disbelieved.value == 1 }
         try await other.service.addSlotsHere(slots(0, 9))

@@ -145,7 +145,7 @@ import Testing
         #expect(differences(alone, writer.store) == [])
         let store = try recover(from: disk)
         #expect(differences(alone, store) == [])
-        #expect(store.place == alone.place)
+        #expect(store.position == alone.position)
     }
 
     @Test(arguments: ["*2\r\n$4\r\nINCR\r\n$4\r\ntext\r\n", "*2\r\n$4\r\nINCR\r\n", "?"])
@@ -168,11 +168,11 @@ import Testing
         }
         #expect(try [disk.list().first, disk.list().last].contains(file) == false)
         let error = #expect(throws: KeyLogError.self) { _ = try recover(from: disk) }
-        guard case .contradictory(file, let place, why) = error else {
+        guard case .contradictory(file, let faultOffset, why) = error else {
             Issue.record("\(String(describing: error)), and not \(String(describing: alone))")
             return
         }
-        #expect(place >= offset)
+        #expect(faultOffset >= offset)
     }
 
     /// The slots of the keys `b`, `c` and `a` are in this order. The effect comes when the base has

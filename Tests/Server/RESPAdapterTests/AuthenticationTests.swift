@@ -30,7 +30,7 @@ import Testing
 
     // MARK: B49
 
-    @Test func `AUTH takes effect at its place in a pipeline, and RESET ends it`() async throws {
+    @Test func `AUTH takes effect at its position in a pipeline, and RESET ends it`() async throws {
         try await withPassword { cluster, _ in
             let client = try await cluster.nodes[0].client()
             let large = client.request(["SET", "x", String(repeating: "v", count: 100_000)])
@@ -181,7 +181,7 @@ import Testing
 
     // MARK: B42
 
-    @Test func `a stranger sends only small requests`() async throws {
+    @Test func `an anonymous client sends only small requests`() async throws {
         let long = String(repeating: "x", count: 16_000)
         try await withPassword { cluster, _ in
             for (request, error) in [
@@ -200,7 +200,7 @@ import Testing
         }
     }
 
-    @Test func `a stranger gets few replies`() async throws {
+    @Test func `an anonymous client gets few replies`() async throws {
         try await withPassword { cluster, _ in
             let client = try await cluster.nodes[0].client(reads: false)
             client.pour(String(repeating: "PING\r\n", count: 1_000_000))
@@ -210,7 +210,7 @@ import Testing
         }
     }
 
-    @Test func `a stranger has little time, also after RESET`() async throws {
+    @Test func `an anonymous client has little time, also after RESET`() async throws {
         try await withPassword(configure: { $0.authenticationTimeout = .milliseconds(200) }) {
             cluster, admin in
             let user = try await cluster.nodes[0].client()
@@ -223,20 +223,20 @@ import Testing
         }
     }
 
-    @Test func `strangers cannot take the last places`() async throws {
+    @Test func `anonymous clients cannot take the last positions`() async throws {
         try await withPassword(configure: { $0.connectionLimit = 20 }) { cluster, admin in
-            var strangers: [RESPClient] = []
+            var anonymousClients: [RESPClient] = []
             for _ in 0..<40 {
-                strangers.append(try await cluster.nodes[0].client())
-                try await strangers.last?.expect("PING", is: noAuth)
+                anonymousClients.append(try await cluster.nodes[0].client())
+                try await anonymousClients.last?.expect("PING", is: noAuth)
             }
-            try await strangers[0].waitForClose()
+            try await anonymousClients[0].waitForClose()
             try await cluster.client(of: "default").expect("PING", is: "+PONG\r\n")
             try await admin.expect("PING", is: "+PONG\r\n")
         }
     }
 
-    @Test func `a stranger makes room when users have most places`() async throws {
+    @Test func `an anonymous client makes room when users have most positions`() async throws {
         try await withPassword(configure: { $0.connectionLimit = 6 }) { cluster, _ in
             var clients: [RESPClient] = []
             for _ in 0..<3 { clients.append(try await cluster.client(of: "default")) }
@@ -254,7 +254,7 @@ import Testing
     }
 
     /// Requests of the whole table with random arguments, some of them damaged.
-    @Test func `no bytes of a stranger execute anything`() async throws {
+    @Test func `no bytes of an anonymous client execute anything`() async throws {
         try await withPassword { cluster, admin in
             var random = SplitMix64(seed: 42)
             func below(_ bound: Int) -> Int { Int(random.next() % UInt64(bound)) }

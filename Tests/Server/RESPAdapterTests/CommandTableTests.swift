@@ -27,7 +27,7 @@ import Testing
         return String(decoding: reply.bytes, as: UTF8.self)
     }
 
-    @Test func `every command stands at its place and is found in either case`() {
+    @Test func `every command stands at its position and is found in either case`() {
         for spec in table.all {
             let id = spec.id
             #expect(table[id].fullName == spec.fullName)
@@ -165,7 +165,7 @@ import Testing
         #expect(route("MSET", "a", "1", "b") == .crossSlot)
     }
 
-    @Test func `the keyspace executes what has a place in a family, the adapter the others`() {
+    @Test func `the keyspace executes what has a position in a family, the adapter the others`() {
         let own = table.all.filter { !$0.id.isExecutedByKeyspace }
         #expect(own.map(\.id.serverIndex) == Array(ServerCommand.all.indices))
         #expect(own.map(\.fullName) == ServerCommand.all.map(\.spec.fullName))
@@ -216,7 +216,7 @@ import Testing
             [.readWrite, .access, .delete, .incomplete]),
     ]
 
-    @Test func `keys stand at fixed places, behind their number, or behind a keyword`() {
+    @Test func `keys stand at fixed positions, behind their number, or behind a keyword`() {
         #expect(positions(spec("mset").keys, "mset a 1 b 2 c") == [1, 3, 5])
         #expect(positions(spec("del").keys, "del a b c") == [1, 2, 3])
         #expect(positions(spec("get").keys, "get a") == [1])
@@ -233,7 +233,7 @@ import Testing
         #expect(positions(Self.migrated, "migrate h 1 _ 0 5 KEYS a b") == [3, 7, 8])
     }
 
-    @Test func `only keys at fixed places have a range for old clients`() {
+    @Test func `only keys at fixed positions have a range for old clients`() {
         func range(_ keys: KeySpec...) -> [Int] {
             let spec = CommandSpec("test", -1, [], keys: keys, [])
             return [spec.keyRange?.first, spec.keyRange?.last, spec.keyRange?.step]

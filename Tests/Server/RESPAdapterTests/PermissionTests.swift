@@ -41,11 +41,11 @@ import Testing
             cluster, admin in
             try await admin.expectInline("CONFIG SET requirepass x", is: ok)
             try await admin.setUser("u", "role=admin")
-            let (stranger, user) = try await (cluster.nodes[0].client(), cluster.client(of: "u"))
+            let (anonymous, user) = try await (cluster.nodes[0].client(), cluster.client(of: "u"))
             #expect(Self.requests.count > 100)
             for (spec, words) in Self.requests {
                 let name = spec.fullName
-                let first = try await reply(to: words, on: stranger)
+                let first = try await reply(to: words, on: anonymous)
                 #expect(first.hasSuffix("NOAUTH Authentication required.\r\n"), "\(name)")
                 try await admin.setUser("u", "~* &* +@all -\(name)")
                 let refusal = "NOPERM this user has no permissions to run the '\(name)' command\r\n"

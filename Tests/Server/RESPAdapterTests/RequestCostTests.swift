@@ -55,7 +55,7 @@ import Testing
         }
     }
 
-    @Test func `HELLO in a transaction switches the protocol at its place`() async throws {
+    @Test func `HELLO in a transaction switches the protocol at its position`() async throws {
         try await withNode { _, client in
             let commands = ["GET k", "CLIENT GETNAME", "HELLO 3", "GET k", "HELLO 2 x", "GET k"]
             let reply = try await exec(commands, on: client)
@@ -354,7 +354,7 @@ import Testing
     }
 
     @Test(arguments: Wait.allCases, [0, 12_000])
-    func `a client that closes while it waits gives its place up`(
+    func `a client that closes while it waits gives its position up`(
         wait: Wait, pingsBehind: Int
     ) async throws {
         try await withNode(

@@ -151,11 +151,11 @@ import TransportSecurity
     }
 
     @Test func `missing, foreign, expired and server certificates are refused`() async throws {
-        let stranger = try CertificateAuthority()
+        let otherAuthority = try CertificateAuthority()
         try await withTLSNode(authority.nodeSettings(clients: .required)) { node, _ in
             #expect(try ping(node, as: authority.issue("alice")) == "PONG\n")
             for pair in [
-                nil, try stranger.issue("alice"), try authority.issue("alice", days: -1),
+                nil, try otherAuthority.issue("alice"), try authority.issue("alice", days: -1),
                 try authority.issue("alice", purposes: "serverAuth"),
             ] {
                 #expect(try !ping(node, as: pair).contains("PONG"))
@@ -166,9 +166,11 @@ import TransportSecurity
 
     @Test func `our client sends nothing to another name, or under another authority`() async throws
     {
-        let stranger = try CertificateAuthority()
+        let otherAuthority = try CertificateAuthority()
         try await withTLSNode(authority.nodeSettings()) { node, _ in
-            for (host, file) in [("example.com", authority.file), ("127.0.0.1", stranger.file)] {
+            for (host, file) in [
+                ("example.com", authority.file), ("127.0.0.1", otherAuthority.file),
+            ] {
                 let client = try await connect(node, to: host, trusting: file)
                 client.pour("PING\r\n")
                 try await client.waitForClose()

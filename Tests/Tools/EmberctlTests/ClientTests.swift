@@ -34,7 +34,7 @@ import Testing
         }
     }
 
-    @Test func `a name cannot leave its place in the URL`() {
+    @Test func `a name cannot leave its position in the URL`() {
         let request = APIRequest("GET", "/" + APIRequest.escape("a/b?"), query: ["k": "é &+"])
         #expect(request.target == "/a%2fb%3f?k=%c3%a9%20%26%2b")
     }

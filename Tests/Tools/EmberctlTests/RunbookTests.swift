@@ -31,7 +31,7 @@ import Testing
         }
         for (name, body) in runbooks {
             let parts = body.matches(of: /\n- \*\*(\w+)\.\*\*/).map { String($0.1) }
-            #expect(parts == ["Meaning", "Impact", "Diagnose", "Mend"], "\(name)")
+            #expect(parts == ["Meaning", "Impact", "Diagnose", "Fix"], "\(name)")
         }
     }
 

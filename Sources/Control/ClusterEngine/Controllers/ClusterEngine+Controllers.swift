@@ -22,7 +22,7 @@ extension ClusterEngine {
         watchLevels(at: now)
         attendArrivals(at: now)
         if followRumors(at: now) || separateAddresses(at: now) || releaseQuarantine(at: now)
-            || reportOutages(at: now) || placeNewcomers(at: now) || migrateReplica(at: now)
+            || reportOutages(at: now) || assignNewcomers(at: now) || migrateReplica(at: now)
             || expireFormerLeases(at: now)
         {
             return

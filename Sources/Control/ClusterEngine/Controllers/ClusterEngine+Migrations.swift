@@ -24,7 +24,10 @@ extension ClusterEngine {
 
     private mutating func endMigrations(_ done: [(job: Job, plan: MigrationPlan)], at now: Instant)
     {
-        guard !done.isEmpty else { return controllers.migrationsDoneSince = nil }
+        guard !done.isEmpty else {
+            controllers.migrationsDoneSince = nil
+            return
+        }
         let since = controllers.migrationsDoneSince ?? now
         controllers.migrationsDoneSince = since
         let end = since.advanced(by: Self.endDelay)

@@ -51,7 +51,7 @@ package struct ClusterEvent: Hashable, Sendable {
     }
 }
 
-/// A place among the events of one cluster's log. It means the same on every node.
+/// A position among the events of one cluster's log. It means the same on every node.
 package struct EventPosition: Hashable, Comparable, Sendable {
     package let cluster: ClusterID
     package let entry: LogPosition

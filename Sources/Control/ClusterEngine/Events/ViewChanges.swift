@@ -82,9 +82,9 @@ extension ClusterEvent.Change {
         for slot in old.slots(ownedOtherwiseIn: new).slots {
             let (before, after) = (old.owner(of: slot), new.owner(of: slot))
             // Neighbours move together, so the last pair is the likely one.
-            let place = moves.lastIndex { $0.from == before && $0.to == after }
-            if let place {
-                moves[place].slots.insert(slot)
+            let index = moves.lastIndex { $0.from == before && $0.to == after }
+            if let index {
+                moves[index].slots.insert(slot)
             } else {
                 moves.append((before, after, SlotSet([SlotRange(slot)])))
             }

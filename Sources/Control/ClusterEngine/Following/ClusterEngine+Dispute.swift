@@ -12,7 +12,7 @@ extension ClusterEngine {
     /// right.
     mutating func topologyDiffers(from node: NodeID, _ hint: TopologyHint, at now: Instant) {
         outbox.log(.topologyDiffers(node, hint))
-        dissent.report(node, at: now)
+        voteVeto.report(node, at: now)
         if !raft.isLeader { outbox.ask(.standing, as: 0, to: leaderAddress) }
     }
 

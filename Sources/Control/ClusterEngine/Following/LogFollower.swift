@@ -159,7 +159,7 @@ struct LogFollower: Sendable {
             UInt64(chunk.bytes.count) <= chunk.totalByteCount - chunk.offset
         else { return nil }
         bytes += chunk.bytes
-        // Each part vouches for everything before it. If that fails, all of it is asked for again.
+        // Each part confirms everything before it. If that fails, all of it is asked for again.
         checksum.add(chunk.bytes[...])
         guard checksum == chunk.checksum else { return nil }
         incomingChecksum = checksum

@@ -11,7 +11,7 @@ extension ClusterEngine {
     }
 
     /// - Returns: Whether a change was proposed.
-    mutating func placeNewcomers(at now: Instant) -> Bool {
+    mutating func assignNewcomers(at now: Instant) -> Bool {
         guard !state.formation.newcomers.isEmpty || state.awaitsFounders else { return false }
         clock.wake(by: now.advanced(by: EngineClock.idleInterval.lowerBound))
         var commands = newcomerPlan.commands

@@ -2,7 +2,7 @@
 //
 // The cluster secret shows that a peer is a node. It does not show who has told that node to meet
 // this one: an open node obeys anybody. That a peer is closed shows nothing either, because a
-// stranger can close an open node with users of its own. But no client can give a node a token
+// outsider can close an open node with users of its own. But no client can give a node a token
 // file, or the users of another cluster without knowing their passwords.
 
 import EmberCluster

@@ -203,7 +203,7 @@ extension ClusterEngine {
     }
 
     /// A node of another cluster refuses a request.
-    mutating func refusedAbroad(
+    mutating func refusedByOtherCluster(
         _ error: ClusterError, id: UInt64, from peer: PeerIdentity, at now: Instant
     ) {
         if let question = joiner.takeConfirmation(id) {

@@ -1,5 +1,5 @@
 // A node may have forgotten what it promised as a voter, because its disk is older than its last
-// process. It might vote twice, or vouch for entries that it no longer has.
+// process. It might vote twice, or confirm entries that it no longer has.
 //
 //   1) Others detect it. They have seen a later boot of the node; or the leader sees that the node
 //      refuses entries that it had acknowledged. This happens when the disk is a copy that was
@@ -32,7 +32,7 @@ extension ClusterEngine {
 
     /// The identity says that this node has joined a cluster, and there is no trace of a log.
     /// Either the node never had one, because it died as it joined; or it had one, and has voted
-    /// and vouched for entries. A fresh member of the group is right in both cases. A founder whose
+    /// and confirmed entries. A fresh member of the group is right in both cases. A founder whose
     /// log is lost is no founder any more: its followers have what is left of the cluster.
     mutating func missingLog(at now: Instant) {
         outbox.log(.logMissing)

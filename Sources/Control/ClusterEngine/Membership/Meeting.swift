@@ -6,7 +6,7 @@ import WireCodec
 struct Meeting: Identifiable, Sendable {
     enum Origin: Equatable, Sendable {
         case service(CallID)
-        /// A job wants the node at this place of its targets.
+        /// A job wants the node at this index of its targets.
         case job(JobID, target: Int)
     }
 

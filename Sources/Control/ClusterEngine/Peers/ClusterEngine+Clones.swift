@@ -33,8 +33,8 @@ extension ClusterEngine {
             return endCloneSearch(at: now)
         }
         clones.beganRound(at: now)
-        for place in members.compactMap({ address(of: $0) }) + [listed].compactMap({ $0 }) {
-            outbox.ask(.findClone(of: local.id, local.boot), as: local.nextRequestID(), to: place)
+        for target in members.compactMap({ address(of: $0) }) + [listed].compactMap({ $0 }) {
+            outbox.ask(.findClone(of: local.id, local.boot), as: local.nextRequestID(), to: target)
         }
     }
 
@@ -66,8 +66,8 @@ extension ClusterEngine {
         }
         guard clones.isSearching else { return }
         let isFound = clones.answered(answer, by: peer.node, own: local.boot, at: now)
-        if isFound, case .alive(let other, let place) = answer {
-            outbox.log(.cloneFound(other, at: place))
+        if isFound, case .alive(let other, let address) = answer {
+            outbox.log(.cloneFound(other, at: address))
         } else if answer == .unknown, isCloneSearchOver(at: now) {
             endCloneSearch(at: now)
         }
@@ -84,17 +84,17 @@ extension ClusterEngine {
         // Forward a question only once.
         guard peer.node == node else { return }
         let report = gossip.report(of: node)
-        var places = [state.nodes[node]?.address, report?.heardAddress].compactMap { $0 }
-        places.removeAll { $0 == peer.address }
-        if places.count == 2, places[0] == places[1] { places.removeLast() }
+        var addresses = [state.nodes[node]?.address, report?.heardAddress].compactMap { $0 }
+        addresses.removeAll { $0 == peer.address }
+        if addresses.count == 2, addresses[0] == addresses[1] { addresses.removeLast() }
         let heard = report?.boot == boot ? nil : report?.lastHeardAt
         let isQuiet = heard.map { $0.advanced(by: hearingTime) <= now } ?? true
-        let answer: CloneAnswer = !isQuiet ? .heard : places.isEmpty ? .unknown : .unsure
+        let answer: CloneAnswer = !isQuiet ? .heard : addresses.isEmpty ? .unknown : .unsure
         outbox.reply(.clone(answer), as: request, to: peer)
-        for place in places {
+        for address in addresses {
             let number = local.nextRequestID()
             clones.forwarded(CloneWatch.Question(number: number, request: request, asker: peer))
-            outbox.ask(.findClone(of: node, boot), as: number, to: place)
+            outbox.ask(.findClone(of: node, boot), as: number, to: address)
         }
     }
 

@@ -1,6 +1,6 @@
 // Some writes must be durable before a message leaves. Terms, votes, entries and snapshots share
 // one ordered stream of writes, and a message that depends on a write travels attached to it. So a
-// message never vouches for something that a crash could take back:
+// message never confirms something that a crash could take back:
 //
 // 1) While a term or vote is not durable, no message of this member leaves.
 // 2) An acknowledgement of entries leaves after the write that holds them.
@@ -103,7 +103,7 @@ extension RaftCore {
         pendingWrite.firstUnwritten = min(pendingWrite.firstUnwritten ?? entry.index, entry.index)
     }
 
-    /// Drops a suffix that contradicts the leader's log, here and from what older writes vouch for.
+    /// Drops a suffix that contradicts the leader's log, here and from what older writes confirm.
     mutating func truncateLog(from index: LogIndex) {
         precondition(index > committed, "truncation at \(index), committed is \(committed)")
         let lastWritten = (pendingWrite.firstUnwritten ?? log.lastIndex.next).previous
@@ -116,7 +116,7 @@ extension RaftCore {
         if let first = pendingWrite.firstUnwritten, first >= index {
             pendingWrite.firstUnwritten = nil
         }
-        if Mutant.oldWriteVouches.isPlanted { return }
+        if Mutant.oldWriteConfirms.isPlanted { return }
         for position in issuedWrites.indices {
             issuedWrites[position].durableThrough = min(
                 issuedWrites[position].durableThrough, index.previous)

@@ -20,6 +20,6 @@ struct IssuedWrite: Sendable {
     let snapshot: SnapshotToInstall?
 
     /// When this write is done, the log in memory is durable up to here. A later truncation lowers
-    /// it: the end of an old write must not vouch for new entries at the same positions.
+    /// it: the end of an old write must not confirm new entries at the same positions.
     var durableThrough: LogIndex
 }

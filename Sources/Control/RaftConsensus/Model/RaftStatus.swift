@@ -83,7 +83,7 @@ extension RaftCore {
     }
 
     /// The leader's knowledge about one member, without the rest of ``status``; nil for itself, for
-    /// strangers, and on other members.
+    /// non-members, and on other members.
     public func peerStatus(of peer: RaftID) -> RaftStatus.Peer? {
         guard case .leader(let leadership) = role, let position = leadership.position(of: peer)
         else { return nil }

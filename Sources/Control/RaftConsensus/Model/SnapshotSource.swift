@@ -15,7 +15,7 @@ public struct SnapshotChecksum: RawRepresentable, Hashable, Sendable {
     }
 }
 
-/// A snapshot that is being sent, in pieces that each vouch for everything before them.
+/// A snapshot that is being sent, in pieces that each confirm everything before them.
 public struct SnapshotSource: Sendable {
     /// Held in memory as a whole.
     public let snapshot: SnapshotToInstall

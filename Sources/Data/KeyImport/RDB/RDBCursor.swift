@@ -78,7 +78,7 @@ struct RDBCursor {
         }
     }
 
-    /// The place of a whole string with its length.
+    /// The position of a whole string with its length.
     mutating func string() throws(ImportError) -> Range<Int>? {
         let start = self
         guard let count = try stringByteCount() else { return nil }

@@ -190,9 +190,9 @@ package struct RDBStream: Sendable {
     }
 
     private func takeLibrary(_ cursor: inout RDBCursor) throws(ImportError) -> Result? {
-        guard let place = try cursor.string() else { return nil }
+        guard let range = try cursor.string() else { return nil }
         do throws(FunctionPayload.Fault) {
-            return .item(.library(try FunctionPayload.source(in: cursor[place])))
+            return .item(.library(try FunctionPayload.source(in: cursor[range])))
         } catch {
             guard error == .tooLarge else { throw cursor.damage }
             return .item(.leftOut(LeftOut(.functions(error.rawValue))))
@@ -208,8 +208,8 @@ package struct RDBStream: Sendable {
             // Only the writer knows where such a record ends.
             throw .unknownRecord(code, offset: offset)
         }
-        guard let place = try cursor.string() else { return nil }
-        let name = try decode(cursor[place], cursor)
+        guard let range = try cursor.string() else { return nil }
+        let name = try decode(cursor[range], cursor)
         var leftOut: LeftOut.Kind? = type.valueType.isStored ? nil : .type(type.valueType)
         if type == .module2 {
             var ahead = cursor

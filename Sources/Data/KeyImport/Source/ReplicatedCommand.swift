@@ -68,7 +68,7 @@ enum ReplicatedCommand: Hashable, Sendable {
     init(_ frame: CommandFrame) {
         let name = Self.word(0, in: frame)
         if let keys = Self.keys[name] {
-            self = .changes(Self.arguments(Self.places(keys, in: frame), in: frame))
+            self = .changes(Self.arguments(Self.positions(keys, in: frame), in: frame))
         } else {
             self =
                 Self.special(name, frame)
@@ -125,7 +125,7 @@ enum ReplicatedCommand: Hashable, Sendable {
         }
     }
 
-    private static func places(_ keys: Keys, in frame: CommandFrame) -> [Int] {
+    private static func positions(_ keys: Keys, in frame: CommandFrame) -> [Int] {
         switch keys {
         case .first: return [1]
         case .second: return [2]
@@ -145,8 +145,9 @@ enum ReplicatedCommand: Hashable, Sendable {
     /// The slots in pairs of a first and a last one; nil if the arguments are something else.
     private static func slots(from start: Int, in frame: CommandFrame) -> SlotSet? {
         var slots = SlotSet()
-        for place in stride(from: start, to: frame.count - 1, by: 2) {
-            guard let first = number(place, in: frame), let last = number(place + 1, in: frame),
+        for position in stride(from: start, to: frame.count - 1, by: 2) {
+            guard let first = number(position, in: frame),
+                let last = number(position + 1, in: frame),
                 let range = SlotRange(start: first, end: last)
             else { return nil }
             slots.insert(range)
@@ -154,18 +155,18 @@ enum ReplicatedCommand: Hashable, Sendable {
         return slots.isEmpty ? nil : slots
     }
 
-    private static func arguments(_ places: [Int], in frame: CommandFrame) -> [[UInt8]] {
-        places.filter { $0 < frame.count }.map { Array(frame[$0]) }
+    private static func arguments(_ positions: [Int], in frame: CommandFrame) -> [[UInt8]] {
+        positions.filter { $0 < frame.count }.map { Array(frame[$0]) }
     }
 
     /// In lower case, and cut to the length of a name; empty behind the last argument.
-    private static func word(_ place: Int, in frame: CommandFrame) -> String {
-        place < frame.count
-            ? String(decoding: frame[place].prefix(32), as: UTF8.self).lowercased() : ""
+    private static func word(_ position: Int, in frame: CommandFrame) -> String {
+        position < frame.count
+            ? String(decoding: frame[position].prefix(32), as: UTF8.self).lowercased() : ""
     }
 
-    private static func number(_ place: Int, in frame: CommandFrame) -> Int? {
-        guard place < frame.count else { return nil }
-        return parseDecimal(frame[place]).flatMap { Int(exactly: $0) }
+    private static func number(_ position: Int, in frame: CommandFrame) -> Int? {
+        guard position < frame.count else { return nil }
+        return parseDecimal(frame[position]).flatMap { Int(exactly: $0) }
     }
 }

@@ -30,7 +30,7 @@ package final class SourceStream {
         case emptied(SlotSet)
     }
 
-    /// A place in the commands of a source.
+    /// A position in the commands of a source.
     package struct Position: Hashable, Sendable {
         package let history: String
         package var offset: Int64

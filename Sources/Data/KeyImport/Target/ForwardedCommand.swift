@@ -36,9 +36,9 @@ struct ForwardedCommand: Sendable {
     static func all(
         for words: [[UInt8]], copy: ([UInt8]) -> LargeKeys.Copy?
     ) -> [ForwardedCommand] {
-        func on(_ place: Int, _ command: [[UInt8]]) -> [ForwardedCommand] {
-            guard place < words.count, let copy = copy(words[place]) else { return [] }
-            var forwarded = ForwardedCommand(command, keys: [(words[place], copy)])
+        func on(_ position: Int, _ command: [[UInt8]]) -> [ForwardedCommand] {
+            guard position < words.count, let copy = copy(words[position]) else { return [] }
+            var forwarded = ForwardedCommand(command, keys: [(words[position], copy)])
             return forwarded.adapt() ? [forwarded] : []
         }
         switch (word(words[0]), words.count) {
@@ -94,16 +94,16 @@ struct ForwardedCommand: Sendable {
 
     /// A source states the exact result of trimming, and keeps options that clients may not add.
     private mutating func makeTrimmingExact() -> Bool {
-        var place = 2
-        while place < words.count {
-            switch Self.word(words[place]) {
+        var position = 2
+        while position < words.count {
+            switch Self.word(words[position]) {
             case "~": return false
-            case "nomkstream": place += 1
+            case "nomkstream": position += 1
             case "maxlen", "minid":
-                let sign = place + 1 < words.count ? Self.word(words[place + 1]) : ""
-                place += sign == "=" ? 3 : sign == "~" ? 1 : 2
-            case "keepref": words.remove(at: place)
-            case "limit": words.removeSubrange(place..<min(words.count, place + 2))
+                let sign = position + 1 < words.count ? Self.word(words[position + 1]) : ""
+                position += sign == "=" ? 3 : sign == "~" ? 1 : 2
+            case "keepref": words.remove(at: position)
+            case "limit": words.removeSubrange(position..<min(words.count, position + 2))
             default: return true
             }
         }

@@ -108,7 +108,8 @@ struct LargeWrites {
 
     /// Takes the reply to a command.
     ///
-    /// - Returns: Whether that is progress. A value that fails at the same place again makes none.
+    /// - Returns: Whether that is progress. A value that fails at the same position again makes
+    ///   none.
     mutating func answer(_ reply: Reply, byteCount: Int) -> Bool {
         pendingCommandCount -= 1
         pendingByteCount -= byteCount

@@ -113,12 +113,12 @@ extension StorePartition {
         if waiters.queues.isEmpty {
             waiters.queues = Array(repeating: [:], count: layout.slotsPerPartition)
         }
-        let place = layout.place(of: request.slot)
+        let tableIndex = layout.tableIndex(of: request.slot)
         request.withFrame { frame in
             for position in request.keys {
                 let key = queueKey(frame[position])
-                let queue = waiters.queues[place][key] ?? WaitQueue(key)
-                if queue.count == 0 { waiters.queues[place][queue.key] = queue }
+                let queue = waiters.queues[tableIndex][key] ?? WaitQueue(key)
+                if queue.count == 0 { waiters.queues[tableIndex][queue.key] = queue }
                 queue.append(waiter, request, position: position)
             }
         }
@@ -128,19 +128,19 @@ extension StorePartition {
 
     mutating func dequeue(_ waiter: Waiter) {
         guard let request = waiter.request else { return }
-        let place = layout.place(of: request.slot)
+        let tableIndex = layout.tableIndex(of: request.slot)
         request.withFrame { frame in
             for position in request.keys {
                 let key = queueKey(frame[position])
-                guard let queue = waiters.queues[place][key] else { continue }
+                guard let queue = waiters.queues[tableIndex][key] else { continue }
                 queue.remove(request)
                 // The key in the table refers to the memory of the queue.
                 withExtendedLifetime(queue) {
-                    if queue.count == 0 { waiters.queues[place][key] = nil }
+                    if queue.count == 0 { waiters.queues[tableIndex][key] = nil }
                 }
             }
         }
-        if waiters.queues[place].isEmpty { waiters.queues[place] = [:] }
+        if waiters.queues[tableIndex].isEmpty { waiters.queues[tableIndex] = [:] }
         waiters.count -= 1
         hasWaiters = waiters.count > 0
     }
@@ -152,7 +152,7 @@ extension StorePartition {
     mutating func signalWaiters(of key: UnsafeRawBufferPointer, hash: UInt32, in slot: HashSlot) {
         if Mutant.waiterNotWoken.isPlanted, waiters.unitDepth > 0 { return }
         let key = WaitQueue.Key(bytes: key, hash: hash)
-        guard let queue = waiters.queues[layout.place(of: slot)][key], !queue.isReady else {
+        guard let queue = waiters.queues[layout.tableIndex(of: slot)][key], !queue.isReady else {
             return
         }
         guard let time = waiters.writeTime, openSlots[slot] == nil else {
@@ -162,11 +162,12 @@ extension StorePartition {
         waiters.ready.append((queue, slot, time))
     }
 
-    /// - Parameter place: Of one slot; nil for all.
-    func suspendWaiters(at place: Int? = nil, where isAffected: (WaitQueue) -> Bool = { _ in true })
-    {
+    /// - Parameter tableIndex: Of one slot; nil for all.
+    func suspendWaiters(
+        at tableIndex: Int? = nil, where isAffected: (WaitQueue) -> Bool = { _ in true }
+    ) {
         guard hasWaiters else { return }
-        for queues in place.map({ waiters.queues[$0...$0] }) ?? waiters.queues[...] {
+        for queues in tableIndex.map({ waiters.queues[$0...$0] }) ?? waiters.queues[...] {
             for queue in queues.values where isAffected(queue) { queue.suspendAll() }
         }
     }

@@ -2,7 +2,7 @@
 //
 //     idle → waiting         the handler of a blocking command has found nothing
 //     waiting → served       a write has run the handler again, and the reply is ready
-//     waiting → suspended    the client must route its request again; it keeps its place
+//     waiting → suspended    the client must route its request again; it keeps its position
 //     suspended → waiting    the handler has found nothing again
 //     any → idle             the client has released the waiter
 
@@ -27,7 +27,7 @@ public final class Waiter: @unchecked Sendable {
         package let slot: HashSlot
         /// In Unix milliseconds; `Int64.max` for none.
         package let deadline: Int64
-        /// Memory of the request and of its places in the queues.
+        /// Memory of the request and of its positions in the queues.
         package let byteCount: Int
         let arguments: StoredFrame
         let keys: Range<Int>
@@ -109,8 +109,8 @@ extension KeyspaceCall {
 }
 
 extension EmbeddedKeyspace {
-    /// Stops serving a waiter that has blocked. It keeps its place, and waits again if its request
-    /// is executed and finds nothing.
+    /// Stops serving a waiter that has blocked. It keeps its position, and waits again if its
+    /// request is executed and finds nothing.
     ///
     /// - Returns: The reply, if the waiter has been served. Its effects are in the sink.
     package func suspend(_ waiter: Waiter) -> [UInt8]? {

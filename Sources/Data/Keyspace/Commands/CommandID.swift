@@ -1,6 +1,6 @@
 /// Names a command of ``CommandTable``. A subcommand is a command of its own.
 public struct CommandID: Hashable, Sendable {
-    /// Bits 0-9 are the place in the table. The others say what each request needs to know.
+    /// Bits 0-9 are the index in the table. The others say what each request needs to know.
     public let rawValue: UInt16
 
     @usableFromInline static let keyedBit: UInt16 = 1 << 15
@@ -12,19 +12,19 @@ public struct CommandID: Hashable, Sendable {
 
     package init(rawValue: UInt16) { self.rawValue = rawValue }
 
-    init(_ spec: CommandSpec, place: Int, isOfServer: Bool) {
-        precondition(place < Int(Self.blockingBit), "command \(place) has no id")
+    init(_ spec: CommandSpec, index: Int, isOfServer: Bool) {
+        precondition(index < Int(Self.blockingBit), "command \(index) has no id")
         let isWrite = spec.flags.contains(.write)
         var bits = isOfServer ? Self.serverBit : 0
         if isWrite { bits |= isOfServer ? Self.serverWriteBit : Self.writeBit }
         if !isOfServer, !spec.keys.isEmpty { bits |= Self.keyedBit }
         if spec.flags.contains(.blocking) { bits |= Self.blockingBit }
         if spec.mayTakeLong { bits |= Self.longBit }
-        rawValue = UInt16(place) | bits
+        rawValue = UInt16(index) | bits
     }
 
     /// The index of the command in its table.
-    public var place: Int {
+    public var index: Int {
         @inlinable @inline(__always) get { Int(rawValue & 0x3FF) }
     }
 
@@ -55,12 +55,12 @@ public struct CommandID: Hashable, Sendable {
     package var isWrite: Bool { rawValue & (Self.writeBit | Self.serverWriteBit) != 0 }
 
     /// The index of a server's command in the argument of ``CommandTable/init(serverCommands:)``.
-    package var serverIndex: Int { place - CommandTable.keyspaceCount }
+    package var serverIndex: Int { index - CommandTable.keyspaceCount }
 }
 
 extension CommandID: CustomStringConvertible {
     /// The name of a command of the keyspace, as in `get`. Other commands have a number.
     public var description: String {
-        isExecutedByKeyspace ? CommandTable.standard[self].fullName : "command \(place)"
+        isExecutedByKeyspace ? CommandTable.standard[self].fullName : "command \(index)"
     }
 }

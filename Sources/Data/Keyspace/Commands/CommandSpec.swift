@@ -50,9 +50,9 @@ package struct CommandSpec: Sendable {
         diskUse = onlyDeletes ? .deletes : .grows
     }
 
-    func at(place: Int, isOfServer: Bool) -> CommandSpec {
+    func at(index: Int, isOfServer: Bool) -> CommandSpec {
         var spec = self
-        spec.id = CommandID(self, place: place, isOfServer: isOfServer)
+        spec.id = CommandID(self, index: index, isOfServer: isOfServer)
         return spec
     }
 
@@ -62,7 +62,7 @@ package struct CommandSpec: Sendable {
     }
 
     /// Positions of the first and last key and the step between them, as far as the keys are always
-    /// at the same places; negative positions count from the end.
+    /// at the same positions; negative positions count from the end.
     package var keyRange: (first: Int, last: Int, step: Int)? { searchRange().range }
 
     /// Whether the command has arguments that are keys, and do not only decide its slot.

@@ -3,7 +3,7 @@ package import RESPCodec
 /// The table of commands: those of the keyspace, then those that a server adds.
 ///
 /// A name is looked up without allocation and in either case: folded into two words, hashed into
-/// 1,024 places, confirmed by comparing the words. Immutable after its initialiser, so shared
+/// 1,024 buckets, confirmed by comparing the words. Immutable after its initialiser, so shared
 /// freely.
 package struct CommandTable: @unchecked Sendable {
     /// The commands of the keyspace, and the containers of some of them.
@@ -16,20 +16,20 @@ package struct CommandTable: @unchecked Sendable {
 
     static let keyspaceCount = Command.families.joined().count
 
-    private static let placeCount = 1_024
+    private static let bucketCount = 1_024
     private static let vacant: UInt16 = .max
 
     // Pointers only: a copy of the table, which each request may need, counts no references.
 
-    /// All commands, in the order of their places.
+    /// All commands, in the order of their indices.
     package let all: UnsafeBufferPointer<CommandSpec>
-    /// Folded names of the commands, by place; only those of top-level commands are used.
+    /// Folded names of the commands, by index; only those of top-level commands are used.
     private let names: UnsafePointer<FoldedName>
-    /// Places of commands, or `vacant`; linear probing.
-    private let places: UnsafePointer<UInt16>
-    /// The facts that every request needs, by place, eight to a cache line.
+    /// Buckets of commands, or `vacant`; linear probing.
+    private let buckets: UnsafePointer<UInt16>
+    /// The facts that every request needs, by index, eight to a cache line.
     let facts: UnsafePointer<CommandFacts>
-    /// The functions that execute the commands of the keyspace, by place.
+    /// The functions that execute the commands of the keyspace, by index.
     let onKeys: UnsafePointer<Command.KeyHandler>
     private let onKeyspace: UnsafePointer<Command.OnKeyspace?>
 
@@ -40,19 +40,19 @@ package struct CommandTable: @unchecked Sendable {
         var commands: [Command?] = Command.families.joined().map { $0 }
         commands += serverCommands.map { _ in nil }
         let specs = (commands.compactMap { $0?.spec } + serverCommands).enumerated().map {
-            $1.at(place: $0, isOfServer: $0 >= Self.keyspaceCount)
+            $1.at(index: $0, isOfServer: $0 >= Self.keyspaceCount)
         }
         let count = specs.count
-        // Subcommands take no places.
+        // Subcommands take no buckets.
         let nameCount = specs.count { $0.container == nil }
-        precondition(nameCount < Self.placeCount / 2, "\(nameCount) commands need more places")
+        precondition(nameCount < Self.bucketCount / 2, "\(nameCount) commands need more buckets")
         all = UnsafeBufferPointer(start: Self.keep(specs), count: count)
         onKeys = Self.keep(commands.map { $0?.onKeys ?? .none })
         onKeyspace = Self.keep(commands.map { $0?.onKeyspace })
         let names = UnsafeMutablePointer<FoldedName>.allocate(capacity: count)
-        let places = UnsafeMutablePointer<UInt16>.allocate(capacity: Self.placeCount)
+        let buckets = UnsafeMutablePointer<UInt16>.allocate(capacity: Self.bucketCount)
         let facts = UnsafeMutablePointer<CommandFacts>.allocate(capacity: count)
-        places.initialize(repeating: Self.vacant, count: Self.placeCount)
+        buckets.initialize(repeating: Self.vacant, count: Self.bucketCount)
         for (index, spec) in specs.enumerated() {
             (names + index).initialize(to: FoldedName())
             (facts + index).initialize(to: CommandFacts(spec, among: specs))
@@ -63,12 +63,12 @@ package struct CommandTable: @unchecked Sendable {
                     || spec.nameBytes.allSatisfy { $0 &- 0x61 < 26 },
                 "the short name \(spec.name) has more than letters")
             names[index] = name
-            var place = name.place
-            while places[place] != Self.vacant { place = (place + 1) % Self.placeCount }
-            places[place] = UInt16(index)
+            var bucket = name.bucket
+            while buckets[bucket] != Self.vacant { bucket = (bucket + 1) % Self.bucketCount }
+            buckets[bucket] = UInt16(index)
         }
         self.names = UnsafePointer(names)
-        self.places = UnsafePointer(places)
+        self.buckets = UnsafePointer(buckets)
         self.facts = UnsafePointer(facts)
     }
 
@@ -81,13 +81,13 @@ package struct CommandTable: @unchecked Sendable {
 
     /// The id of a server's command must come from this table.
     package subscript(id: CommandID) -> CommandSpec {
-        precondition(id.place < all.count, "command \(id.place) is of another table")
-        return all[id.place]
+        precondition(id.index < all.count, "command \(id.index) is of another table")
+        return all[id.index]
     }
 
     /// Returns the function for a command of the keyspace that names no keys.
     func handler(of id: CommandID) -> Command.OnKeyspace {
-        guard let execute = onKeyspace[id.place] else {
+        guard let execute = onKeyspace[id.index] else {
             preconditionFailure("\(id) is not executed by the keyspace")
         }
         return execute
@@ -96,27 +96,27 @@ package struct CommandTable: @unchecked Sendable {
     /// The top-level command of this name, in either case.
     package func command(named name: UnsafeRawBufferPointer) -> CommandID? {
         let folded = FoldedName(name)
-        var place = folded.place
-        while places[place] != Self.vacant {
-            let index = Int(places[place])
+        var bucket = folded.bucket
+        while buckets[bucket] != Self.vacant {
+            let index = Int(buckets[bucket])
             if names[index] == folded,
                 name.count <= FoldedName.exactLimit || equalsIgnoringCase(name, all[index].name)
             {
                 return facts[index].id
             }
-            place = (place &+ 1) % Self.placeCount
+            bucket = (bucket &+ 1) % Self.bucketCount
         }
         return nil
     }
 
     /// Whether the command has subcommands.
-    package func isContainer(_ id: CommandID) -> Bool { facts[id.place].isContainer }
+    package func isContainer(_ id: CommandID) -> Bool { facts[id.index].isContainer }
 
     /// ``CommandSpec/script``, without a copy of the row.
-    package func script(of id: CommandID) -> ScriptNaming? { facts[id.place].script }
+    package func script(of id: CommandID) -> ScriptNaming? { facts[id.index].script }
 
     /// ``CommandSpec/flags``, without a copy of the row.
-    package func flags(of id: CommandID) -> CommandFlags { all[id.place].flags }
+    package func flags(of id: CommandID) -> CommandFlags { all[id.index].flags }
 
     /// The subcommand of this name, in either case.
     package func subcommand(
@@ -148,7 +148,7 @@ package struct CommandTable: @unchecked Sendable {
     /// number of arguments is wrong.
     package func unlistedCommand(_ frame: CommandFrame) -> CommandSpec? {
         all.last { spec in
-            !spec.isListed && facts[spec.id.place].accepts(argumentCount: frame.count)
+            !spec.isListed && facts[spec.id.index].accepts(argumentCount: frame.count)
                 && equalsIgnoringCase(frame[0], spec.container ?? spec.name)
                 && (spec.container == nil || equalsIgnoringCase(frame[1], spec.name))
         }
@@ -170,7 +170,7 @@ package struct CommandTable: @unchecked Sendable {
             reply.error(text: unknownCommandText(frame))
             return nil
         }
-        if frame.count > 1, facts[id.place].isContainer {
+        if frame.count > 1, facts[id.index].isContainer {
             return resolveSubcommand(of: id, frame, into: &reply)
         }
         return checkingArity(of: id, frame, into: &reply)
@@ -192,7 +192,7 @@ package struct CommandTable: @unchecked Sendable {
     private func checkingArity(
         of id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter
     ) -> CommandID? {
-        guard facts[id.place].accepts(argumentCount: frame.count) else {
+        guard facts[id.index].accepts(argumentCount: frame.count) else {
             wrongArgumentCount(id, into: &reply)
             return nil
         }
@@ -280,7 +280,7 @@ private struct FoldedName: Equatable {
         second |= 0x2020_2020_2020_2020
     }
 
-    @inline(__always) var place: Int {
+    @inline(__always) var bucket: Int {
         let mixed =
             (first &+ second &* 0x9E37_79B9_7F4A_7C15 &+ UInt64(truncatingIfNeeded: count))
             &* 0xD6E8_FEB8_6659_FD93

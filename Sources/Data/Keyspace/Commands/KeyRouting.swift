@@ -13,7 +13,7 @@ package enum KeyRouting: Hashable, Sendable {
 extension CommandTable {
     /// The slot of a request that ``resolve(_:into:)`` accepted.
     package func routing(of frame: CommandFrame, for id: CommandID) -> KeyRouting {
-        let facts = facts[id.place]
+        let facts = facts[id.index]
         // `SUNSUBSCRIBE` may lack its first key.
         guard facts.firstKey > 0, facts.firstKey < frame.count else {
             if facts.script != nil { return Self.routing(ofScript: frame) }

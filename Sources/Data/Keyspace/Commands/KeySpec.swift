@@ -46,7 +46,7 @@ package struct KeySpec: Sendable {
         self.notes = notes
     }
 
-    /// Keys at fixed places.
+    /// Keys at fixed positions.
     ///
     /// - Parameter last: Position of the last key; nil for one key. Negative counts from the end,
     ///   so that -1 is the last argument.
@@ -111,11 +111,11 @@ extension KeySpec.Start {
         case .unknown: return nil
         case .keyword(let word, let from):
             // The last argument is no keyword, since no key follows it. It may be a key.
-            let places =
+            let positions =
                 from > 0
                 ? stride(from: from, to: frame.count - 1, by: 1)
                 : stride(from: frame.count + from, to: 1, by: -1)
-            return places.first { word.equalsIgnoringCase(frame[$0]) }.map { $0 + 1 }
+            return positions.first { word.equalsIgnoringCase(frame[$0]) }.map { $0 + 1 }
         }
     }
 }

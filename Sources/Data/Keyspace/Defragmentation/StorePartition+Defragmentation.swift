@@ -9,7 +9,7 @@ import EmberCluster
 /// How far one pass has come in one partition. It refers to no memory of the store.
 package struct DefragmentationCursor: Sendable {
     /// The table, or the number of tables when only the index of expiring hashes is left.
-    fileprivate var place = 0
+    fileprivate var tableIndex = 0
     /// The cursor of ``SlotTable/scan(from:_:)``; nil after the last unit.
     fileprivate var position: UInt32? = 0
     /// The hashes of the keys of the last unit whose objects are left. The last one is next.
@@ -28,19 +28,20 @@ extension StorePartition {
     ) {
         while relocation.hasWorkLeft, !cursor.isAtEnd {
             relocation.advance()
-            if cursor.place == layout.slotsPerPartition {
+            if cursor.tableIndex == layout.slotsPerPartition {
                 let hasMore = contents.expiringHashes?.relocate(cursor.piece, by: &relocation)
                 cursor.piece += 1
                 cursor.isAtEnd = hasMore != true
             } else if let hash = cursor.objects.last {
-                let hasMore = relocate(cursor.piece, of: hash, at: cursor.place, by: &relocation)
+                let hasMore = relocate(
+                    cursor.piece, of: hash, at: cursor.tableIndex, by: &relocation)
                 cursor.piece = hasMore ? cursor.piece + 1 : 0
                 if !hasMore { cursor.objects.removeLast() }
             } else if let position = cursor.position {
                 relocateUnit(at: position, &cursor, by: &relocation)
             } else {
-                let next = contents.nextOccupied(from: cursor.place + 1)
-                cursor.place = next ?? layout.slotsPerPartition
+                let next = contents.nextOccupied(from: cursor.tableIndex + 1)
+                cursor.tableIndex = next ?? layout.slotsPerPartition
                 cursor.position = 0
             }
         }
@@ -51,7 +52,7 @@ extension StorePartition {
         at position: UInt32, _ cursor: inout DefragmentationCursor,
         by relocation: inout Relocation
     ) {
-        let table = contents.tables + cursor.place
+        let table = contents.tables + cursor.tableIndex
         table.pointee.relocateBuckets(at: position, by: &relocation)
         let next = table.pointee.scan(from: position) { entry in
             if entry.isObject { cursor.objects.append(entry.hash) }
@@ -70,13 +71,13 @@ extension StorePartition {
     ///
     /// - Returns: Whether they have more pieces.
     private func relocate(
-        _ piece: Int, of hash: UInt32, at place: Int, by relocation: inout Relocation
+        _ piece: Int, of hash: UInt32, at tableIndex: Int, by relocation: inout Relocation
     ) -> Bool {
         // A running copy shares the chunks. It would keep the old ones beside the new ones.
-        let slot = layout.slot(partition: index, place: place)
+        let slot = layout.slot(partition: index, tableIndex: tableIndex)
         guard !snapshots.contains(where: { $0.slot == slot }) else { return false }
         var hasMore = false
-        contents.tables[place].forEach(inUnitOf: hash) { entry in
+        contents.tables[tableIndex].forEach(inUnitOf: hash) { entry in
             guard entry.hash == hash, entry.isObject else { return }
             if piece == 0, relocation.selects(object: entry.object()) { entry.relocateObject() }
             if entry.object().relocate(piece, by: &relocation) { hasMore = true }

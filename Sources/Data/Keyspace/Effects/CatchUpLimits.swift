@@ -31,7 +31,7 @@ extension StorePartition {
     func catchUpLimits(of slot: HashSlot, restartsOfBase: Int?) -> CatchUpLimits {
         var limits = CatchUpLimits(
             usual: usualCatchUpByteCount,
-            slotByteCount: contents.tables[layout.place(of: slot)].byteCount,
+            slotByteCount: contents.tables[layout.tableIndex(of: slot)].byteCount,
             memoryLimit: memory.limitOfStore,
             evicts: clock.eviction.policy.evicts && restartsOfBase == nil)
         limits.outrun <<= min(restartsOfBase ?? 0, 16)

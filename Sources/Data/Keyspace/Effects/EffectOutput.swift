@@ -64,7 +64,8 @@ final class EffectOutput {
     func handOver(slot: HashSlot?) {
         guard depth == 0 else {
             copyRequest()
-            return commandStart = composed.count
+            commandStart = composed.count
+            return
         }
         if let original {
             self.original = nil

@@ -54,7 +54,7 @@ struct KeyPrefetch: ~Copyable {
                 let key = firstKey(in: UnsafeRawBufferPointer(rebasing: body))
             else { continue }
             lookups[layout.partition(of: slot)].append(
-                Lookup(key: key, table: layout.place(of: slot)))
+                Lookup(key: key, table: layout.tableIndex(of: slot)))
         }
         return stream.count - rest.count
     }

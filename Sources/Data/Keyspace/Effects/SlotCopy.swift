@@ -89,7 +89,7 @@ extension EmbeddedKeyspace {
     }
 
     /// Like the other `copyKeys`, for a base of the key log. `deliver` gets the units, if there are
-    /// any, before anybody can change the keys: so the place in the stream is right.
+    /// any, before anybody can change the keys: so the position in the stream is right.
     package func copyKeys(
         of slot: HashSlot, from cursor: inout SlotCursor, byteLimit: Int,
         deliver: (UnsafeRawBufferPointer) -> Void
@@ -122,7 +122,10 @@ extension StorePartition {
             if withGeneration { copyGeneration(of: slot, isDue: cursor.hasBegun, into: &stream) }
             if cursor.snapshot != nil { cursor.restartCount += 1 }
             (cursor.snapshot, cursor.hasBegun) = (nil, false)
-            guard keyCount(in: slot) > 0 else { return cursor.isAtEnd = true }
+            guard keyCount(in: slot) > 0 else {
+                cursor.isAtEnd = true
+                return
+            }
             cursor.snapshot = snapshot(of: slot, as: .commands, byteLimit: byteLimit)
             let limits = catchUpLimits(
                 of: slot, restartsOfBase: cursor.isOfBase ? cursor.restartCount : nil)
@@ -158,9 +161,9 @@ extension StorePartition {
 
     /// - Parameter isDue: Whether the receiver may have keys, although this slot never had any.
     private func copyGeneration(of slot: HashSlot, isDue: Bool, into stream: inout [UInt8]) {
-        let place = layout.place(of: slot)
-        let generation = keeping.records[place].generation
-        guard generation != 0 || contents.tables[place].hasHadKeys || isDue else { return }
+        let tableIndex = layout.tableIndex(of: slot)
+        let generation = keeping.records[tableIndex].generation
+        guard generation != 0 || contents.tables[tableIndex].hasHadKeys || isDue else { return }
         let body = generation.map { withUnsafeBytes(of: $0.littleEndian, Array.init) }
         stream.addUnit(.slotEmptied, in: slot, body ?? [])
     }

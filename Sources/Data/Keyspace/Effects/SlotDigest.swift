@@ -79,7 +79,7 @@ extension EmbeddedKeyspace {
     package func digest(of slot: HashSlot) -> (digest: SlotDigest, offset: UInt64) {
         withPartition(of: slot) { partition in
             var digest = SlotDigest()
-            partition.contents.tables[layout.place(of: slot)].forEach {
+            partition.contents.tables[layout.tableIndex(of: slot)].forEach {
                 digest += SlotDigest(of: $0, expiry: partition.contents.expiries.when($0))
             }
             return (digest, partition.effects?.sink.offset ?? 0)

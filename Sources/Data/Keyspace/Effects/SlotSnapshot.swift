@@ -304,7 +304,7 @@ extension StorePartition {
     /// Saves the next keys of the table.
     private mutating func walk(_ snapshot: SlotSnapshot) {
         guard let position = snapshot.position else { return }
-        let table = contents.tables[layout.place(of: snapshot.slot)]
+        let table = contents.tables[layout.tableIndex(of: snapshot.slot)]
         var (cursor, room) = (position.bitReversed, snapshot.byteLimit)
         repeat {
             // A table that has shrunk shows keys again which lie before the position.
@@ -377,7 +377,8 @@ extension StorePartition {
                 value.appendHead(.string, to: &bytes)
                 RDBString.appendLength(byteCount, to: &bytes)
             }
-            return bytes += piece
+            bytes += piece
+            return
         }
         scratch.removeAll()
         (value.alias ?? value.key).withUnsafeBytes { key in

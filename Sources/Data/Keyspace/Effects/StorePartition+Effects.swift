@@ -176,9 +176,10 @@ extension StorePartition {
     }
 
     /// Propagates the generation that the slot's record has now.
-    func propagateGeneration(at place: Int, isEmptied: Bool) {
+    func propagateGeneration(at tableIndex: Int, isEmptied: Bool) {
         effects?.addGeneration(
-            keeping.records[place].generation, of: layout.slot(partition: index, place: place),
+            keeping.records[tableIndex].generation,
+            of: layout.slot(partition: index, tableIndex: tableIndex),
             isEmptied: isEmptied)
     }
 
@@ -196,7 +197,7 @@ extension StorePartition {
         guard partialSlot != slot || isOfCopy else { return }
         events?.isMuted =
             role != .replica || isOfCopy
-            || keeping.records[layout.place(of: slot)].generation == SlotKeeping.arriving
+            || keeping.records[layout.tableIndex(of: slot)].generation == SlotKeeping.arriving
         dispatch(KeyspaceCall(command, arguments, slot: slot, now: .min), into: &reply)
         events?.isMuted = false
         events?.handOver()
@@ -208,15 +209,15 @@ extension StorePartition {
 
     /// - Parameter isEmptied: The slot's keys are of an older generation, and go.
     mutating func apply(generation: Revision?, of slot: HashSlot, isEmptied: Bool) {
-        let place = layout.place(of: slot)
-        if isEmptied { drop(place) }
+        let tableIndex = layout.tableIndex(of: slot)
+        if isEmptied { drop(tableIndex) }
         if isEmptied, partialSlot == slot { partialSlot = nil }
-        setGeneration(generation, at: place, isEmptied: isEmptied)
+        setGeneration(generation, at: tableIndex, isEmptied: isEmptied)
     }
 
     /// Replaces the slot's record, and propagates its new generation to replicas and the disk.
-    mutating func setGeneration(_ generation: Revision?, at place: Int, isEmptied: Bool) {
-        keeping.records[place] = SlotKeeping.Record(generation: generation)
-        propagateGeneration(at: place, isEmptied: isEmptied)
+    mutating func setGeneration(_ generation: Revision?, at tableIndex: Int, isEmptied: Bool) {
+        keeping.records[tableIndex] = SlotKeeping.Record(generation: generation)
+        propagateGeneration(at: tableIndex, isEmptied: isEmptied)
     }
 }

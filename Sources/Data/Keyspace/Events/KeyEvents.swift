@@ -72,7 +72,8 @@ package struct KeyEvents: Sendable {
         _ event: KeyEvent, _ key: UnsafeRawBufferPointer = .init(start: nil, count: 0)
     ) {
         guard droppedCount == 0, byteCount + key.count <= Self.byteLimit else {
-            return droppedCount += 1
+            droppedCount += 1
+            return
         }
         records.append((event, key.count))
         keys += key

@@ -46,26 +46,26 @@ extension StorePartition {
     }
 
     /// Looks up a key that a command only reads, even if the command writes another key.
-    mutating func findSource(_ call: KeyspaceCall, _ position: Int) -> Place {
-        let place = find(call, position)
-        notifyMiss(ofSource: place, call, position)
-        return place
+    mutating func findSource(_ call: KeyspaceCall, _ position: Int) -> Lookup {
+        let lookup = find(call, position)
+        notifyMiss(ofSource: lookup, call, position)
+        return lookup
     }
 
     /// The same for a key that must be missing or hold a value of this type.
     @inline(__always)
     mutating func findSource(
         _ call: KeyspaceCall, _ position: Int, as type: ValueType, into reply: inout ReplyWriter
-    ) -> Place? {
-        let place = find(call, position, as: type, into: &reply)
-        if let place { notifyMiss(ofSource: place, call, position) }
-        return place
+    ) -> Lookup? {
+        let lookup = find(call, position, as: type, into: &reply)
+        if let lookup { notifyMiss(ofSource: lookup, call, position) }
+        return lookup
     }
 
     /// The lookup itself reports a miss only for a command that writes nothing.
     @inline(__always)
-    func notifyMiss(ofSource place: Place, _ call: KeyspaceCall, _ position: Int) {
-        guard place.location == nil, call.command.isKeyspaceWrite else { return }
+    func notifyMiss(ofSource lookup: Lookup, _ call: KeyspaceCall, _ position: Int) {
+        guard lookup.location == nil, call.command.isKeyspaceWrite else { return }
         notify(.keyMiss, "keymiss", call.arguments[position])
     }
 
@@ -100,7 +100,7 @@ extension StorePartition {
         let tracked = TrackedKey(slot: slot, hash: hash(of: key))
         events?.add(.read(tracked, by: id), key)
         // An earlier topology has admitted the read, and the loss of the slot is already reported.
-        if !keeping.isServed(layout.place(of: slot)), openSlots[slot] == nil {
+        if !keeping.isServed(layout.tableIndex(of: slot)), openSlots[slot] == nil {
             events?.add(.change(tracked, by: 0), key)
         }
     }

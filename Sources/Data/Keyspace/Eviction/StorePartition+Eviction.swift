@@ -51,12 +51,13 @@ extension StorePartition {
         guard hasEvictableKeys else { return }
         let isVolatile = isPolicyVolatile
         var next = nextServed(from: 0)
-        while let place = next {
+        while let tableIndex = next {
             let weight =
                 isVolatile
-                ? Int(contents.tables[place].expiringCount) : contents.tables[place].unitCount
-            if weight > 0 { body(layout.slot(partition: index, place: place), weight) }
-            next = nextServed(from: place + 1)
+                ? Int(contents.tables[tableIndex].expiringCount)
+                : contents.tables[tableIndex].unitCount
+            if weight > 0 { body(layout.slot(partition: index, tableIndex: tableIndex), weight) }
+            next = nextServed(from: tableIndex + 1)
         }
     }
 
@@ -67,7 +68,7 @@ extension StorePartition {
     ) {
         clock.set(to: now)
         guard isPolicyVolatile else {
-            let table = contents.tables[layout.place(of: slot)]
+            let table = contents.tables[layout.tableIndex(of: slot)]
             let hash = UInt32(truncatingIfNeeded: generator.next())
             return table.forEach(inUnitOf: hash) { body(candidate(for: $0)) }
         }
@@ -104,7 +105,7 @@ extension StorePartition {
         guard mayEvict, hasEvictableKeys else { return nil }
         clock.set(to: now)
         var found: Entry?
-        contents.tables[layout.place(of: candidate.slot)].forEach(inUnitOf: candidate.hash) {
+        contents.tables[layout.tableIndex(of: candidate.slot)].forEach(inUnitOf: candidate.hash) {
             if $0.hash == candidate.hash { found = $0 }
         }
         guard let entry = found, entry.expires || !isPolicyVolatile,

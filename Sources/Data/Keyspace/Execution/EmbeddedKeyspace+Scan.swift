@@ -1,4 +1,4 @@
-// SCAN over all partitions. A cursor is a place in the one order in which the slots are visited,
+// SCAN over all partitions. A cursor is a position in the one order in which the slots are visited,
 // partition by partition, and the cursor within that slot's table (`SlotTable.scan`):
 //
 //      bits 0-13   rank of the slot in that order
@@ -164,13 +164,13 @@ extension StorePartition {
         var written = 0
         while !budget.isSpent {
             let start = position.rank - firstRank
-            guard let place = nextServed(from: start) else {
+            guard let tableIndex = nextServed(from: start) else {
                 position = ScanPosition(rank: firstRank + layout.slotsPerPartition, tableCursor: 0)
                 break
             }
-            let cursor = place == start ? position.tableCursor : 0
+            let cursor = tableIndex == start ? position.tableCursor : 0
             var seen = 0
-            let next = contents.tables[place].scan(from: cursor) { entry in
+            let next = contents.tables[tableIndex].scan(from: cursor) { entry in
                 seen += 1
                 guard !isExpired(entry, now: now), options.allow(entry) else { return }
                 reply.bulk(entry.key)
@@ -179,8 +179,8 @@ extension StorePartition {
             budget.spend(keys: seen)
             position =
                 next == 0
-                ? ScanPosition(rank: firstRank + place + 1, tableCursor: 0)
-                : ScanPosition(rank: firstRank + place, tableCursor: next)
+                ? ScanPosition(rank: firstRank + tableIndex + 1, tableCursor: 0)
+                : ScanPosition(rank: firstRank + tableIndex, tableCursor: next)
         }
         return written
     }
@@ -193,7 +193,7 @@ extension StorePartition {
         let seed = UInt64(hash(of: UnsafeRawBufferPointer(start: nil, count: 0)))
         let start = cursor >> 32 == seed ? UInt32(truncatingIfNeeded: cursor) : 0
         var (keys, room) = ([[UInt8]](), byteLimit)
-        let next = contents.tables[layout.place(of: slot)].list(
+        let next = contents.tables[layout.tableIndex(of: slot)].list(
             from: start, until: { keys.count >= limit || room < 0 }
         ) { entry in
             keys.append(Array(entry.key))
@@ -209,15 +209,15 @@ extension StorePartition {
     ) -> Int {
         var written = 0
         var next = nextServed(from: 0)
-        while let place = next {
-            contents.tables[place].forEach { entry in
+        while let tableIndex = next {
+            contents.tables[tableIndex].forEach { entry in
                 guard matcher.matches(pattern, entry.key), !isExpired(entry, now: now) else {
                     return
                 }
                 reply.bulk(entry.key)
                 written += 1
             }
-            next = nextServed(from: place + 1)
+            next = nextServed(from: tableIndex + 1)
         }
         return written
     }
@@ -244,11 +244,11 @@ extension StorePartition {
         guard keyCount > 0 else { return nil }
         var rest = generator.next(upperBound: UInt64(keyCount))
         var next = nextServed(from: 0)
-        while let place = next {
-            let count = UInt64(contents.tables[place].count)
-            if rest < count { return contents.tables[place].random(using: &generator) }
+        while let tableIndex = next {
+            let count = UInt64(contents.tables[tableIndex].count)
+            if rest < count { return contents.tables[tableIndex].random(using: &generator) }
             rest -= count
-            next = nextServed(from: place + 1)
+            next = nextServed(from: tableIndex + 1)
         }
         return nil
     }

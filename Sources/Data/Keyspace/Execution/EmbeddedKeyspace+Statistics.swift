@@ -81,7 +81,10 @@ extension EmbeddedKeyspace {
         forEachPartition { partition in
             let weight = max(1, Double(partition.contents.expiries.count) / Double(limit))
             partition.contents.expiries.sample(limit) { when in
-                guard when >= now else { return stale += weight }
+                guard when >= now else {
+                    stale += weight
+                    return
+                }
                 live += weight
                 milliseconds += weight * (Double(when) - Double(now))
             }

@@ -13,36 +13,36 @@ extension StorePartition {
             endObserved(call)
         }
         // `*3\r\n$3\r\n` stands before the first argument, and `\r\n` behind the last one.
-        contents.tables[layout.place(of: call.slot)].countTraffic(
+        contents.tables[layout.tableIndex(of: call.slot)].countTraffic(
             received: call.arguments.byteCount &+ 10, sent: reply.count &- start)
     }
 
     @inline(__always)
     mutating func dispatch(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        handlers[call.command.place].execute(&self, call, &reply)
+        handlers[call.command.index].execute(&self, call, &reply)
     }
 
     /// Looks up the key at a position of the request, and ends its idle time.
     @inline(__always)
-    mutating func find(_ call: KeyspaceCall, _ position: Int) -> Place {
-        let place = peek(call, position)
-        if call.tracker.touchesKeys, let entry = place.entry { touch(entry) }
-        return place
+    mutating func find(_ call: KeyspaceCall, _ position: Int) -> Lookup {
+        let lookup = peek(call, position)
+        if call.tracker.touchesKeys, let entry = lookup.entry { touch(entry) }
+        return lookup
     }
 
     /// Looks up the key at a position of the request. For a read, that is a hit or a miss.
     @inline(__always)
-    mutating func peek(_ call: KeyspaceCall, _ position: Int) -> Place {
+    mutating func peek(_ call: KeyspaceCall, _ position: Int) -> Lookup {
         let isRead = !call.command.isKeyspaceWrite
-        let place = find(call.arguments[position], in: call.slot, now: call.time, isRead: isRead)
-        if isRead { countRead(at: place, of: call.arguments[position]) }
-        return place
+        let lookup = find(call.arguments[position], in: call.slot, now: call.time, isRead: isRead)
+        if isRead { countRead(at: lookup, of: call.arguments[position]) }
+        return lookup
     }
 
     /// Counts a hit or a miss. With a key, a miss is also an event.
     @inline(__always)
-    mutating func countRead(at place: Place, of key: UnsafeRawBufferPointer?) {
-        guard place.location == nil else { return counters.hits &+= 1 }
+    mutating func countRead(at lookup: Lookup, of key: UnsafeRawBufferPointer?) {
+        guard lookup.location == nil else { return counters.hits &+= 1 }
         counters.misses &+= 1
         if let key { notify(.keyMiss, "keymiss", key) }
     }
@@ -52,9 +52,9 @@ extension StorePartition {
     @inline(__always)
     mutating func find(
         _ call: KeyspaceCall, _ position: Int, as type: ValueType, into reply: inout ReplyWriter
-    ) -> Place? {
-        let place = find(call, position)
-        guard let entry = place.entry, entry.type != type else { return place }
+    ) -> Lookup? {
+        let lookup = find(call, position)
+        guard let entry = lookup.entry, entry.type != type else { return lookup }
         reply.refuseWrongType()
         return nil
     }
@@ -62,9 +62,9 @@ extension StorePartition {
     /// Sets the value of the key at position 1 and drops its expiry.
     @inline(__always) @discardableResult
     mutating func overwrite(
-        _ call: KeyspaceCall, at place: Place, with value: UnsafeRawBufferPointer
+        _ call: KeyspaceCall, at lookup: Lookup, with value: UnsafeRawBufferPointer
     ) -> Entry {
-        let entry = setValue(value, of: call.arguments[1], in: call.slot, at: place)
+        let entry = setValue(value, of: call.arguments[1], in: call.slot, at: lookup)
         removeExpiry(of: entry)
         return entry
     }

@@ -17,9 +17,9 @@ extension StorePartition {
     ) {
         var present = 0
         for position in 1..<call.arguments.count {
-            let place = peek(call, position)
-            if touches, let entry = place.entry { touch(entry) }
-            if place.entry != nil { present += 1 }
+            let lookup = peek(call, position)
+            if touches, let entry = lookup.entry { touch(entry) }
+            if lookup.entry != nil { present += 1 }
         }
         reply.integer(present)
     }
@@ -28,7 +28,7 @@ extension StorePartition {
         reply.simple(peek(call, 1).entry?.type.name ?? "none")
     }
 
-    /// `MEMORY USAGE key [SAMPLES count]`: the block of the key, its object, and its place among
+    /// `MEMORY USAGE key [SAMPLES count]`: the block of the key, its object, and its position among
     /// the expiry times. As in Redis, it is neither a hit nor a miss.
     mutating func memoryUsage(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let frame = call.arguments

@@ -51,8 +51,8 @@ extension StorePartition {
 
     mutating func restore(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let options = RestoreOptions(call.arguments, into: &reply) else { return }
-        let place = find(call, 1)
-        if place.entry != nil, !options.replaces {
+        let lookup = find(call, 1)
+        if lookup.entry != nil, !options.replaces {
             return reply.error("BUSYKEY Target key name already exists.")
         }
         guard let time = integerArgument(call.arguments[2], into: &reply) else { return }
@@ -68,12 +68,12 @@ extension StorePartition {
         }
         // The new value has already expired, so the command only removes the old one.
         if time > 0, when <= call.time {
-            if let entry = place.entry { delete(entry) }
+            if let entry = lookup.entry { delete(entry) }
             return reply.ok()
         }
         guard admitRestore(of: value, call, into: &reply) else { return }
         let entry = put(value, of: call.arguments[1], in: call.slot)
-        if place.entry != nil { notify(.newKey, "new", entry.key) }
+        if lookup.entry != nil { notify(.newKey, "new", entry.key) }
         notify(.generic, "restore", entry.key)
         if time > 0 { setExpiry(of: entry, to: when) }
         // As in Redis, the option that the policy has no use for is ignored.

@@ -99,25 +99,25 @@ extension StorePartition {
             else { return }
             expiry = when
         }
-        let place: Place
+        let lookup: Lookup
         if options.returnsOld {
             guard let found = find(call, 1, as: .string, into: &reply) else { return }
-            place = found
-            guard writeOldValue(call, at: place, into: &reply) else { return }
+            lookup = found
+            guard writeOldValue(call, at: lookup, into: &reply) else { return }
         } else {
-            place = find(call, 1)
+            lookup = find(call, 1)
         }
         let isRefused =
             switch options.condition {
             case .always: false
-            case .ifAbsent: place.entry != nil
-            case .ifPresent: place.entry == nil
+            case .ifAbsent: lookup.entry != nil
+            case .ifPresent: lookup.entry == nil
             }
         if isRefused {
             if !options.returnsOld { reply.null() }
             return
         }
-        let entry = setValue(call.arguments[2], of: call.arguments[1], in: call.slot, at: place)
+        let entry = setValue(call.arguments[2], of: call.arguments[1], in: call.slot, at: lookup)
         notify(.string, "set", entry.key)
         if let expiry {
             setExpiry(of: entry, to: expiry)
@@ -150,9 +150,9 @@ extension StorePartition {
         guard let options = SetOptions(call.arguments, isOfSet: false) else {
             return reply.error("ERR syntax error")
         }
-        guard let place = find(call, 1, as: .string, into: &reply) else { return }
-        countRead(at: place, of: call.arguments[1])
-        guard let entry = place.entry else { return reply.null() }
+        guard let lookup = find(call, 1, as: .string, into: &reply) else { return }
+        countRead(at: lookup, of: call.arguments[1])
+        guard let entry = lookup.entry else { return reply.null() }
         if let asked = options.expiry {
             guard
                 let when = expiryTime(

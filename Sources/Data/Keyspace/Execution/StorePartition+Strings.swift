@@ -13,8 +13,8 @@ extension StorePartition {
 
     @inline(__always)
     mutating func get(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let place = find(call, 1, as: .string, into: &reply) else { return }
-        writeValue(at: place, into: &reply)
+        guard let lookup = find(call, 1, as: .string, into: &reply) else { return }
+        writeValue(at: lookup, into: &reply)
     }
 
     mutating func mget(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
@@ -61,55 +61,57 @@ extension StorePartition {
     }
 
     mutating func getset(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let place = find(call, 1, as: .string, into: &reply) else { return }
-        guard writeOldValue(call, at: place, into: &reply) else { return }
-        propagateString(of: overwrite(call, at: place, with: call.arguments[2]))
+        guard let lookup = find(call, 1, as: .string, into: &reply) else { return }
+        guard writeOldValue(call, at: lookup, into: &reply) else { return }
+        propagateString(of: overwrite(call, at: lookup, with: call.arguments[2]))
         notify(.string, "set", call.arguments[1])
     }
 
     mutating func getdel(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let place = find(call, 1, as: .string, into: &reply) else { return }
-        if writeOldValue(call, at: place, into: &reply), let entry = place.entry { delete(entry) }
+        guard let lookup = find(call, 1, as: .string, into: &reply) else { return }
+        if writeOldValue(call, at: lookup, into: &reply), let entry = lookup.entry { delete(entry) }
     }
 
     mutating func setnx(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        let place = find(call, 1)
-        guard place.entry == nil else { return reply.integer(0) }
-        propagateString(of: overwrite(call, at: place, with: call.arguments[2]))
+        let lookup = find(call, 1)
+        guard lookup.entry == nil else { return reply.integer(0) }
+        propagateString(of: overwrite(call, at: lookup, with: call.arguments[2]))
         notify(.string, "set", call.arguments[1])
         reply.integer(1)
     }
 
     mutating func append(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let place = find(call, 1, as: .string, into: &reply) else { return }
+        guard let lookup = find(call, 1, as: .string, into: &reply) else { return }
         let value = call.arguments[2]
-        guard fitsString((place.entry?.valueCount ?? 0) + value.count, into: &reply) else { return }
-        let entry = appendValue(value, of: call.arguments[1], in: call.slot, at: place)
+        guard fitsString((lookup.entry?.valueCount ?? 0) + value.count, into: &reply) else {
+            return
+        }
+        let entry = appendValue(value, of: call.arguments[1], in: call.slot, at: lookup)
         notify(.string, "append", entry.key)
         propagate(call)
         reply.integer(entry.valueCount)
     }
 
     mutating func strlen(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let place = find(call, 1, as: .string, into: &reply) else { return }
-        reply.integer(place.entry?.valueCount ?? 0)
+        guard let lookup = find(call, 1, as: .string, into: &reply) else { return }
+        reply.integer(lookup.entry?.valueCount ?? 0)
     }
 
     /// A write that answers with the old value counts as a read too, as in Redis.
     ///
     /// - Returns: False if the reply cannot take the value, which must stay then.
     mutating func writeOldValue(
-        _ call: KeyspaceCall, at place: Place, into reply: inout ReplyWriter
+        _ call: KeyspaceCall, at lookup: Lookup, into reply: inout ReplyWriter
     ) -> Bool {
-        countRead(at: place, of: call.arguments[1])
-        if let entry = place.entry, !reply.admitsRemoval(adding: entry.valueCount) { return false }
-        writeValue(at: place, into: &reply)
+        countRead(at: lookup, of: call.arguments[1])
+        if let entry = lookup.entry, !reply.admitsRemoval(adding: entry.valueCount) { return false }
+        writeValue(at: lookup, into: &reply)
         return true
     }
 
     @inline(__always)
-    private func writeValue(at place: Place, into reply: inout ReplyWriter) {
-        if let entry = place.entry {
+    private func writeValue(at lookup: Lookup, into reply: inout ReplyWriter) {
+        if let entry = lookup.entry {
             reply.bulk(entry.value)
         } else {
             reply.null()
@@ -132,9 +134,9 @@ extension StorePartition {
     mutating func increment(
         _ call: KeyspaceCall, by amount: Int64, into reply: inout ReplyWriter
     ) {
-        guard let place = find(call, 1, as: .string, into: &reply) else { return }
+        guard let lookup = find(call, 1, as: .string, into: &reply) else { return }
         var value: Int64 = 0
-        if let entry = place.entry {
+        if let entry = lookup.entry {
             guard let current = integerArgument(entry.value, into: &reply) else { return }
             value = current
         }
@@ -143,20 +145,20 @@ extension StorePartition {
             return reply.error("ERR increment or decrement would overflow")
         }
         withDecimalText(sum) { text in
-            propagateString(of: setValue(text, of: call.arguments[1], in: call.slot, at: place))
+            propagateString(of: setValue(text, of: call.arguments[1], in: call.slot, at: lookup))
         }
         notify(.string, "incrby", call.arguments[1])
         reply.integer(sum)
     }
 
     mutating func incrbyfloat(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let place = find(call, 1, as: .string, into: &reply) else { return }
-        switch addFloats(place.entry?.value, call.arguments[2]) {
+        guard let lookup = find(call, 1, as: .string, into: &reply) else { return }
+        switch addFloats(lookup.entry?.value, call.arguments[2]) {
         case .invalidCurrent, .invalidIncrement: reply.error("ERR value is not a valid float")
         case .notFinite: reply.error("ERR increment would produce NaN or Infinity")
         case .text(let sum):
             let entry = sum.withUnsafeBytes {
-                setValue($0, of: call.arguments[1], in: call.slot, at: place)
+                setValue($0, of: call.arguments[1], in: call.slot, at: lookup)
             }
             propagateString(of: entry)
             notify(.string, "incrbyfloat", entry.key)

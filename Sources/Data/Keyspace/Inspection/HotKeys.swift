@@ -105,8 +105,8 @@ extension EmbeddedKeyspace {
     package func endSampling(_ id: UInt64, limit: Int) -> HotKeys {
         var hot = HotKeys()
         forEachPartition { partition in
-            guard let place = partition.samplers.firstIndex(where: { $0.id == id }) else { return }
-            let sampler = partition.samplers.remove(at: place)
+            guard let index = partition.samplers.firstIndex(where: { $0.id == id }) else { return }
+            let sampler = partition.samplers.remove(at: index)
             partition.isSampled = !partition.samplers.isEmpty
             hot.keys += sampler.keys.items
             hot.commandCount += sampler.commandCount

@@ -116,7 +116,7 @@ package struct KeyScan {
         _ part: SlotPart, at cursor: ScanCursor, in partition: borrowing StorePartition,
         _ body: (ScannedKey) -> Void
     ) {
-        let table = partition.contents.tables[partition.layout.place(of: cursor.slot)]
+        let table = partition.contents.tables[partition.layout.tableIndex(of: cursor.slot)]
         var next: UInt32 = 0
         var fingerprint: UInt64 = 0
         if table.count > 0 {
@@ -175,7 +175,7 @@ extension StorePartition {
     ) -> ScanStop? {
         let rules = openSlots[cursor.slot]
         // The data thread or the caller is about to hear of another entry.
-        guard role.isOfPrimary, keeping.isServed(layout.place(of: cursor.slot)),
+        guard role.isOfPrimary, keeping.isServed(layout.tableIndex(of: cursor.slot)),
             rules?.opening == opening, keeping.topology?.owned.number ?? 0 <= scan.topologyNumber
         else { return .wait }
         var part = SlotPart.whole
@@ -201,7 +201,7 @@ extension StorePartition {
     }
 
     private func hasAll(_ keys: Set<[UInt8]>, in slot: HashSlot) -> Bool {
-        let table = contents.tables[layout.place(of: slot)]
+        let table = contents.tables[layout.tableIndex(of: slot)]
         return keys.allSatisfy { key in
             key.withUnsafeBytes { table.find($0, hash: hash(of: $0)) != nil }
         }

@@ -32,7 +32,7 @@ extension StorePartition {
     ) {
         let mark = reply.count
         var (count, matcher) = (0, GlobMatcher())
-        contents.tables[layout.place(of: slot)].forEach { entry in
+        contents.tables[layout.tableIndex(of: slot)].forEach { entry in
             guard matcher.matches(call.arguments[1], entry.key), !isExpired(entry, now: call.time)
             else { return }
             reply.bulk(entry.key)
@@ -46,14 +46,14 @@ extension StorePartition {
         guard let cursor = ScanOptions.cursor(call.arguments[1], into: &reply),
             var options = ScanOptions(call.arguments, over: nil, into: &reply)
         else { return }
-        let (mark, place) = (reply.count, layout.place(of: slot))
-        let rank = index * layout.slotsPerPartition + place
+        let (mark, tableIndex) = (reply.count, layout.tableIndex(of: slot))
+        let rank = index * layout.slotsPerPartition + tableIndex
         var position = ScanPosition(cursor: cursor)
         if position.rank < rank { position = ScanPosition(rank: rank, tableCursor: 0) }
         var (budget, count) = (ScanBudget(keys: options.count), 0)
         while position.rank == rank, !budget.isSpent {
             var seen = 0
-            position.tableCursor = contents.tables[place].scan(from: position.tableCursor) {
+            position.tableCursor = contents.tables[tableIndex].scan(from: position.tableCursor) {
                 seen += 1
                 guard !isExpired($0, now: call.time), options.allow($0) else { return }
                 reply.bulk($0.key)
@@ -70,7 +70,7 @@ extension StorePartition {
     fileprivate mutating func writeRandomKey(
         of slot: HashSlot, now: Int64, into reply: inout ReplyWriter
     ) {
-        let table = contents.tables[layout.place(of: slot)]
+        let table = contents.tables[layout.tableIndex(of: slot)]
         for _ in 0..<100 where table.count > 0 {
             guard let entry = table.random(using: &generator), !isExpired(entry, now: now) else {
                 continue

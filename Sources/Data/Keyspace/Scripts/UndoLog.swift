@@ -90,9 +90,9 @@ final class UndoLog {
     private func restore(
         _ record: Record, key: UnsafeRawBufferPointer, in partition: inout StorePartition
     ) {
-        let place = partition.layout.place(of: record.slot)
+        let tableIndex = partition.layout.tableIndex(of: record.slot)
         let hash = partition.hash(of: key)
-        if let present = partition.contents.tables[place].find(key, hash: hash) {
+        if let present = partition.contents.tables[tableIndex].find(key, hash: hash) {
             partition.discard(present.entry)
         }
         let entry: Entry

@@ -16,8 +16,8 @@ extension SlotKeeping {
     /// Slots whose keys were whole stay as they are. If the log gives them to this shard, that
     /// counts as having happened before the `FLUSHALL`: nobody has read them in between.
     mutating func forgetArriving() {
-        for place in records.indices where records[place].generation == Self.arriving {
-            records[place] = Record()
+        for tableIndex in records.indices where records[tableIndex].generation == Self.arriving {
+            records[tableIndex] = Record()
         }
     }
 }
@@ -27,15 +27,15 @@ extension StorePartition {
     ///
     /// - Returns: False if this store serves the slot, or leads no shard.
     mutating func beginArrival(in slot: HashSlot) -> Bool {
-        let place = layout.place(of: slot)
-        guard role == .primary, !keeping.isServed(place) else { return false }
-        setEmpty(place, generation: SlotKeeping.arriving)
+        let tableIndex = layout.tableIndex(of: slot)
+        guard role == .primary, !keeping.isServed(tableIndex) else { return false }
+        setEmpty(tableIndex, generation: SlotKeeping.arriving)
         return true
     }
 
     func isArriving(_ slot: HashSlot) -> Bool {
         role == .primary
-            && keeping.records[layout.place(of: slot)].generation == SlotKeeping.arriving
+            && keeping.records[layout.tableIndex(of: slot)].generation == SlotKeeping.arriving
     }
 
     /// Whether a replica may answer reads of the slot: its keys are of the generation that the
@@ -44,7 +44,7 @@ extension StorePartition {
     func isCopy(of slot: HashSlot) -> Bool {
         guard role == .replica else { return false }
         guard let topology = keeping.topology else { return true }
-        return keeping.records[layout.place(of: slot)].generation
+        return keeping.records[layout.tableIndex(of: slot)].generation
             == topology.owned.generations[slot]
     }
 
@@ -55,7 +55,7 @@ extension StorePartition {
         guard isArriving(slot) else { return false }
         // The log may have decided already, against this shard.
         keeping.isAhead = true
-        setGeneration(generation, at: layout.place(of: slot), isEmptied: false)
+        setGeneration(generation, at: layout.tableIndex(of: slot), isEmptied: false)
         return true
     }
 
@@ -63,29 +63,29 @@ extension StorePartition {
     mutating func cancelArrival(in slot: HashSlot) {
         if Mutant.stagingKept.isPlanted { return }
         guard isArriving(slot) else { return }
-        setEmpty(layout.place(of: slot), generation: 0)
+        setEmpty(layout.tableIndex(of: slot), generation: 0)
     }
 
     /// Drops all arriving keys after a change of role. Their source does not send the rest.
     mutating func cancelArrivals() {
-        for place in keeping.records.indices
-        where keeping.records[place].generation == SlotKeeping.arriving {
-            setEmpty(place, generation: 0)
+        for tableIndex in keeping.records.indices
+        where keeping.records[tableIndex].generation == SlotKeeping.arriving {
+            setEmpty(tableIndex, generation: 0)
         }
     }
 
-    private mutating func setEmpty(_ place: Int, generation: Revision) {
+    private mutating func setEmpty(_ tableIndex: Int, generation: Revision) {
         if Mutant.attemptsMix.isPlanted {
-            return setGeneration(generation, at: place, isEmptied: true)
+            return setGeneration(generation, at: tableIndex, isEmptied: true)
         }
-        displace(place)
-        setGeneration(generation, at: place, isEmptied: true)
+        displace(tableIndex)
+        setGeneration(generation, at: tableIndex, isEmptied: true)
     }
 
     /// Whether `CLUSTER GETKEYSINSLOT` finds no keys of the slot. `redis-cli --cluster fix` takes a
     /// node that has some for an owner of the slot, so nothing is shown of what another shard has.
     func isHidden(_ slot: HashSlot) -> Bool {
-        let record = keeping.records[layout.place(of: slot)]
+        let record = keeping.records[layout.tableIndex(of: slot)]
         return record.outdatedSince != nil || role == .recovered
     }
 
@@ -94,12 +94,12 @@ extension StorePartition {
     /// - Returns: False if the topology that this store follows does not show that, or if the
     ///   keys have to be set aside first.
     mutating func dropOutdated(in slot: HashSlot) -> Bool {
-        let place = layout.place(of: slot)
+        let tableIndex = layout.tableIndex(of: slot)
         guard keyCount(in: slot) > 0 else { return true }
-        var mayGo = keeping.records[place].outdatedSince != nil && !isOrphaned(place)
+        var mayGo = keeping.records[tableIndex].outdatedSince != nil && !isOrphaned(tableIndex)
         if Mutant.ownSlotTrimmed.isPlanted { mayGo = true }
         guard role == .primary, mayGo else { return false }
-        dropOutdated(at: place)
+        dropOutdated(at: tableIndex)
         return true
     }
 }
@@ -129,7 +129,9 @@ extension EmbeddedKeyspace {
 
     /// The generation that the stored keys of the slot are of; 0 if they are of none.
     package func generation(of slot: HashSlot) -> Revision {
-        withPartition(of: slot) { $0.keeping.records[$0.layout.place(of: slot)].generation ?? 0 }
+        withPartition(of: slot) {
+            $0.keeping.records[$0.layout.tableIndex(of: slot)].generation ?? 0
+        }
     }
 
     /// Drops the keys that are still arriving.

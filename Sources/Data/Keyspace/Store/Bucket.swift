@@ -1,7 +1,7 @@
 // A bucket is one cache line:
 //
-//      0      bits 0-6: which of the seven places are taken; bit 7: chained
-//      1-7    one tag (high byte of the hash) for each place
+//      0      bits 0-6: which of the seven cells are taken; bit 7: chained
+//      1-7    one tag (high byte of the hash) for each cell
 //      8-63   seven entry pointers; when chained, the seventh is the next bucket instead
 //
 // So a lookup touches one line, and an entry only when its tag matches. In a chain every bucket
@@ -9,7 +9,7 @@
 
 struct Bucket: Equatable {
     static let byteCount = 64
-    private static let placeCount = 7
+    private static let cellCount = 7
     private static let chainedBit: UInt64 = 0x80
 
     let base: UnsafeMutableRawPointer
@@ -40,25 +40,25 @@ struct Bucket: Equatable {
         base.storeBytes(of: next, toByteOffset: 56, as: UnsafeMutableRawPointer.self)
     }
 
-    func entry(at place: Int) -> Entry {
-        Entry(base: base.load(fromByteOffset: 8 &+ 8 &* place, as: UnsafeMutableRawPointer.self))
+    func entry(at cell: Int) -> Entry {
+        Entry(base: base.load(fromByteOffset: 8 &+ 8 &* cell, as: UnsafeMutableRawPointer.self))
     }
 
-    /// Replaces the entry at a taken place by one with the same hash.
-    func replace(at place: Int, by entry: Entry) {
+    /// Replaces the entry at a taken cell by one with the same hash.
+    func replace(at cell: Int, by entry: Entry) {
         base.storeBytes(
-            of: entry.base, toByteOffset: 8 &+ 8 &* place, as: UnsafeMutableRawPointer.self)
+            of: entry.base, toByteOffset: 8 &+ 8 &* cell, as: UnsafeMutableRawPointer.self)
     }
 
-    private func set(_ entry: Entry, at place: Int) {
-        replace(at: place, by: entry)
-        let tagShift = UInt64(8 &* (place &+ 1))
+    private func set(_ entry: Entry, at cell: Int) {
+        replace(at: cell, by: entry)
+        let tagShift = UInt64(8 &* (cell &+ 1))
         word =
             word & ~(0xFF &<< tagShift) | UInt64(tag(of: entry.hash)) &<< tagShift
-            | 1 &<< UInt64(place)
+            | 1 &<< UInt64(cell)
     }
 
-    private func clear(_ place: Int) { word &= ~(1 &<< UInt64(place)) }
+    private func clear(_ cell: Int) { word &= ~(1 &<< UInt64(cell)) }
 
     /// Sets the highest bit of each tag in the word that matches. It may also set that of the next
     /// tag, which the comparison of the key then refuses.
@@ -71,24 +71,24 @@ struct Bucket: Equatable {
     /// The first entry of this bucket whose tag matches. The entry itself is not read.
     @inline(__always)
     func likelyEntry(for hash: UInt32) -> Entry? {
-        let place = Self.candidates(in: word, for: hash).trailingZeroBitCount &>> 3 &- 1
-        return (word & 0x7F) &>> UInt64(place) & 1 != 0 ? entry(at: place) : nil
+        let cell = Self.candidates(in: word, for: hash).trailingZeroBitCount &>> 3 &- 1
+        return (word & 0x7F) &>> UInt64(cell) & 1 != 0 ? entry(at: cell) : nil
     }
 
     // MARK: Chains that begin here
 
     @inline(__always)
-    func find(_ key: UnsafeRawBufferPointer, hash: UInt32) -> (bucket: Bucket, place: Int)? {
+    func find(_ key: UnsafeRawBufferPointer, hash: UInt32) -> (bucket: Bucket, cell: Int)? {
         var bucket = self
         while true {
             let word = bucket.word
             var candidates = Self.candidates(in: word, for: hash)
             while candidates != 0 {
-                let place = candidates.trailingZeroBitCount &>> 3 &- 1
-                if word &>> UInt64(place) & 1 != 0,
-                    bucket.entry(at: place).hasKey(key, hash: hash)
+                let cell = candidates.trailingZeroBitCount &>> 3 &- 1
+                if word &>> UInt64(cell) & 1 != 0,
+                    bucket.entry(at: cell).hasKey(key, hash: hash)
                 {
-                    return (bucket, place)
+                    return (bucket, cell)
                 }
                 candidates &= candidates &- 1
             }
@@ -119,36 +119,36 @@ struct Bucket: Equatable {
     /// Takes an entry that is in the chain out of it; the number of buckets freed (0 or 1).
     @discardableResult
     func remove(_ entry: Entry) -> Int {
-        var hole: (bucket: Bucket, place: Int)?
+        var hole: (bucket: Bucket, cell: Int)?
         var parent: Bucket?
         var last = self
         while true {
-            if hole == nil, let place = last.place(of: entry) { hole = (last, place) }
+            if hole == nil, let cell = last.cell(of: entry) { hole = (last, cell) }
             guard let next = last.next else { break }
             parent = last
             last = next
         }
         guard let hole else { preconditionFailure("the entry is not in this chain") }
-        let place = last.highestPlace
-        if hole != (last, place) { hole.bucket.set(last.entry(at: place), at: hole.place) }
-        last.clear(place)
+        let cell = last.highestCell
+        if hole != (last, cell) { hole.bucket.set(last.entry(at: cell), at: hole.cell) }
+        last.clear(cell)
         guard last.isEmpty, let parent else { return 0 }
         parent.word &= ~Self.chainedBit
         deallocateBlock(last.base)
         return 1
     }
 
-    private func place(of entry: Entry) -> Int? {
+    private func cell(of entry: Entry) -> Int? {
         var taken = word & 0x7F
         while taken != 0 {
-            let place = taken.trailingZeroBitCount
-            if self.entry(at: place) == entry { return place }
+            let cell = taken.trailingZeroBitCount
+            if self.entry(at: cell) == entry { return cell }
             taken &= taken &- 1
         }
         return nil
     }
 
-    private var highestPlace: Int { 63 &- (word & 0x7F).leadingZeroBitCount }
+    private var highestCell: Int { 63 &- (word & 0x7F).leadingZeroBitCount }
 
     @inline(__always)
     func forEach(_ body: (Entry) -> Void) {

@@ -1,7 +1,7 @@
 // One key with its value is one block of memory:
 //
 //      0  hash            UInt32   low half of the key's SipHash
-//      4  expiry index    UInt32   place in the partition's ExpiryQueue, or none
+//      4  expiry index    UInt32   index in the partition's ExpiryQueue, or none
 //      8  bits 0-23       UInt64   clock of the last access
 //         bits 24-37               slot
 //         bits 38-40               a ValueType

@@ -87,9 +87,9 @@ struct EntryPins {
 
     /// Gives the entries with an undo pin their first bytes back.
     mutating func revertPatches() {
-        while let place = patches.popLast() {
-            place.copyBytes(from: patchedBytes.suffix(place.count))
-            patchedBytes.removeLast(place.count)
+        while let target = patches.popLast() {
+            target.copyBytes(from: patchedBytes.suffix(target.count))
+            patchedBytes.removeLast(target.count)
         }
     }
 

@@ -1,4 +1,4 @@
-/// The keys that expire, soonest first: a binary heap in which each entry knows its place
+/// The keys that expire, soonest first: a binary heap in which each entry knows its index
 /// (``Entry/expiryIndex``), so that a change or a removal finds it at once.
 ///
 /// The one place where an entry's expiry is kept. Times are Unix milliseconds.
@@ -25,7 +25,7 @@ struct ExpiryQueue: ~Copyable {
         return (items[0].when, items[0].entry)
     }
 
-    /// Calls `body` with up to `limit` expiry times, from evenly spaced places of the heap.
+    /// Calls `body` with up to `limit` expiry times, from evenly spaced indices of the heap.
     func sample(_ limit: Int, _ body: (Int64) -> Void) {
         guard let items else { return }
         let size = min(limit, count)
@@ -44,22 +44,22 @@ struct ExpiryQueue: ~Copyable {
 
     /// Sets or changes when the entry expires.
     mutating func set(_ entry: Entry, when: Int64) {
-        var place = Int(entry.expiryIndex)
+        var index = Int(entry.expiryIndex)
         if !entry.expires {
             if count == capacity { reallocate(capacity: max(Self.initialCapacity, 2 * capacity)) }
-            place = count
+            index = count
             count += 1
         }
-        sift(Item(when: when, entry: entry), at: place)
+        sift(Item(when: when, entry: entry), at: index)
     }
 
     /// Does nothing when the entry does not expire.
     mutating func remove(_ entry: Entry) {
         guard entry.expires, let items else { return }
-        let place = Int(entry.expiryIndex)
+        let index = Int(entry.expiryIndex)
         entry.expiryIndex = Entry.noExpiry
         count -= 1
-        if place < count { sift(items[count], at: place) }
+        if index < count { sift(items[count], at: index) }
         if capacity > Self.initialCapacity, count < capacity / 4 {
             reallocate(capacity: capacity / 2)
         }
@@ -72,29 +72,29 @@ struct ExpiryQueue: ~Copyable {
         items[Int(old.expiryIndex)].entry = new
     }
 
-    /// Puts the item where it belongs, starting at a place that is free to use.
+    /// Puts the item where it belongs, starting at an index that is free to use.
     private func sift(_ item: Item, at start: Int) {
         guard let items else { preconditionFailure("a queue without memory") }
-        var place = start
-        while place > 0, item.when < items[(place - 1) / 2].when {
-            put(items[(place - 1) / 2], at: place)
-            place = (place - 1) / 2
+        var index = start
+        while index > 0, item.when < items[(index - 1) / 2].when {
+            put(items[(index - 1) / 2], at: index)
+            index = (index - 1) / 2
         }
         while true {
-            var child = 2 * place + 1
+            var child = 2 * index + 1
             guard child < count else { break }
             if child + 1 < count, items[child + 1].when < items[child].when { child += 1 }
             guard items[child].when < item.when else { break }
-            put(items[child], at: place)
-            place = child
+            put(items[child], at: index)
+            index = child
         }
-        put(item, at: place)
+        put(item, at: index)
     }
 
     @inline(__always)
-    private func put(_ item: Item, at place: Int) {
-        items![place] = item
-        item.entry.expiryIndex = UInt32(truncatingIfNeeded: place)
+    private func put(_ item: Item, at index: Int) {
+        items![index] = item
+        item.entry.expiryIndex = UInt32(truncatingIfNeeded: index)
     }
 
     private mutating func reallocate(capacity newCapacity: Int) {
@@ -107,15 +107,15 @@ struct ExpiryQueue: ~Copyable {
         capacity = newCapacity
     }
 
-    /// For tests: parents expire no later than their children, and entries know their places.
+    /// For tests: parents expire no later than their children, and entries know their indices.
     func checkInvariants() {
         guard let items else { return }
-        for place in 0..<count {
+        for index in 0..<count {
             precondition(
-                items[place].entry.expiryIndex == UInt32(place), "place \(place) is not known")
+                items[index].entry.expiryIndex == UInt32(index), "place \(index) is not known")
             precondition(
-                place == 0 || items[(place - 1) / 2].when <= items[place].when,
-                "place \(place) expires before its parent")
+                index == 0 || items[(index - 1) / 2].when <= items[index].when,
+                "place \(index) expires before its parent")
         }
     }
 }

@@ -176,7 +176,7 @@ extension EmbeddedKeyspace {
     /// Whether this store is a primary's, and has the valid keys of the slot.
     package func leads(_ slot: HashSlot) -> Bool {
         withPartition(of: slot) {
-            $0.role == .primary && $0.keeping.isServed($0.layout.place(of: slot))
+            $0.role == .primary && $0.keeping.isServed($0.layout.tableIndex(of: slot))
         }
     }
 }

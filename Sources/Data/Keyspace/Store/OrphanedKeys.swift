@@ -6,25 +6,26 @@ import EmberCluster
 
 extension StorePartition {
     /// Whether the keys, which are never served again, still have to be set aside.
-    func isOrphaned(_ place: Int) -> Bool {
-        let record = keeping.records[place]
-        guard keeping.savesOrphans, contents.tables[place].count > 0,
+    func isOrphaned(_ tableIndex: Int) -> Bool {
+        let record = keeping.records[tableIndex]
+        guard keeping.savesOrphans, contents.tables[tableIndex].count > 0,
             let generation = record.generation, let owned = keeping.topology?.owned,
             // Newer keys are those of a move that is under way.
             generation <= owned.revision
         else { return false }
-        return !owned.isHeldElsewhere(layout.slot(partition: index, place: place), generation)
+        return !owned.isHeldElsewhere(
+            layout.slot(partition: index, tableIndex: tableIndex), generation)
     }
 
     /// Drops the keys of a slot that is needed for others at once. Orphaned ones wait in memory.
-    mutating func displace(_ place: Int) {
-        if isOrphaned(place) { keeping.displaced.append(orphans(at: place)) }
-        drop(place)
+    mutating func displace(_ tableIndex: Int) {
+        if isOrphaned(tableIndex) { keeping.displaced.append(orphans(at: tableIndex)) }
+        drop(tableIndex)
     }
 
-    private func orphans(at place: Int) -> SetAsideKeys {
+    private func orphans(at tableIndex: Int) -> SetAsideKeys {
         var keys = SetAsideKeys()
-        contents.tables[place].forEach { keys.add($0, expiry: contents.expiries.when($0)) }
+        contents.tables[tableIndex].forEach { keys.add($0, expiry: contents.expiries.when($0)) }
         return keys
     }
 
@@ -33,7 +34,7 @@ extension StorePartition {
 
     /// The keys of one partition that go into the next file.
     fileprivate struct OrphanBatch {
-        var slots: [(place: Int, generation: Revision?)] = []
+        var slots: [(tableIndex: Int, generation: Revision?)] = []
         var displacedCount = 0
         /// An upper estimate.
         var byteCount = 0
@@ -44,29 +45,29 @@ extension StorePartition {
         var batch = OrphanBatch(displacedCount: keeping.displaced.count)
         batch.byteCount = keeping.displaced.reduce(0) { $0 + $1.byteCount }
         guard keeping.hasOutdated else { return batch }
-        for (place, record) in keeping.records.enumerated()
-        where batch.byteCount < byteLimit && record.outdatedSince != nil && isOrphaned(place) {
-            let slot = layout.slot(partition: index, place: place)
-            batch.slots.append((place, record.generation))
+        for (tableIndex, record) in keeping.records.enumerated()
+        where batch.byteCount < byteLimit && record.outdatedSince != nil && isOrphaned(tableIndex) {
+            let slot = layout.slot(partition: index, tableIndex: tableIndex)
+            batch.slots.append((tableIndex, record.generation))
             batch.byteCount += Int(load(of: slot).memoryBytes) + 64 * keyCount(in: slot)
         }
         return batch
     }
 
     /// Other threads may have changed the slot since the batch was chosen.
-    private func isUnchanged(_ slot: (place: Int, generation: Revision?)) -> Bool {
-        let record = keeping.records[slot.place]
+    private func isUnchanged(_ slot: (tableIndex: Int, generation: Revision?)) -> Bool {
+        let record = keeping.records[slot.tableIndex]
         return record.outdatedSince != nil && record.generation == slot.generation
     }
 
     /// The next keys of a slot of the batch, and the position behind them, which is 0 at the end.
     /// Nil if the slot has changed.
     fileprivate func orphans(
-        of slot: (place: Int, generation: Revision?), from position: UInt32
+        of slot: (tableIndex: Int, generation: Revision?), from position: UInt32
     ) -> (keys: SetAsideKeys, next: UInt32)? {
         guard isUnchanged(slot) else { return nil }
         var keys = SetAsideKeys()
-        let next = contents.tables[slot.place].list(from: position) {
+        let next = contents.tables[slot.tableIndex].list(from: position) {
             keys.byteCount >= Self.orphanPieceByteCount
         } _: {
             keys.add($0, expiry: contents.expiries.when($0))
@@ -77,7 +78,7 @@ extension StorePartition {
     fileprivate mutating func release(_ batch: OrphanBatch) {
         keeping.displaced.removeFirst(batch.displacedCount)
         guard role == .primary else { return }
-        for slot in batch.slots where isUnchanged(slot) { dropOutdated(at: slot.place) }
+        for slot in batch.slots where isUnchanged(slot) { dropOutdated(at: slot.tableIndex) }
     }
 }
 

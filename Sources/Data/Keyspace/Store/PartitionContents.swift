@@ -38,11 +38,11 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
     var tablesByteCount: Int { slotCount * MemoryLayout<SlotTable>.stride + wordCount * 8 }
 
     deinit {
-        var place = nextOccupied(from: 0)
-        while let found = place {
+        var tableIndex = nextOccupied(from: 0)
+        while let found = tableIndex {
             tables[found].forEach { $0.free() }
             tables[found].freeBuckets()
-            place = nextOccupied(from: found + 1)
+            tableIndex = nextOccupied(from: found + 1)
         }
         for var table in dropped {
             table.forEach { $0.free() }
@@ -68,10 +68,10 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
 
     /// Adds up a number of the tables whose bit is not set. `DBSIZE` and `INFO` ask for it. Usually
     /// these tables have no keys, so the loop checks 64 tables per step.
-    func sum(outside places: [UInt64], _ number: (SlotTable) -> Int) -> Int {
+    func sum(outside tableIndices: [UInt64], _ number: (SlotTable) -> Int) -> Int {
         var count = 0
         for index in 0..<wordCount {
-            var rest = occupied[index] & ~places[index]
+            var rest = occupied[index] & ~tableIndices[index]
             while rest != 0 {
                 count += number(tables[index * 64 + rest.trailingZeroBitCount])
                 rest &= rest - 1
@@ -80,20 +80,22 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
         return count
     }
 
-    mutating func insert(_ entry: Entry, into place: Int) {
-        let before = tables[place].byteCount
-        tables[place].insert(entry)
-        byteCount &+= tables[place].byteCount &- before
-        occupied[place / 64] |= 1 &<< UInt64(place % 64)
+    mutating func insert(_ entry: Entry, into tableIndex: Int) {
+        let before = tables[tableIndex].byteCount
+        tables[tableIndex].insert(entry)
+        byteCount &+= tables[tableIndex].byteCount &- before
+        occupied[tableIndex / 64] |= 1 &<< UInt64(tableIndex % 64)
         count &+= 1
     }
 
-    mutating func remove(_ entry: Entry, from place: Int) {
-        removeExpiry(of: entry, at: place)
-        let before = tables[place].byteCount
-        tables[place].remove(entry)
-        byteCount &+= tables[place].byteCount &- before
-        if tables[place].count == 0 { occupied[place / 64] &= ~(1 &<< UInt64(place % 64)) }
+    mutating func remove(_ entry: Entry, from tableIndex: Int) {
+        removeExpiry(of: entry, at: tableIndex)
+        let before = tables[tableIndex].byteCount
+        tables[tableIndex].remove(entry)
+        byteCount &+= tables[tableIndex].byteCount &- before
+        if tables[tableIndex].count == 0 {
+            occupied[tableIndex / 64] &= ~(1 &<< UInt64(tableIndex % 64))
+        }
         count &-= 1
         free(entry)
     }
@@ -113,24 +115,24 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
         lazyFree(1) { object.release() }
     }
 
-    mutating func entryGrew(at place: Int, by byteCount: Int) {
-        tables[place].entryGrew(by: byteCount)
+    mutating func entryGrew(at tableIndex: Int, by byteCount: Int) {
+        tables[tableIndex].entryGrew(by: byteCount)
         self.byteCount &+= byteCount
     }
 
     // MARK: Expiry times
 
-    mutating func setExpiry(of entry: Entry, at place: Int, to when: Int64) {
+    mutating func setExpiry(of entry: Entry, at tableIndex: Int, to when: Int64) {
         if !entry.expires {
-            tables[place].expiringCount &+= 1
+            tables[tableIndex].expiringCount &+= 1
             expiringCount &+= 1
         }
         expiries.set(entry, when: when)
     }
 
-    mutating func removeExpiry(of entry: Entry, at place: Int) {
+    mutating func removeExpiry(of entry: Entry, at tableIndex: Int) {
         guard entry.expires else { return }
-        tables[place].expiringCount &-= 1
+        tables[tableIndex].expiringCount &-= 1
         expiringCount &-= 1
         expiries.remove(entry)
     }
@@ -143,21 +145,21 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
     var hasDropped: Bool { !dropped.isEmpty }
 
     /// Drops the keys of a slot in constant time. They are freed later.
-    mutating func drop(_ place: Int) {
-        guard tables[place].count > 0 else {
-            tables[place] = SlotTable()
+    mutating func drop(_ tableIndex: Int) {
+        guard tables[tableIndex].count > 0 else {
+            tables[tableIndex] = SlotTable()
             return
         }
-        count &-= Int(tables[place].count)
-        expiringCount &-= Int(tables[place].expiringCount)
-        dropped.append(tables[place])
-        tables[place] = SlotTable()
-        occupied[place / 64] &= ~(1 &<< UInt64(place % 64))
+        count &-= Int(tables[tableIndex].count)
+        expiringCount &-= Int(tables[tableIndex].expiringCount)
+        dropped.append(tables[tableIndex])
+        tables[tableIndex] = SlotTable()
+        occupied[tableIndex / 64] &= ~(1 &<< UInt64(tableIndex % 64))
     }
 
     /// Whether the entry is in the slot's table. The entry must exist in this partition.
-    func holds(_ entry: Entry, at place: Int) -> Bool {
-        dropped.isEmpty || tables[place].find(entry.key, hash: entry.hash)?.entry == entry
+    func holds(_ entry: Entry, at tableIndex: Int) -> Bool {
+        dropped.isEmpty || tables[tableIndex].find(entry.key, hash: entry.hash)?.entry == entry
     }
 
     /// Frees up to `limit` dropped keys.

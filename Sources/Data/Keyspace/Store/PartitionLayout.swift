@@ -22,9 +22,9 @@ public struct PartitionLayout: Hashable, Sendable {
     public func partition(of slot: HashSlot) -> Int { slot.index & (partitionCount &- 1) }
 
     /// The slot's place within its partition.
-    func place(of slot: HashSlot) -> Int { slot.index &>> Int(exponent) }
+    func tableIndex(of slot: HashSlot) -> Int { slot.index &>> Int(exponent) }
 
-    func slot(partition: Int, place: Int) -> HashSlot {
-        HashSlot(place &<< Int(exponent) | partition)!
+    func slot(partition: Int, tableIndex: Int) -> HashSlot {
+        HashSlot(tableIndex &<< Int(exponent) | partition)!
     }
 }

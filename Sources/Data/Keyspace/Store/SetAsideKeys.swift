@@ -144,7 +144,7 @@ extension EmbeddedKeyspace {
         for name in writes.keys {
             let slot = keySlot(name)
             withPartition(of: slot) { partition in
-                let table = partition.contents.tables[layout.place(of: slot)]
+                let table = partition.contents.tables[layout.tableIndex(of: slot)]
                 let found = name.withUnsafeBytes { table.find($0, hash: partition.hash(of: $0)) }
                 guard let entry = found?.entry else { return }
                 guard entry.byteCount <= byteLimit - keys.byteCount else {

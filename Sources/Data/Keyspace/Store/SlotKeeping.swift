@@ -50,7 +50,7 @@ struct SlotKeeping {
     /// - Returns: The forgotten topology.
     mutating func startOver() -> (owned: OwnedSlots, since: Instant)? {
         (hasOutdated, comparedAt) = (false, nil)
-        for place in records.indices { records[place].outdatedSince = nil }
+        for tableIndex in records.indices { records[tableIndex].outdatedSince = nil }
         return topology.take()
     }
 
@@ -62,14 +62,16 @@ struct SlotKeeping {
 
     /// The slots are empty, and a copy of another store will say of which generation they are.
     mutating func forgetGenerations() {
-        for place in records.indices { records[place] = Record() }
+        for tableIndex in records.indices { records[tableIndex] = Record() }
     }
 
-    func isServed(_ place: Int) -> Bool { served[place / 64] & (1 &<< UInt64(place % 64)) != 0 }
+    func isServed(_ tableIndex: Int) -> Bool {
+        served[tableIndex / 64] & (1 &<< UInt64(tableIndex % 64)) != 0
+    }
 
-    mutating func serve(_ place: Int, _ isServed: Bool) {
-        let bit: UInt64 = 1 &<< UInt64(place % 64)
-        if isServed { served[place / 64] |= bit } else { served[place / 64] &= ~bit }
+    mutating func serve(_ tableIndex: Int, _ isServed: Bool) {
+        let bit: UInt64 = 1 &<< UInt64(tableIndex % 64)
+        if isServed { served[tableIndex / 64] |= bit } else { served[tableIndex / 64] &= ~bit }
     }
 }
 
@@ -104,8 +106,8 @@ extension StorePartition {
     /// The first served slot from `start` on that has keys.
     func nextServed(from start: Int) -> Int? {
         var next = contents.nextOccupied(from: start)
-        while let place = next, !keeping.isServed(place) {
-            next = contents.nextOccupied(from: place + 1)
+        while let tableIndex = next, !keeping.isServed(tableIndex) {
+            next = contents.nextOccupied(from: tableIndex + 1)
         }
         return next
     }
@@ -131,12 +133,12 @@ extension StorePartition {
         if owned.cluster != keeping.cluster { enter(owned) }
         if let last, !mustCompareAll(at: now), let changes = changes(last) {
             for slot in changes.slots where layout.partition(of: slot) == index {
-                follow(owned, at: layout.place(of: slot), now)
+                follow(owned, at: layout.tableIndex(of: slot), now)
             }
             return
         }
         (keeping.comparedAt, keeping.isAhead) = (now, false)
-        for place in 0..<layout.slotsPerPartition { follow(owned, at: place, now) }
+        for tableIndex in 0..<layout.slotsPerPartition { follow(owned, at: tableIndex, now) }
     }
 
     /// A late command can leave a key in a slot that is not served any more. That shows only when
@@ -146,12 +148,12 @@ extension StorePartition {
         return last.duration(to: now) > .seconds(10)
     }
 
-    private mutating func follow(_ owned: OwnedSlots, at place: Int, _ now: Instant) {
-        guard let slots = owned.slots else { return serve(place, false) }
-        let slot = layout.slot(partition: index, place: place)
+    private mutating func follow(_ owned: OwnedSlots, at tableIndex: Int, _ now: Instant) {
+        guard let slots = owned.slots else { return serve(tableIndex, false) }
+        let slot = layout.slot(partition: index, tableIndex: tableIndex)
         let (generation, isOwned) = (owned.generations[slot], slots.contains(slot))
-        if isUpToDate(place, generation, isOwned: isOwned) { return }
-        judge(place, generation, owned, isOwned: isOwned, now)
+        if isUpToDate(tableIndex, generation, isOwned: isOwned) { return }
+        judge(tableIndex, generation, owned, isOwned: isOwned, now)
     }
 
     /// The node has changed its cluster. It keeps only the keys that it served.
@@ -159,106 +161,114 @@ extension StorePartition {
         let isFirst = keeping.cluster == nil
         keeping.cluster = owned.cluster
         guard role == .primary else { return }
-        for place in keeping.records.indices {
-            let before = keeping.records[place].generation
+        for tableIndex in keeping.records.indices {
+            let before = keeping.records[tableIndex].generation
             if isFirst {
-                let slot = layout.slot(partition: index, place: place)
-                keeping.records[place].generation = owned.generations[slot]
-            } else if owned.hasJoined, keeping.isServed(place) {
-                keeping.records[place].generation = owned.memberSince
+                let slot = layout.slot(partition: index, tableIndex: tableIndex)
+                keeping.records[tableIndex].generation = owned.generations[slot]
+            } else if owned.hasJoined, keeping.isServed(tableIndex) {
+                keeping.records[tableIndex].generation = owned.memberSince
             } else {
-                keeping.records[place].generation = nil
+                keeping.records[tableIndex].generation = nil
             }
-            if keeping.records[place].generation != before {
-                propagateGeneration(at: place, isEmptied: false)
+            if keeping.records[tableIndex].generation != before {
+                propagateGeneration(at: tableIndex, isEmptied: false)
             }
         }
     }
 
     /// Whether the slot is treated in this way already, and has no outdated keys.
-    private func isUpToDate(_ place: Int, _ generation: Revision, isOwned: Bool) -> Bool {
-        let record = keeping.records[place]
-        guard keeping.isServed(place) == isOwned, record.outdatedSince == nil else { return false }
-        guard isOwned else { return contents.tables[place].count == 0 }
+    private func isUpToDate(_ tableIndex: Int, _ generation: Revision, isOwned: Bool) -> Bool {
+        let record = keeping.records[tableIndex]
+        guard keeping.isServed(tableIndex) == isOwned, record.outdatedSince == nil else {
+            return false
+        }
+        guard isOwned else { return contents.tables[tableIndex].count == 0 }
         return record.generation == generation && !record.isReported
     }
 
     private mutating func judge(
-        _ place: Int, _ generation: Revision, _ owned: OwnedSlots, isOwned: Bool, _ now: Instant
+        _ tableIndex: Int, _ generation: Revision, _ owned: OwnedSlots, isOwned: Bool,
+        _ now: Instant
     ) {
-        let record = keeping.records[place]
+        let record = keeping.records[tableIndex]
         if let generation = record.generation, generation > owned.revision,
             generation != SlotKeeping.arriving
         {
             keeping.isAhead = true
         }
-        if isOwned, !keeping.isServed(place) { traffic.restart(at: place) }
-        serve(place, isOwned)
+        if isOwned, !keeping.isServed(tableIndex) { traffic.restart(at: tableIndex) }
+        serve(tableIndex, isOwned)
         // The primary decides about a replica's keys.
         guard role == .primary else { return }
         if isOwned {
             // After a restart or a failover, the applied state can be older than the keys.
             let isKnown = (record.generation ?? 0) <= owned.revision
             guard isKnown || record.generation == SlotKeeping.arriving else {
-                return serve(place, false)
+                return serve(tableIndex, false)
             }
             guard record.generation != generation else {
-                return keeping.records[place] = SlotKeeping.Record(generation: generation)
+                keeping.records[tableIndex] = SlotKeeping.Record(generation: generation)
+                return
             }
             if Mutant.oldKeysServed.isPlanted {
-                return setGeneration(generation, at: place, isEmptied: true)
+                return setGeneration(generation, at: tableIndex, isEmptied: true)
             }
-            displace(place)
-            return setGeneration(generation, at: place, isEmptied: true)
+            displace(tableIndex)
+            return setGeneration(generation, at: tableIndex, isEmptied: true)
         }
         // If the applied state is older than the keys, it cannot show that they are outdated.
         let isOutdated =
             record.generation.map { $0 != generation && $0 <= owned.revision } ?? true
-            && !owned.expected.contains(layout.slot(partition: index, place: place))
-        let count = Int(contents.tables[place].count)
+            && !owned.expected.contains(layout.slot(partition: index, tableIndex: tableIndex))
+        let count = Int(contents.tables[tableIndex].count)
         if !isOutdated || count == 0 {
-            keeping.records[place].outdatedSince = nil
+            keeping.records[tableIndex].outdatedSince = nil
         } else if record.outdatedSince == nil {
-            keeping.records[place].outdatedSince = now
+            keeping.records[tableIndex].outdatedSince = now
             keeping.hasOutdated = true
         }
     }
 
-    private mutating func serve(_ place: Int, _ isServed: Bool) {
-        if !isServed, keeping.isServed(place) {
-            trackLoss(of: layout.slot(partition: index, place: place))
+    private mutating func serve(_ tableIndex: Int, _ isServed: Bool) {
+        if !isServed, keeping.isServed(tableIndex) {
+            trackLoss(of: layout.slot(partition: index, tableIndex: tableIndex))
         }
-        keeping.serve(place, isServed)
+        keeping.serve(tableIndex, isServed)
     }
 
     // MARK: Dropping
 
     /// Drops the keys of a slot. Keys of other generations may have been written elsewhere, so each
     /// watched key has changed, also one that was never here.
-    mutating func drop(_ place: Int) {
-        changeWatches(in: layout.slot(partition: index, place: place))
-        emptySnapshots(of: layout.slot(partition: index, place: place))
-        suspendWaiters(at: place)
-        if keeping.isServed(place) { trackLoss(of: layout.slot(partition: index, place: place)) }
-        contents.drop(place)
+    mutating func drop(_ tableIndex: Int) {
+        changeWatches(in: layout.slot(partition: index, tableIndex: tableIndex))
+        emptySnapshots(of: layout.slot(partition: index, tableIndex: tableIndex))
+        suspendWaiters(at: tableIndex)
+        if keeping.isServed(tableIndex) {
+            trackLoss(of: layout.slot(partition: index, tableIndex: tableIndex))
+        }
+        contents.drop(tableIndex)
     }
 
     /// Replicas must not take the empty slot for the one that they had.
-    mutating func dropOutdated(at place: Int) {
-        drop(place)
-        keeping.records[place].generation = nil
-        keeping.records[place].outdatedSince = nil
-        propagateGeneration(at: place, isEmptied: true)
+    mutating func dropOutdated(at tableIndex: Int) {
+        drop(tableIndex)
+        keeping.records[tableIndex].generation = nil
+        keeping.records[tableIndex].outdatedSince = nil
+        propagateGeneration(at: tableIndex, isEmptied: true)
     }
 
     /// Returns the keys that have been outdated since `limit` or longer, once.
     package mutating func takeFound(since limit: Instant) -> OutdatedKeys {
         var found = OutdatedKeys()
         guard keeping.hasOutdated else { return found }
-        for place in keeping.records.indices where !keeping.records[place].isReported {
-            guard let since = keeping.records[place].outdatedSince, since <= limit else { continue }
-            keeping.records[place].isReported = true
-            found += OutdatedKeys(slots: 1, keys: Int(contents.tables[place].count))
+        for tableIndex in keeping.records.indices where !keeping.records[tableIndex].isReported {
+            guard let since = keeping.records[tableIndex].outdatedSince, since <= limit else {
+                continue
+            }
+            keeping.records[tableIndex].isReported = true
+            found += OutdatedKeys(slots: 1, keys: Int(contents.tables[tableIndex].count))
         }
         return found
     }
@@ -273,10 +283,10 @@ extension StorePartition {
     package mutating func dropOutdated(since limit: Instant, count: Int) -> Int {
         if keeping.hasOutdated {
             keeping.hasOutdated = false
-            for place in keeping.records.indices {
-                guard let since = keeping.records[place].outdatedSince else { continue }
-                if since <= limit, !isOrphaned(place) {
-                    dropOutdated(at: place)
+            for tableIndex in keeping.records.indices {
+                guard let since = keeping.records[tableIndex].outdatedSince else { continue }
+                if since <= limit, !isOrphaned(tableIndex) {
+                    dropOutdated(at: tableIndex)
                 } else {
                     keeping.hasOutdated = true
                 }

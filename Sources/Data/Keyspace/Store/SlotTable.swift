@@ -11,7 +11,7 @@
 /// The keys of one slot. Trivial to copy, but it has one owner: a ``StorePartition``, which frees
 /// the entries; ``freeBuckets()`` frees the rest.
 struct SlotTable {
-    /// Keys for each bucket, at most: 5 of 7 places, so that few chains form.
+    /// Keys for each bucket, at most: 5 of 7 cells, so that few chains form.
     private static let fillMax = 5
     /// No table has more buckets than the hash can distinguish with room for the tag.
     private static let exponentLimit: UInt8 = 28
@@ -82,10 +82,10 @@ struct SlotTable {
     /// Where a key is; valid until the next change of the table.
     struct Location {
         let bucket: Bucket
-        let place: Int
-        var entry: Entry { bucket.entry(at: place) }
+        let cell: Int
+        var entry: Entry { bucket.entry(at: cell) }
         /// The new entry has the same key.
-        func replace(by entry: Entry) { bucket.replace(at: place, by: entry) }
+        func replace(by entry: Entry) { bucket.replace(at: cell, by: entry) }
     }
 
     @inline(__always)
@@ -93,7 +93,7 @@ struct SlotTable {
         guard let buckets, let found = home(hash, buckets).find(key, hash: hash) else {
             return nil
         }
-        return Location(bucket: found.bucket, place: found.place)
+        return Location(bucket: found.bucket, cell: found.cell)
     }
 
     /// The first bucket that a key with this hash may be in; nil in an empty table.

@@ -23,16 +23,16 @@ struct SlotTraffic {
 
     init(slotCount: Int) { self.slotCount = slotCount }
 
-    func bytesPerSecond(at place: Int) -> UInt64 {
+    func bytesPerSecond(at tableIndex: Int) -> UInt64 {
         if averages.isEmpty { return 0 }
-        let average = averages[place]
+        let average = averages[tableIndex]
         // `rounded()` would need libm, which a user of `SlotMigration` may not link.
         return average.coverage > 0 ? UInt64(average.rate / average.coverage + 0.5) : 0
     }
 
     /// Call this when the node begins to serve the slot. Earlier traffic says nothing about it.
-    mutating func restart(at place: Int) {
-        if averages.isEmpty { sampledAt = nil } else { averages[place] = Average() }
+    mutating func restart(at tableIndex: Int) {
+        if averages.isEmpty { sampledAt = nil } else { averages[tableIndex] = Average() }
     }
 
     /// The same for all slots.
@@ -42,7 +42,8 @@ struct SlotTraffic {
 
     /// Does nothing if the last sample is younger than ``interval``.
     ///
-    /// - Parameter total: All bytes of the table at a place. Less than before: it is a new table.
+    /// - Parameter total: All bytes of the table at a table index. Less than before: it is a new
+    ///   table.
     mutating func sample(at now: Instant, _ total: (Int) -> UInt64) {
         let elapsed = sampledAt?.duration(to: now)
         if let elapsed, elapsed < Self.interval { return }
@@ -55,14 +56,14 @@ struct SlotTraffic {
         }
         let seconds = elapsed.map { $0 / .seconds(1) }
         let share = Float(min(1, (elapsed ?? .zero) / Self.span))
-        for place in averages.indices {
-            let (before, after) = (averages[place].total, total(place))
-            averages[place].total = after
+        for tableIndex in averages.indices {
+            let (before, after) = (averages[tableIndex].total, total(tableIndex))
+            averages[tableIndex].total = after
             guard let seconds, let before else { continue }
             let bytes = Double(after >= before ? after - before : after)
             let rate = Float(bytes / seconds)
-            averages[place].rate += (rate - averages[place].rate) * share
-            averages[place].coverage += (1 - averages[place].coverage) * share
+            averages[tableIndex].rate += (rate - averages[tableIndex].rate) * share
+            averages[tableIndex].coverage += (1 - averages[tableIndex].coverage) * share
         }
     }
 }

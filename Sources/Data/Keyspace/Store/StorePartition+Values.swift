@@ -13,7 +13,7 @@ extension StorePartition {
     ) -> Entry {
         let entry = Entry.make(key: key, hash: hash(of: key), slot: slot.rawValue, valueBytes: room)
         entry.type = type
-        insert(entry, into: layout.place(of: slot))
+        insert(entry, into: layout.tableIndex(of: slot))
         return entry
     }
 
@@ -22,7 +22,7 @@ extension StorePartition {
     mutating func put(
         _ value: StoredValue, of key: UnsafeRawBufferPointer, in slot: HashSlot
     ) -> Entry {
-        let (hash, place) = (hash(of: key), layout.place(of: slot))
+        let (hash, tableIndex) = (hash(of: key), layout.tableIndex(of: slot))
         let entry: Entry
         switch value {
         case .packed(let type, let bytes):
@@ -35,13 +35,13 @@ extension StorePartition {
             entry.setObject(object)
             context.changeSeed()
         }
-        if let old = contents.tables[place].find(key, hash: hash)?.entry {
+        if let old = contents.tables[tableIndex].find(key, hash: hash)?.entry {
             willChange(old)
             removeExpiry(of: old)
             entry.clock = clock.countsFrequency ? old.clock : clock.seconds
             replace(old, by: entry)
         } else {
-            insert(entry, into: place)
+            insert(entry, into: tableIndex)
         }
         didChange(entry)
         return entry
@@ -52,13 +52,13 @@ extension StorePartition {
         contents.pins.reclaim(entry)
         entry.valueCount = byteCount
         entry.expiryIndex = Entry.noExpiry
-        insert(entry, into: place(of: entry))
+        insert(entry, into: tableIndex(of: entry))
         didChange(entry)
     }
 
     /// Replaces some bytes of a string or a packed value. The entry may move.
     ///
-    /// - Returns: The place of `count` bytes, which the caller fills.
+    /// - Returns: The position of `count` bytes, which the caller fills.
     @discardableResult
     mutating func splice(
         _ entry: inout Entry, _ range: Range<Int>, count: Int
@@ -121,7 +121,7 @@ extension StorePartition {
             ($0.byteCount, $0.copyOverhead(under: entry.key))
         }
         contents.copyOverhead &+= overhead &- entry.countedCopyOverhead
-        contents.entryGrew(at: place(of: entry), by: byteCount &- entry.countedByteCount)
+        contents.entryGrew(at: tableIndex(of: entry), by: byteCount &- entry.countedByteCount)
         (entry.countedByteCount, entry.countedCopyOverhead) = (byteCount, overhead)
     }
 
@@ -132,7 +132,7 @@ extension StorePartition {
         if savesKeys { forgetIfNew(entry) }
         noteChange(of: entry, isRemoved: true)
         if entry.type == .hash { forgetExpiries(of: entry) }
-        contents.remove(entry, from: place(of: entry))
+        contents.remove(entry, from: tableIndex(of: entry))
     }
 
     /// Discards the entry, and propagates a `DEL`.
@@ -160,14 +160,14 @@ extension StorePartition {
     @inline(__always) @discardableResult
     mutating func setValue(
         _ value: UnsafeRawBufferPointer, of key: UnsafeRawBufferPointer, in slot: HashSlot,
-        at place: Place
+        at lookup: Lookup
     ) -> Entry {
-        noteChange(of: key, hash: place.hash, in: slot)
-        guard let entry = place.entry else {
+        noteChange(of: key, hash: lookup.hash, in: slot)
+        guard let entry = lookup.entry else {
             let entry = Entry.make(
-                key: key, hash: place.hash, slot: slot.rawValue, valueBytes: value.count)
+                key: key, hash: lookup.hash, slot: slot.rawValue, valueBytes: value.count)
             entry.setValue(value)
-            insert(entry, into: place.table)
+            insert(entry, into: lookup.table)
             return entry
         }
         let capacity = entry.valueCapacity
@@ -191,10 +191,12 @@ extension StorePartition {
     /// Appends to the key's string, making the key if need be.
     mutating func appendValue(
         _ value: UnsafeRawBufferPointer, of key: UnsafeRawBufferPointer, in slot: HashSlot,
-        at place: Place
+        at lookup: Lookup
     ) -> Entry {
-        guard var entry = place.entry else { return setValue(value, of: key, in: slot, at: place) }
-        noteChange(of: key, hash: place.hash, in: slot)
+        guard var entry = lookup.entry else {
+            return setValue(value, of: key, in: slot, at: lookup)
+        }
+        noteChange(of: key, hash: lookup.hash, in: slot)
         let end = entry.valueCount
         let target = splice(&entry, end..<end, count: value.count)
         if let source = value.baseAddress {
@@ -207,12 +209,12 @@ extension StorePartition {
 
     /// The index of the entry's table.
     @inline(__always)
-    func place(of entry: Entry) -> Int { Int(entry.slot) &>> Int(layout.exponent) }
+    func tableIndex(of entry: Entry) -> Int { Int(entry.slot) &>> Int(layout.exponent) }
 
-    private mutating func insert(_ entry: Entry, into place: Int) {
+    private mutating func insert(_ entry: Entry, into tableIndex: Int) {
         if savesKeys { preserve(entry, isNew: true) }
         clock.stamp(entry)
-        contents.insert(entry, into: place)
+        contents.insert(entry, into: tableIndex)
         notify(.newKey, "new", entry.key)
     }
 
@@ -223,10 +225,10 @@ extension StorePartition {
     }
 
     private mutating func replace(_ old: Entry, by new: Entry) {
-        let place = place(of: old)
-        contents.tables[place].find(old.key, hash: old.hash)?.replace(by: new)
+        let tableIndex = tableIndex(of: old)
+        contents.tables[tableIndex].find(old.key, hash: old.hash)?.replace(by: new)
         contents.expiries.replace(old, by: new)
-        contents.entryGrew(at: place, by: new.byteCount - old.byteCount)
+        contents.entryGrew(at: tableIndex, by: new.byteCount - old.byteCount)
         contents.free(old)
     }
 }

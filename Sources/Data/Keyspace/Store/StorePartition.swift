@@ -111,17 +111,17 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
 
     /// The number of keys in one of this partition's slots, served or not. O(1).
     package func keyCount(in slot: HashSlot) -> Int {
-        Int(contents.tables[layout.place(of: slot)].count)
+        Int(contents.tables[layout.tableIndex(of: slot)].count)
     }
 
     /// Keys, memory and traffic of one of this partition's slots, served or not.
     package func load(of slot: HashSlot) -> SlotLoad {
-        let place = layout.place(of: slot)
-        let table = contents.tables[place]
+        let tableIndex = layout.tableIndex(of: slot)
+        let table = contents.tables[tableIndex]
         return SlotLoad(
             keyCount: Int(table.count), memoryBytes: table.byteCount,
             receivedBytes: table.receivedBytes, sentBytes: table.sentBytes,
-            bytesPerSecond: traffic.bytesPerSecond(at: place))
+            bytesPerSecond: traffic.bytesPerSecond(at: tableIndex))
     }
 
     /// To be called every few seconds, for ``SlotLoad/bytesPerSecond``.
@@ -135,7 +135,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     package mutating func keys(
         in slot: HashSlot, limit: Int, _ body: (UnsafeRawBufferPointer) -> Void
     ) {
-        contents.tables[layout.place(of: slot)].first(limit) { body($0.key) }
+        contents.tables[layout.tableIndex(of: slot)].first(limit) { body($0.key) }
     }
 
     /// Removes up to `limit` keys whose time has come, soonest first, and as many fields of hashes;
@@ -148,7 +148,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
             first.when < now
         {
             let slot = HashSlot(Int(first.entry.slot))!
-            guard contents.holds(first.entry, at: layout.place(of: slot)) else {
+            guard contents.holds(first.entry, at: layout.tableIndex(of: slot)) else {
                 contents.removeExpiryOfDropped(first.entry)
                 removed += 1
                 continue
@@ -180,8 +180,8 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         var detached = PartitionContents(slotCount: layout.slotsPerPartition)
         detached.lazyFree = contents.lazyFree
         // No effect empties an empty store, so the next copy still has to empty these slots.
-        for place in 0..<layout.slotsPerPartition where contents.count == 0 {
-            detached.tables[place].hasHadKeys = contents.tables[place].hasHadKeys
+        for tableIndex in 0..<layout.slotsPerPartition where contents.count == 0 {
+            detached.tables[tableIndex].hasHadKeys = contents.tables[tableIndex].hasHadKeys
         }
         swap(&contents, &detached)
         return detached
@@ -192,24 +192,25 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         var count = 0
         var expiring = 0
         var bytes = contents.tablesByteCount
-        for place in 0..<layout.slotsPerPartition {
+        for tableIndex in 0..<layout.slotsPerPartition {
             var found = 0
             var foundExpiring = 0
-            contents.tables[place].forEach { entry in
+            contents.tables[tableIndex].forEach { entry in
                 found += 1
                 foundExpiring += entry.expires ? 1 : 0
                 precondition(
                     !entry.isObject || entry.countedByteCount == entry.object().byteCount,
                     "the memory of a \(entry.type) has changed unnoticed")
                 precondition(
-                    layout.place(of: HashSlot(Int(entry.slot))!) == place,
-                    "a key of slot \(entry.slot) at place \(place)")
+                    layout.tableIndex(of: HashSlot(Int(entry.slot))!) == tableIndex,
+                    "a key of slot \(entry.slot) at place \(tableIndex)")
             }
-            precondition(found == contents.tables[place].count, "\(found) keys at \(place)")
             precondition(
-                foundExpiring == contents.tables[place].expiringCount,
-                "\(foundExpiring) keys expire at \(place)")
-            bytes += contents.tables[place].byteCount
+                found == contents.tables[tableIndex].count, "\(found) keys at \(tableIndex)")
+            precondition(
+                foundExpiring == contents.tables[tableIndex].expiringCount,
+                "\(foundExpiring) keys expire at \(tableIndex)")
+            bytes += contents.tables[tableIndex].byteCount
             count += found
             expiring += foundExpiring
         }
@@ -228,7 +229,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     // MARK: One key
 
     /// Where a key is, or would be.
-    struct Place {
+    struct Lookup {
         let table: Int
         let hash: UInt32
         var location: SlotTable.Location?
@@ -240,22 +241,23 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     @inline(__always)
     mutating func find(
         _ key: UnsafeRawBufferPointer, in slot: HashSlot, now: Int64, isRead: Bool = false
-    ) -> Place {
+    ) -> Lookup {
         let hash = hash(of: key)
-        let table = layout.place(of: slot)
+        let table = layout.tableIndex(of: slot)
         precondition(
             layout.partition(of: slot) == index, "slot \(slot) is not in partition \(index)")
-        var place = Place(
+        var lookup = Lookup(
             table: table, hash: hash, location: contents.tables[table].find(key, hash: hash))
-        if let entry = place.entry, entry.expires || entry.type == .hash, isExpired(entry, now: now)
+        if let entry = lookup.entry, entry.expires || entry.type == .hash,
+            isExpired(entry, now: now)
         {
-            if Mutant.replicaShowsExpired.isPlanted, role == .replica { return place }
-            place.location = nil
-            guard role == .primary, !isRead || !isExpiryPaused else { return place }
+            if Mutant.replicaShowsExpired.isPlanted, role == .replica { return lookup }
+            lookup.location = nil
+            guard role == .primary, !isRead || !isExpiryPaused else { return lookup }
             removeExpired(entry, now: now)
         }
-        if !isRead, let entry = place.entry { willChange(entry) }
-        return place
+        if !isRead, let entry = lookup.entry { willChange(entry) }
+        return lookup
     }
 
     @inline(__always)
@@ -290,13 +292,13 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
 
     /// Sets or changes when the key expires, in Unix milliseconds.
     mutating func setExpiry(of entry: Entry, to when: Int64) {
-        contents.setExpiry(of: entry, at: place(of: entry), to: when)
+        contents.setExpiry(of: entry, at: tableIndex(of: entry), to: when)
     }
 
     /// Does nothing when the key does not expire.
     @inline(__always)
     mutating func removeExpiry(of entry: Entry) {
         guard entry.expires else { return }
-        contents.removeExpiry(of: entry, at: place(of: entry))
+        contents.removeExpiry(of: entry, at: tableIndex(of: entry))
     }
 }

@@ -215,7 +215,7 @@ extension StorePartition {
         guard !watches.isEmpty else { return }
         let (contents, layout) = (contents.tables, layout)
         watches.changeAll { watched in
-            let table = contents[layout.place(of: watched.slot)]
+            let table = contents[layout.tableIndex(of: watched.slot)]
             let isStored = watched.key.withUnsafeBytes { key in
                 table.find(key, hash: watched.hash) != nil
             }
@@ -227,7 +227,7 @@ extension StorePartition {
     private func hasExpiredEntry(
         _ key: UnsafeRawBufferPointer, hash: UInt32, in slot: HashSlot, now: Int64
     ) -> Bool {
-        contents.tables[layout.place(of: slot)].find(key, hash: hash)
+        contents.tables[layout.tableIndex(of: slot)].find(key, hash: hash)
             .map { isExpired($0.entry, now: now) } ?? false
     }
 }

@@ -14,7 +14,7 @@ package import EmberCluster
 
 /// Composes an RDB file, piece by piece.
 package struct RDBFile: Sendable {
-    /// The place in the file of the next piece. It goes back when a slot is taken back.
+    /// The position in the file of the next piece. It goes back when a slot is taken back.
     package private(set) var offset = 0
     /// The bytes that were composed since the last ``take()``.
     private var bytes: [UInt8] = []
@@ -125,7 +125,7 @@ extension EmbeddedKeyspace {
         flush: (inout RDBFile) throws(Failure) -> Void
     ) throws(Failure) {
         let snapshot = withPartition(of: slot) { partition -> SlotSnapshot? in
-            guard partition.keeping.isServed(layout.place(of: slot)),
+            guard partition.keeping.isServed(layout.tableIndex(of: slot)),
                 partition.keyCount(in: slot) > 0
             else { return nil }
             return partition.snapshot(of: slot, as: .rdb, byteLimit: RDBSlotReader.usualByteLimit)

@@ -72,7 +72,7 @@ extension StorePartition {
         _ reader: inout RDBSlotReader, into bytes: inout [UInt8]
     ) -> RDBSlotReader.Piece {
         guard role.isReadable, loadCount == reader.loadCount,
-            keeping.records[layout.place(of: reader.slot)].generation == reader.generation
+            keeping.records[layout.tableIndex(of: reader.slot)].generation == reader.generation
         else { return .lost }
         if reader.snapshot == nil, keyCount(in: reader.slot) > 0 {
             reader.snapshot = snapshot(of: reader.slot, as: .rdb, byteLimit: reader.byteLimit)

@@ -226,7 +226,10 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         waitsSince = hasWork ? waitsSince ?? now : nil
         guard hasWork, isBehindBarrier, nextAttempt <= now, keyspace.leads(slot) else { return }
         if mustListKeys { listKeys() }
-        if !areDuplicatesSecured { return step = .securingDuplicates(store.offset) }
+        if !areDuplicatesSecured {
+            step = .securingDuplicates(store.offset)
+            return
+        }
         if !isConfirmed || !duplicates.isEmpty {
             if isLinked { discard() }
         } else if isReturned {
@@ -381,7 +384,10 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
             return send(
                 keyspace.keys(in: slot, limit: settings.batchKeyLimit)[...], for: nil, at: now)
         }
-        guard isDrained else { return step = .securingDrain(store.offset) }
+        guard isDrained else {
+            step = .securingDrain(store.offset)
+            return
+        }
         if isLinked { requests.append(.drained) }
         report(.drained(primarySince: since))
         if assignment.isFinishing { close(.moved(sourceSince: since)) }

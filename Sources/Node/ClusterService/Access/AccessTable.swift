@@ -48,7 +48,7 @@ package final class AccessTable: Sendable {
         var users = users
         var fallback = User.unrestricted(User.defaultName, isEnabled: isOpen && isKnown)
         fallback.needsNoPassword = true
-        // Whoever turns it on later must not make every stranger an admin by that.
+        // Whoever turns it on later must not make every anonymous client an admin by that.
         if !isOpen { fallback.role = nil }
         let user = users[User.defaultName] ?? fallback
         users[user.name] = user

@@ -10,11 +10,12 @@ import Synchronization
 /// the number of the last event that it has seen, so a slow reader costs no memory: it finds out
 /// that events are gone, and reads the state anew.
 package final class EventJournal: Sendable {
-    /// A place in the journal.
+    /// A position in the journal.
     package struct Cursor: Hashable, Sendable {
         /// Of the last event before it. It means nothing to another process.
         package let number: UInt64
-        /// The same place in the log. Nil while this node does not know the state of its cluster.
+        /// The same position in the log. Nil while this node does not know the state of its
+        /// cluster.
         package let position: EventPosition?
     }
 
@@ -87,16 +88,16 @@ package final class EventJournal: Sendable {
 
     // MARK: Reading
 
-    /// The place after the latest event.
+    /// The position after the latest event.
     package var end: Cursor {
         state.withLock { Cursor(number: $0.last, position: $0.history?.end) }
     }
 
-    /// The number from which a reader gets the last `count` events before the place, or as many
+    /// The number from which a reader gets the last `count` events before the position, or as many
     /// as are kept.
-    package func number(_ count: UInt64, before place: Cursor) -> UInt64 {
-        let first = min(state.withLock { $0.first }, place.number)
-        return place.number - min(count, place.number - first)
+    package func number(_ count: UInt64, before cursor: Cursor) -> UInt64 {
+        let first = min(state.withLock { $0.first }, cursor.number)
+        return cursor.number - min(count, cursor.number - first)
     }
 
     /// The events behind `number`, oldest first; nil if some of them are not kept.

@@ -1,6 +1,6 @@
 package import EmberCluster
 
-/// Something in the cluster that an operator should know or mend.
+/// Something in the cluster that an operator should know or fix.
 package struct Finding: Hashable, Sendable {
     /// From the worst to the least.
     package enum Severity: String, CaseIterable, Sendable {

@@ -170,7 +170,7 @@ package struct FindingRules: Sendable {
         let evidence = "\(name(node.id)) is \(word)"
         let finding = Finding(
             .nodeDown, of: "node:\(node.id)", since: healthChange(of: node.id), evidence,
-            remedy: "start it again, or mend its network; remove it only if it is lost for good",
+            remedy: "start it again, or fix its network; remove it only if it is lost for good",
             health.isPresent ? [] : [.request(method: "DELETE", path: "/v1/nodes/\(node.id)")])
         return state.role(of: node.id) == .primary
             ? finding.part(of: [(.slotsUnserved, "shard:\(node.shard)")])

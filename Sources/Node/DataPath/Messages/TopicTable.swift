@@ -41,23 +41,23 @@ package struct TopicTable<Value: Sendable>: Sendable {
 
     /// One list for each kind.
     private var lists: [[Entry]] = [[], [], []]
-    private var places: [Topic: Int] = [:]
+    private var positions: [Topic: Int] = [:]
 
     package init() {}
 
-    package var isEmpty: Bool { places.isEmpty }
+    package var isEmpty: Bool { positions.isEmpty }
 
     package func entries(of kind: Topic.Kind) -> [Entry] { lists[Int(kind.rawValue)] }
 
     package func count(of kind: Topic.Kind) -> Int { entries(of: kind).count }
 
     package subscript(topic: Topic) -> Value? {
-        places[topic].map { entries(of: topic.kind)[$0].value }
+        positions[topic].map { entries(of: topic.kind)[$0].value }
     }
 
     /// The topic must be absent.
     package mutating func insert(_ value: Value, for topic: Topic) {
-        let former = places.updateValue(count(of: topic.kind), forKey: topic)
+        let former = positions.updateValue(count(of: topic.kind), forKey: topic)
         precondition(former == nil, "a topic of kind \(topic.kind) is inserted twice")
         lists[Int(topic.kind.rawValue)].append(Entry(topic: topic, value: value))
     }
@@ -65,15 +65,15 @@ package struct TopicTable<Value: Sendable>: Sendable {
     /// - Returns: Whether the topic was present.
     @discardableResult
     package mutating func remove(_ topic: Topic) -> Bool {
-        guard let place = places.removeValue(forKey: topic) else { return false }
+        guard let position = positions.removeValue(forKey: topic) else { return false }
         let list = Int(topic.kind.rawValue)
         let last = lists[list].removeLast()
-        if place < lists[list].count {
-            lists[list][place] = last
-            places[last.topic] = place
+        if position < lists[list].count {
+            lists[list][position] = last
+            positions[last.topic] = position
         }
         // An empty table frees its memory.
-        if places.isEmpty { self = Self() }
+        if positions.isEmpty { self = Self() }
         return true
     }
 
@@ -87,7 +87,9 @@ package struct TopicTable<Value: Sendable>: Sendable {
     ) -> Bool {
         guard !isEmpty, message.channel.count <= Topic.nameByteLimit else { return true }
         let kind = message.isSharded ? Topic.Kind.shardChannel : .channel
-        if let place = places[Topic(kind, message.channel)] { body(entries(of: kind)[place]) }
+        if let position = positions[Topic(kind, message.channel)] {
+            body(entries(of: kind)[position])
+        }
         guard !message.isSharded else { return true }
         budget.steps += PatternBudget.stepsPerMessage
         for entry in entries(of: .pattern) {
@@ -113,11 +115,11 @@ extension TopicTable {
     @discardableResult
     package mutating func add<Member: Sendable>(_ member: Member, to topic: Topic) -> Bool
     where Value == [Member] {
-        guard let place = places[topic] else {
+        guard let position = positions[topic] else {
             insert([member], for: topic)
             return true
         }
-        lists[Int(topic.kind.rawValue)][place].value.append(member)
+        lists[Int(topic.kind.rawValue)][position].value.append(member)
         return false
     }
 
@@ -127,10 +129,10 @@ extension TopicTable {
         of topic: Topic, where isMember: (Member) -> Bool
     ) -> Bool where Value == [Member] {
         let list = Int(topic.kind.rawValue)
-        guard let place = places[topic],
-            let index = lists[list][place].value.firstIndex(where: isMember)
+        guard let position = positions[topic],
+            let index = lists[list][position].value.firstIndex(where: isMember)
         else { return false }
-        lists[list][place].value.remove(at: index)
-        return lists[list][place].value.isEmpty && remove(topic)
+        lists[list][position].value.remove(at: index)
+        return lists[list][position].value.isEmpty && remove(topic)
     }
 }

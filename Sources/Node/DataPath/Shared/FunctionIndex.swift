@@ -4,7 +4,7 @@ package import EmberCluster
 /// The function libraries in the form that `FCALL` needs. It is immutable, so every I/O thread
 /// reads it without a lock.
 package final class FunctionIndex: Sendable {
-    /// The place of a function in ``table``.
+    /// The index of a function in ``table``.
     package struct Location: Hashable, Sendable {
         /// A position in ``FunctionTable/libraries``.
         package let library: Int

@@ -9,7 +9,7 @@ import HTTPServer
 extension ControlHandlers {
     /// Every operation named `list…` is a collection. It takes `since` and `wait`, as prepared
     /// reads do.
-    func equip(_ route: inout Router.Definition) {
+    func configure(_ route: inout Router.Definition) {
         route.handler = withTerms(route.method, route.template, route.handler)
         addForwarding(to: &route)
         requireMembership(for: &route)

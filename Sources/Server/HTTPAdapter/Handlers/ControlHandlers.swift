@@ -31,7 +31,7 @@ struct ControlHandlers: Sendable {
 
     /// The route table.
     var router: Router {
-        var router = Router(equipping: equip)
+        var router = Router(configuring: configure)
         forwarder.offer(Self.importReport) { request throws(Problem) in
             .ready(try reportImport(request))
         }

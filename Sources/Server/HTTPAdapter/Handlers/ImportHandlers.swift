@@ -22,8 +22,8 @@ extension ControlHandlers {
         let job = try await result(of: await service.upload(request.body, at: offset, to: id))
         let view = service.view
         guard let node = job.importer, node != view.selfID else { return try operation(job) }
-        let place = view.state.nodes[node].map { " at \($0.baseURL)" } ?? ""
-        throw Problem(.wrongNode, "Send the data to node \(node)\(place), which runs the import.")
+        let suffix = view.state.nodes[node].map { " at \($0.baseURL)" } ?? ""
+        throw Problem(.wrongNode, "Send the data to node \(node)\(suffix), which runs the import.")
             .at(view)
     }
 
@@ -64,13 +64,13 @@ extension ImportRequestDocument {
     private func origin() throws(Problem) -> ImportOrder.Source {
         switch (source, file, upload) {
         case (let source?, nil, nil):
-            let place = "/source"
+            let location = "/source"
             guard let (host, port) = NodeTargetDocument(address: source).parts else {
                 throw Problem(
-                    fault: "must be host:port, as in 127.0.0.1:6379 or [::1]:6379", at: place)
+                    fault: "must be host:port, as in 127.0.0.1:6379 or [::1]:6379", at: location)
             }
             guard let host = NodeAddress.host(host), let port = UInt16(exactly: port), port > 0
-            else { throw Problem(fault: "names no host and port", at: place) }
+            else { throw Problem(fault: "names no host and port", at: location) }
             return .server(host: host, port: port)
         case (nil, let file?, nil):
             guard file.utf8.count <= 255 else {
@@ -79,8 +79,8 @@ extension ImportRequestDocument {
             guard tls != true else { throw Problem(fault: "is only for a source", at: "/tls") }
             return .file(file)
         case (nil, nil, let upload?):
-            for (flag, place) in [(tls, "/tls"), (partial, "/partial")] where flag == true {
-                throw Problem(fault: "is not for an upload", at: place)
+            for (flag, location) in [(tls, "/tls"), (partial, "/partial")] where flag == true {
+                throw Problem(fault: "is not for an upload", at: location)
             }
             return .upload(try upload.checked)
         default: throw Problem(fault: "names one of a source, a file and an upload", at: "")
@@ -95,9 +95,9 @@ extension ImportRequestDocument {
                 }
                 return nil
             }
-            for (text, place) in [(username ?? "", "/username"), (password, "/password")]
+            for (text, location) in [(username ?? "", "/username"), (password, "/password")]
             where text.unicodeScalars.count > 1_024 {
-                throw Problem(fault: "must have at most 1024 characters", at: place)
+                throw Problem(fault: "must have at most 1024 characters", at: location)
             }
             return SourceCredentials(username: username, password: password)
         }

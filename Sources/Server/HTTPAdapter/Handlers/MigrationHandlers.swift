@@ -61,10 +61,10 @@ extension ControlHandlers {
         -> HTTPResponse
     {
         let query = try request.listQuery("consistency", "state")
-        let place = try query.choice("state", of: MigrationSlotsDocument.State.self)?.rawValue
+        let slotState = try query.choice("state", of: MigrationSlotsDocument.State.self)?.rawValue
         let job = try job(nil, in: request, reading)
         let ranges = MigrationSlotsDocument.all(of: job, in: reading.view.state)
-            .filter { place.admits($0.state) }
+            .filter { slotState.admits($0.state) }
         let page = try request.page(of: ranges) { PageKey(UInt64($0.start)) }
         return try reply(
             MigrationSlotListDocument(ranges: page.items, next_page_token: page.nextToken),

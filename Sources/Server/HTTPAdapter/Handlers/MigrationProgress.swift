@@ -19,7 +19,10 @@ extension MigrationDocument {
         // A source makes one move after the other. All sources work at the same time.
         var times: [String: Double] = [:]
         for move in moves where !move.remaining_slots.isEmpty {
-            guard let progress = move.progress else { return eta_ms = nil }
+            guard let progress = move.progress else {
+                eta_ms = nil
+                return
+            }
             let rate = moves.first {
                 $0.source_shard_id == move.source_shard_id
                     && $0.progress?.state == MoveState.copying.rawValue
@@ -83,10 +86,10 @@ extension MigrationSlotsDocument {
                 (.at_target, move.slots.intersection(state.slots.slots(of: move.target))),
                 (.elsewhere, state.diverted(of: move)),
             ]
-            return parts.flatMap { place, slots in
+            return parts.flatMap { slotState, slots in
                 slots.ranges.map {
                     MigrationSlotsDocument(
-                        start: $0.start.index, end: $0.end.index, state: place.rawValue,
+                        start: $0.start.index, end: $0.end.index, state: slotState.rawValue,
                         source_shard_id: move.source.description,
                         target_shard_id: move.target.description)
                 }

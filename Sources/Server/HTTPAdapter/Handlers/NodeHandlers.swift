@@ -93,12 +93,12 @@ extension NodeTargetDocument {
         self.init(address: target.respAuthority, bus_port: Int(target.busPort))
     }
 
-    /// - Parameter place: JSON pointer of this document.
-    func target(_ service: ClusterService, at place: String) throws(Problem) -> JoinTarget {
+    /// - Parameter location: JSON pointer of this document.
+    func target(_ service: ClusterService, at location: String) throws(Problem) -> JoinTarget {
         guard let (host, port) = parts else {
             throw Problem(
                 fault: "must be host:port, as in 127.0.0.1:7001 or [::1]:7001",
-                at: place + "/address")
+                at: location + "/address")
         }
         do throws(ClusterError) {
             return try service.joinTarget(host: host, respPort: port, busPort: bus_port)
@@ -106,7 +106,7 @@ extension NodeTargetDocument {
             guard case .invalidArgument(let pointer, let message) = error else {
                 throw Problem(error)
             }
-            throw Problem(fault: message, at: place + pointer)
+            throw Problem(fault: message, at: location + pointer)
         }
     }
 

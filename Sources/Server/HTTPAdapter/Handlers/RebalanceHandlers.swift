@@ -23,15 +23,15 @@ extension ControlHandlers {
 
     private func rebalanceJob(in request: HTTPRequest) throws(Problem) -> JobRequest {
         let order = try request.json(RebalanceRequestDocument.self)
-        let goal = try order.goal(shard: { text, place throws(Problem) in
-            try shardID(text, at: place)
+        let goal = try order.goal(shard: { text, location throws(Problem) in
+            try shardID(text, at: location)
         })
         return try migration(to: goal, order.options)
     }
 }
 
 extension RebalanceRequestDocument {
-    /// Finds the shard that a text at a place of the request names.
+    /// Finds the shard that a text at a location of the request names.
     fileprivate typealias Lookup = (String, String) throws(Problem) -> ShardID
 
     fileprivate func goal(shard: Lookup) throws(Problem) -> MigrationGoal {

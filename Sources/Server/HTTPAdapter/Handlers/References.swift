@@ -10,45 +10,45 @@ extension ControlHandlers {
     /// The node with this id, prefix of an id or address; or this node, for `self`.
     ///
     /// - Parameters:
-    ///   - place: A JSON pointer, or the name of a parameter.
+    ///   - location: A JSON pointer, or the name of a parameter.
     ///   - reading: By default the view at hand.
     func nodeID(
-        _ text: String, at place: String, from reading: Reading? = nil
+        _ text: String, at location: String, from reading: Reading? = nil
     ) throws(Problem) -> NodeID {
         guard let reference = NodeReference(text) else {
             throw Problem(
                 fault: "must be the id of a node, at least 4 of its first digits, its address as "
-                    + "host:port, or self", at: place)
+                    + "host:port, or self", at: location)
         }
         let matches = reference.matches(in: (reading ?? localReading).view)
-        return try only(matches, "node", named: text, at: place)
+        return try only(matches, "node", named: text, at: location)
     }
 
     /// The shard with this id, or prefix of an id.
     func shardID(
-        _ text: String, at place: String, from reading: Reading? = nil
+        _ text: String, at location: String, from reading: Reading? = nil
     ) throws(Problem) -> ShardID {
         guard let prefix = IdentifierPrefix(text) else {
             throw Problem(
-                fault: "must be the id of a shard, or at least 4 of its first digits", at: place)
+                fault: "must be the id of a shard, or at least 4 of its first digits", at: location)
         }
         let shards = (reading ?? localReading).view.state.shards
-        return try only(prefix.matches(among: shards.map(\.id)), "shard", named: text, at: place)
+        return try only(prefix.matches(among: shards.map(\.id)), "shard", named: text, at: location)
     }
 
     /// Nil for a field that was left out.
     func nodeID(
-        ifGiven text: String?, at place: String, from reading: Reading? = nil
+        ifGiven text: String?, at location: String, from reading: Reading? = nil
     ) throws(Problem) -> NodeID? {
         guard let text else { return nil }
-        return try nodeID(text, at: place, from: reading)
+        return try nodeID(text, at: location, from: reading)
     }
 
     func shardID(
-        ifGiven text: String?, at place: String, from reading: Reading? = nil
+        ifGiven text: String?, at location: String, from reading: Reading? = nil
     ) throws(Problem) -> ShardID? {
         guard let text else { return nil }
-        return try shardID(text, at: place, from: reading)
+        return try shardID(text, at: location, from: reading)
     }
 
     /// The node in the path.
@@ -62,7 +62,7 @@ extension ControlHandlers {
     }
 
     private func only<Subject>(
-        _ matches: [HexIdentifier<Subject>], _ noun: String, named text: String, at place: String
+        _ matches: [HexIdentifier<Subject>], _ noun: String, named text: String, at location: String
     ) throws(Problem) -> HexIdentifier<Subject> {
         guard let id = matches.first else {
             throw missing("There is no \(noun) \(text); see GET /v1/\(noun)s.")
@@ -70,7 +70,7 @@ extension ControlHandlers {
         guard matches.count == 1 else {
             throw Problem(
                 fault: "fits \(matches.count) \(noun)s, such as \(id) and \(matches[1]); "
-                    + "give more of the id", at: place)
+                    + "give more of the id", at: location)
         }
         return id
     }

@@ -25,7 +25,7 @@ extension SnapshotDocument {
             state: Base64.string(backup.bytes))
     }
 
-    /// - Throws: What cannot be read, with its place below `/snapshot`.
+    /// - Throws: What cannot be read, with its location below `/snapshot`.
     var restoredState: ClusterState {
         get throws(Problem) {
             let backup = try backup

@@ -170,10 +170,10 @@ extension AccessRole? {
 }
 
 extension String {
-    fileprivate func roleOrNone(at place: String) throws(Problem) -> AccessRole? {
+    fileprivate func roleOrNone(at location: String) throws(Problem) -> AccessRole? {
         if let role = AccessRole.allCases.first(where: { $0.name == self }) { return role }
         guard self == "none" else {
-            throw Problem(fault: "must be one of none, viewer, operator, admin", at: place)
+            throw Problem(fault: "must be one of none, viewer, operator, admin", at: location)
         }
         return nil
     }

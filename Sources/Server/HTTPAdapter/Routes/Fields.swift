@@ -1,24 +1,24 @@
-// Checks that many fields of requests share. Each failure is a 400 that names the place: a JSON
+// Checks that many fields of requests share. Each failure is a 400 that names the location: a JSON
 // pointer into the body, or the name of a parameter.
 
 import EmberCluster
 
 extension String {
     /// The id of a node, a shard or a cluster that this text spells.
-    func identifier<Subject>(at place: String) throws(Problem) -> HexIdentifier<Subject> {
+    func identifier<Subject>(at location: String) throws(Problem) -> HexIdentifier<Subject> {
         guard let id = HexIdentifier<Subject>(hex: self) else {
-            throw Problem(fault: "must be 40 hexadecimal digits", at: place)
+            throw Problem(fault: "must be 40 hexadecimal digits", at: location)
         }
         return id
     }
 
     /// The case that has this text as its name.
     func choice<Value: CaseIterable>(
-        _ name: KeyPath<Value, String>, at place: String
+        _ name: KeyPath<Value, String>, at location: String
     ) throws(Problem) -> Value {
         guard let value = Value.allCases.first(where: { $0[keyPath: name] == self }) else {
             let names = Value.allCases.map { $0[keyPath: name] }.joined(separator: ", ")
-            throw Problem(fault: "must be one of \(names)", at: place)
+            throw Problem(fault: "must be one of \(names)", at: location)
         }
         return value
     }
@@ -26,10 +26,10 @@ extension String {
 
 extension Comparable {
     /// The value itself, if it is in the range.
-    func limited(to range: ClosedRange<Self>, at place: String) throws(Problem) -> Self {
+    func limited(to range: ClosedRange<Self>, at location: String) throws(Problem) -> Self {
         guard range.contains(self) else {
             throw Problem(
-                fault: "must be from \(range.lowerBound) to \(range.upperBound)", at: place)
+                fault: "must be from \(range.lowerBound) to \(range.upperBound)", at: location)
         }
         return self
     }

@@ -4,7 +4,7 @@
 import EmberCluster
 import HTTPServer
 
-/// The place of an item in its list. No two items of a list may have the same.
+/// The position of an item in its list. No two items of a list may have the same.
 struct PageKey: Comparable, Sendable {
     let bytes: [UInt8]
 

@@ -100,7 +100,7 @@ extension HTTPRequest {
         return QueryParameters(queryItems)
     }
 
-    /// Returns the text in a place of the path's template.
+    /// Returns the text in a placeholder of the path's template.
     /// - Precondition: the template has that name.
     package func parameter(_ name: String) -> String {
         guard let value = parameters[name] else {

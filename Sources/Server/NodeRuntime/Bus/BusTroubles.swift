@@ -78,17 +78,17 @@ final class BusTroubles {
     /// - Parameter error: The reason why the socket cannot be opened again; nil when it was just
     ///   lost.
     func gossipSocket(isOpen: Bool, _ error: (any Error)?, at address: SocketAddress) {
-        let place = "UDP at \(address.plainText)"
+        let endpoint = "UDP at \(address.plainText)"
         defer { isGossipSocketLost = !isOpen }
         if isOpen {
             report(isWell: true, "gossip is sent and heard")
-            return log.notice("gossip socket open again: \(place)")
+            return log.notice("gossip socket open again: \(endpoint)")
         }
         let reason = error.map { systemReason(of: $0) } ?? "the system closed it"
-        report(isWell: false, "no gossip is heard, there is no socket for \(place): \(reason)")
+        report(isWell: false, "no gossip is heard, there is no socket for \(endpoint): \(reason)")
         // Each retry may fail for another reason. One log line is enough until a retry succeeds.
         guard !isGossipSocketLost else { return }
-        log.error("gossip socket lost, trying to open it again: \(place): \(reason)")
+        log.error("gossip socket lost, trying to open it again: \(endpoint): \(reason)")
     }
 
     // MARK: Host names
@@ -104,7 +104,7 @@ final class BusTroubles {
             metadata: ["host": "\(host)", "error": "\(failure)", "times": "\(count)"])
     }
 
-    // MARK: Strangers
+    // MARK: Outsiders
 
     /// The peer at this address ends every stream right after it is opened.
     func rejected(by address: NodeAddress) {

@@ -115,9 +115,9 @@ final class HostNames {
         _ arranged: ([SocketAddress], SocketAddress) -> [SocketAddress]
     ) {
         guard var addresses = entries[host]?.addresses, addresses.count > 1,
-            let place = addresses.firstIndex(where: { $0.ipAddress == address.ipAddress })
+            let index = addresses.firstIndex(where: { $0.ipAddress == address.ipAddress })
         else { return }
-        let found = addresses.remove(at: place)
+        let found = addresses.remove(at: index)
         entries[host]?.addresses = arranged(addresses, found)
     }
 
@@ -171,8 +171,8 @@ final class HostNames {
         switch answer {
         case .success(var found):
             // The address in use stays first if the name still has it.
-            if let used = entry.addresses.first, let place = found.firstIndex(of: used) {
-                found.insert(found.remove(at: place), at: 0)
+            if let used = entry.addresses.first, let index = found.firstIndex(of: used) {
+                found.insert(found.remove(at: index), at: 0)
             }
             if Set(found) != former { entry.changedAt = entry.resolvedAt ?? .now() }
             entry.addresses = found

@@ -62,7 +62,7 @@ final class PeerStream {
     private var pause = PeerStream.pauseMin
     private var rejectionCount = 0
     private(set) var isClosed = false
-    /// When it was last used; streams to strangers are closed after a while.
+    /// When it was last used; streams to non-members are closed after a while.
     private(set) var lastUse = NIODeadline.now()
 
     init(

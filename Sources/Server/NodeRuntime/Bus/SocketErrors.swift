@@ -25,9 +25,9 @@ struct BusPortError: ListenError, CustomStringConvertible {
 
     /// - Parameter transport: TCP or UDP; the bus needs both on one port.
     init(host: String, port: Int, _ transport: String, _ error: any Error) {
-        let place = NodeAddress.authority(host, UInt16(clamping: port))
+        let endpoint = NodeAddress.authority(host, UInt16(clamping: port))
         description =
-            "cannot listen on \(place) for the bus (\(transport)): "
+            "cannot listen on \(endpoint) for the bus (\(transport)): "
             + systemReason(of: error)
         isPortBusy = HostSystem.isPortBusy(error)
     }

@@ -191,7 +191,7 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
     package func place() async -> ReplicationPlace? {
         await withCheckedContinuation { continuation in
             onLoop { dataLoop in
-                let place = dataLoop?.driver.store.place
+                let place = dataLoop?.driver.store.position
                 continuation.resume(
                     returning: place.map {
                         ReplicationPlace(historyID: $0.history.replicationID, offset: $0.offset)

@@ -40,17 +40,17 @@ final class TopologyReplies: Sendable {
 
     /// Writes the reply of this kind to the view, in the protocol version of `reply`.
     func write(_ kind: Kind, of view: ClusterView, isTLS: Bool, into reply: inout ReplyWriter) {
-        let place = 4 * kind.rawValue + (isTLS ? 2 : 0) + (reply.version == .three ? 1 : 0)
+        let index = 4 * kind.rawValue + (isTLS ? 2 : 0) + (reply.version == .three ? 1 : 0)
         let known = cache.withLock { cache in
             cache.follow(view)
-            return cache.replies[place]
+            return cache.replies[index]
         }
         if let known { return known.withUnsafeBytes { reply.raw($0) } }
         let rendered = Self.render(kind, of: view, isTLS: isTLS, version: reply.version)
         rendered.withUnsafeBytes { reply.raw($0) }
         let basis = Basis(view)
         cache.withLock { cache in
-            if cache.basis == basis { cache.replies[place] = rendered }
+            if cache.basis == basis { cache.replies[index] = rendered }
         }
     }
 
@@ -77,7 +77,7 @@ extension TopologyReplies.Cache {
         let basis = TopologyReplies.Basis(view)
         guard basis != self.basis else { return }
         self.basis = basis
-        for place in replies.indices { replies[place] = nil }
+        for index in replies.indices { replies[index] = nil }
     }
 }
 

@@ -136,7 +136,7 @@ extension MigrateOrder {
         return KeyShipment.line(for: .refused(line))
     }
 
-    /// The member that the order names; nil for a stranger. Scripts may know a member by another
+    /// The member that the order names; nil for a non-member. Scripts may know a member by another
     /// host name than it announces, so the server is asked then.
     private func receiver(in service: ClusterService) async throws(ImportError) -> NodeID? {
         if let named = member(in: service) { return named }

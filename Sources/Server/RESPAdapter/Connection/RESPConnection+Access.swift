@@ -167,10 +167,11 @@ extension RESPConnection {
         try? channel.syncOptions?.setOption(
             .recvAllocator,
             value: FixedSizeRecvByteBufferAllocator(capacity: Self.unauthenticatedReadSize))
-        // Strangers must not take the last places, or nobody could log in.
-        let places = server.settings.connectionLimit
-        let isCrowded = server.registry.count >= places - places / 10
-        server.access.addUnauthenticated(info, limit: isCrowded ? places / 2 : places)?
+        // Anonymous clients must not take the last positions, or nobody could log in.
+        let connectionLimit = server.settings.connectionLimit
+        let isCrowded = server.registry.count >= connectionLimit - connectionLimit / 10
+        server.access.addUnauthenticated(
+            info, limit: isCrowded ? connectionLimit / 2 : connectionLimit)?
             .close(promise: nil)
     }
 

@@ -24,7 +24,7 @@ enum PushBoundary {
 }
 
 /// The pushes that must not follow the reply of `EXEC`, as positions in the ``PushBuffer``. There
-/// is no place for them inside that reply.
+/// is no position for them inside that reply.
 struct TransactionPushes {
     /// The pushes up to here go before the reply.
     var aheadEnd = 0
@@ -68,14 +68,14 @@ extension RESPConnection {
         _ byteCount: Int? = nil, before boundary: PushBoundary, into reply: inout ReplyWriter
     ) {
         guard !state.pointee.isInExec else {
-            return placePushes(byteCount ?? info.pushes.byteCount, before: boundary)
+            return insertPushes(byteCount ?? info.pushes.byteCount, before: boundary)
         }
         guard !info.pushes.isEmpty else { return }
         takePushes(upTo: byteCount ?? .max) { $0.withUnsafeReadableBytes { reply.raw($0) } }
         keepAsPushes(reply)
     }
 
-    private func placePushes(_ byteCount: Int, before boundary: PushBoundary) {
+    private func insertPushes(_ byteCount: Int, before boundary: PushBoundary) {
         let (version, mayGoAhead) = (
             state.pointee.options.version, state.pointee.execPushes.mayGoAhead
         )

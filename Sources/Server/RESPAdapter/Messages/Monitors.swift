@@ -55,7 +55,8 @@ final class Monitors: Sendable {
             line += " \"".utf8
             defer { line.append(UInt8(ascii: "\"")) }
             guard room > 0 else {
-                return line += "... (\(frame.count - position) more arguments)".utf8
+                line += "... (\(frame.count - position) more arguments)".utf8
+                return
             }
             let argument = frame[position]
             if SlowLog.isSecret(at: position, of: frame, command: name) {

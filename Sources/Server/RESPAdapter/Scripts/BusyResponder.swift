@@ -119,7 +119,7 @@ final class BusyResponder {
     }
 }
 
-/// The places where a server takes new connections. Both lists are empty after it has stopped.
+/// The positions where a server takes new connections. Both lists are empty after it has stopped.
 struct Acceptors: Sendable {
     var listeners: [(socket: RawSocket, channel: any Channel, tls: TLSContext?)] = []
     var loops: [any EventLoop] = []

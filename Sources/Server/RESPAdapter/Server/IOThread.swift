@@ -204,21 +204,21 @@ final class IOThread: @unchecked Sendable {
     @inline(__always)
     func takeOutput(_ allocator: ByteBufferAllocator) -> ByteBuffer {
         let bytes = state.pointee.reply.bytes
-        let place = state.pointee.outputsInUse
+        let index = state.pointee.outputsInUse
         defer { state.pointee.reply.removeAll() }
-        guard place < Self.outputCountLimit, bytes.count <= Self.retainedOutputCapacity else {
+        guard index < Self.outputCountLimit, bytes.count <= Self.retainedOutputCapacity else {
             return allocator.buffer(bytes: bytes)
         }
-        state.pointee.outputsInUse = place &+ 1
-        if place == state.pointee.outputs.count {
+        state.pointee.outputsInUse = index &+ 1
+        if index == state.pointee.outputs.count {
             state.pointee.outputs.append(allocator.buffer(capacity: bytes.count))
-        } else if state.pointee.outputs[place].capacity < bytes.count {
-            state.pointee.outputs[place] = allocator.buffer(capacity: bytes.count)
+        } else if state.pointee.outputs[index].capacity < bytes.count {
+            state.pointee.outputs[index] = allocator.buffer(capacity: bytes.count)
         } else {
-            state.pointee.outputs[place].clear()
+            state.pointee.outputs[index].clear()
         }
-        state.pointee.outputs[place].writeBytes(bytes)
-        return state.pointee.outputs[place]
+        state.pointee.outputs[index].writeBytes(bytes)
+        return state.pointee.outputs[index]
     }
 
     /// Makes the connection write its replies at the end of this turn of its event loop, when the

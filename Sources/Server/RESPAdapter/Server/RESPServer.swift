@@ -88,9 +88,9 @@ package final class RESPServer: Sendable {
         } catch {
             context.serving.readers.removeAll()
             try? await group.shutdownGracefully()
-            let place = NodeAddress.authority(settings.host, ports[listeners.count])
+            let endpoint = NodeAddress.authority(settings.host, ports[listeners.count])
             throw RESPServerError(
-                description: "cannot listen on \(place): \(systemReason(of: error))",
+                description: "cannot listen on \(endpoint): \(systemReason(of: error))",
                 isPortBusy: isPortBusy(error))
         }
     }
@@ -229,10 +229,10 @@ package final class RESPServer: Sendable {
         if let tls { try pipeline.addHandler(TLSHandler(accepting: channel, tls)) }
         let (registry, now) = (context.registry, NodeClock.now())
         var info = registry.admit(channel, isTLS: tls != nil, at: now)
-        // Nobody is refused while a stranger has a place.
-        if info == nil, let stranger = context.access.removeOldestUnauthenticated() {
+        // Nobody is refused while an anonymous client has a position.
+        if info == nil, let unauthenticated = context.access.removeOldestUnauthenticated() {
             info = registry.admit(channel, isTLS: tls != nil, at: now, isReplacing: true)
-            stranger.close(promise: nil)
+            unauthenticated.close(promise: nil)
         }
         if let info {
             context.keepAlive.apply(to: channel)

@@ -43,10 +43,11 @@ package struct RESPServerSettings: Sendable {
     package var stallLimit = Duration.seconds(30)
     /// How long a client that has closed its side of the connection may wait for the cluster. It is
     /// usually gone. Lower: tools such as `nc` miss slow replies. Higher: clients that give up keep
-    /// their places among ``connectionLimit`` for longer.
+    /// their positions among ``connectionLimit`` for longer.
     package var halfClosedTimeout = Duration.seconds(2)
     /// How long a connection may stay without a login, if it needs one. Lower: people cannot type
-    /// `AUTH` in time. Higher: strangers keep their memory and their descriptors for longer.
+    /// `AUTH` in time. Higher: anonymous clients keep their memory and their descriptors for
+    /// longer.
     package var authenticationTimeout = Duration.seconds(10)
     /// How long `EXEC` goes on with commands that read many keys, such as `KEYS`. Later ones get
     /// an error, and a later slow write undoes the transaction. Lower: fewer of them fit into one

@@ -1,7 +1,7 @@
 // The counters of one I/O thread are one block of 64-bit words:
 //
 //   row 0        the totals of the thread, then two words for each of its recent maxima
-//   row 1 + n    the command at place n of the table: its fields, then its histogram
+//   row 1 + n    the command at index n of the table: its fields, then its histogram
 //
 // Pages of rows that are never written take no memory.
 
@@ -98,7 +98,7 @@ struct ThreadCounters: @unchecked Sendable {
     // MARK: Words
 
     @inline(__always)
-    private static func row(of id: CommandID) -> Int { (id.place &+ 1) &* rowLength }
+    private static func row(of id: CommandID) -> Int { (id.index &+ 1) &* rowLength }
 
     @inline(__always)
     private static func period(of now: Instant) -> UInt64 {

@@ -192,8 +192,8 @@ struct SettingsReader {
             ("http-tls-port", settings.httpTLSPort ?? 0),
         ]
         // All may have port 0, because each gets a different free port.
-        for (place, (name, port)) in ports.enumerated() where port != 0 {
-            for (other, taken) in ports[..<place] where taken == port {
+        for (index, (name, port)) in ports.enumerated() where port != 0 {
+            for (other, taken) in ports[..<index] where taken == port {
                 problems.append("--\(other) and --\(name) are both \(port)")
             }
         }
@@ -283,7 +283,7 @@ struct SettingsReader {
         if settings.secretFile == nil || settings.secretPhase != .required {
             problems.append(
                 "\(origin): needs --cluster-secret-file, in the phase required; without it a "
-                    + "stranger can read all keys over the bus")
+                    + "outsider can read all keys over the bus")
         }
         do { _ = try BootstrapTokens.read(file) } catch { problems.append("\(origin): \(error)") }
     }

@@ -17,7 +17,7 @@ extension Setting {
                 help: "its key, in PEM and without a password"),
             Setting(
                 "tls-ca-cert-file", \.tls.caFile, .optional(.path("FILE")), default: "none",
-                help: "authorities that vouch for clients, and for servers that this node "
+                help: "authorities that certify clients, and servers that this node "
                     + "connects to"),
             Setting(
                 "tls-auth-clients", \.tls.clientAuthentication,
@@ -37,7 +37,7 @@ extension Setting {
             Setting(
                 "tls-outgoing-ca-cert-file", \.tls.outgoingCAFile, .optional(.path("FILE")),
                 default: "none; the system's without tls-ca-cert-file",
-                help: "more authorities for the servers of imports and MIGRATE; they vouch for no "
+                help: "more authorities for the servers of imports and MIGRATE; they certify no "
                     + "client"),
             Setting(
                 "tls-auto-reload-interval", \.tlsReloadSeconds,

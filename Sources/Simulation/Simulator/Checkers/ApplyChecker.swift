@@ -6,7 +6,7 @@ import WireCodec
 /// I3 and I6: what is applied at an index is the same everywhere and for ever, and so is the state
 /// it leads to. I7: commit and applied never go back within a process.
 final class ApplyChecker: Checker {
-    private struct Place: Hashable {
+    private struct LogID: Hashable {
         let cluster: ClusterID
         let index: LogIndex
     }
@@ -19,8 +19,8 @@ final class ApplyChecker: Checker {
         var commit: LogIndex
     }
 
-    private var entries: [Place: UInt64] = [:]
-    private var states: [Place: UInt64] = [:]
+    private var entries: [LogID: UInt64] = [:]
+    private var states: [LogID: UInt64] = [:]
     private var progress: [Int: Progress] = [:]
 
     func ended(_ node: SimNode, in world: World) { progress[node.index] = nil }
@@ -51,24 +51,24 @@ final class ApplyChecker: Checker {
     private func checkEntries(of node: SimNode, after previous: LogIndex, in world: World) {
         guard let engine = node.process?.engine else { return }
         for entry in engine.logEntries(from: previous.next, through: engine.applied) {
-            let place = Place(cluster: engine.identity.cluster, index: entry.index)
+            let logID = LogID(cluster: engine.identity.cluster, index: entry.index)
             let hash = entry.traceHash
-            if let other = entries[place], other != hash {
+            if let other = entries[logID], other != hash {
                 world.fail("I3", "n\(node.index) applies another entry at \(entry.index)")
             }
-            entries[place] = hash
+            entries[logID] = hash
         }
     }
 
     private func checkState(of node: SimNode, in world: World) {
         guard let engine = node.process?.engine, !node.isMisled else { return }
-        let place = Place(cluster: engine.identity.cluster, index: engine.applied)
+        let logID = LogID(cluster: engine.identity.cluster, index: engine.applied)
         var hash = TraceHash()
         hash.add(engine.state.wireBytes)
-        if let other = states[place], other != hash.value {
+        if let other = states[logID], other != hash.value {
             world.fail("I6", "n\(node.index) has another state at \(engine.applied)")
         }
-        states[place] = hash.value
+        states[logID] = hash.value
     }
 }
 

@@ -64,8 +64,8 @@ package protocol Checker: AnyObject {
     func released(under lease: ReplyLease, by node: SimNode, in world: World)
     /// The node has paused its data, and reports its stream offset to the leader.
     func reported(_ report: StreamReport, by node: SimNode, in world: World)
-    /// The client of a write hears that it is done. The write ended at this place of the stream.
-    func acknowledged(_ place: StreamPlace, by node: SimNode, in world: World)
+    /// The client of a write hears that it is done. The write ended at this position of the stream.
+    func acknowledged(_ position: HistoryPosition, by node: SimNode, in world: World)
     /// The process is gone, and a fault is about to change its flushed key files.
     func keysWillBeDamaged(at node: SimNode, flushed: [String: Int])
     /// Something has happened to the node's subscriptions or messages.
@@ -108,7 +108,7 @@ extension Checker {
     package func released(since revision: Revision, by node: SimNode, in world: World) {}
     package func released(under lease: ReplyLease, by node: SimNode, in world: World) {}
     package func reported(_ report: StreamReport, by node: SimNode, in world: World) {}
-    package func acknowledged(_ place: StreamPlace, by node: SimNode, in world: World) {}
+    package func acknowledged(_ position: HistoryPosition, by node: SimNode, in world: World) {}
     package func keysWillBeDamaged(at node: SimNode, flushed: [String: Int]) {}
     package func observed(_ event: MessageEvent, at node: SimNode, in world: World) {}
     package func finished(in world: World) {}

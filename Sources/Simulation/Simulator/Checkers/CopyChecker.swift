@@ -7,7 +7,7 @@ import ShardReplication
 /// it: step by step, through a copy, from a disk, or over a failover. So no replica ever meets an
 /// effect that it cannot execute.
 final class CopyChecker: Checker {
-    private var digests: [StreamPlace: (digest: SlotDigest, node: Int)] = [:]
+    private var digests: [HistoryPosition: (digest: SlotDigest, node: Int)] = [:]
 
     func started(
         _ node: SimNode, from recovered: RecoveredLog<ClusterCommand>, in world: World
@@ -21,16 +21,16 @@ final class CopyChecker: Checker {
         else { return }
         // Later histories share the stream up to the fork with this one.
         let offset = replicator.store.offset
-        // What damage has left of a base is at no place of the stream.
+        // What damage has left of a base is at no position of the stream.
         guard offset > 0 else { return }
         let history = histories.former.first { $0.end >= offset }?.history ?? histories.current
-        let place = StreamPlace(history: history, offset: offset)
+        let position = HistoryPosition(history: history, offset: offset)
         var digest = SlotDigest()
         for slot in History.watchedSlots {
             digest += replicator.store.keyspace.digest(of: slot).digest
         }
-        guard let known = digests[place] else {
-            digests[place] = (digest, node.index)
+        guard let known = digests[position] else {
+            digests[position] = (digest, node.index)
             return
         }
         guard known.digest != digest else { return }

@@ -32,9 +32,9 @@ final class DataDriverChecker: Checker {
 
     private func noteOffset(of node: SimNode) {
         guard let replicator = node.process?.replicator, replicator.primary != nil,
-            let place = replicator.store.place
+            let position = replicator.store.position
         else { return }
-        reached[place.history, default: [:]][node.index] = place.offset
+        reached[position.history, default: [:]][node.index] = position.offset
     }
 
     func admitted(isWrite: Bool, by node: SimNode, in world: World) {

@@ -1,4 +1,4 @@
-// When a message leaves, everything that it vouches for must be on the sender's disk (engines 2.3,
+// When a message leaves, everything that it confirms must be on the sender's disk (engines 2.3,
 // points 1 to 4, 7 and 9). The sender's log knows what it has flushed.
 
 import ClusterEngine

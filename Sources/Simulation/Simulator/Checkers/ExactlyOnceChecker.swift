@@ -6,7 +6,7 @@ import EmberCluster
 import RaftConsensus
 
 final class ExactlyOnceChecker: Checker {
-    private struct Place: Hashable {
+    private struct LogID: Hashable {
         let cluster: ClusterID
         let index: LogIndex
     }
@@ -25,9 +25,9 @@ final class ExactlyOnceChecker: Checker {
     /// The entry that was to make each change.
     private var makers: [Proposal: LogIndex] = [:]
     /// The content of those entries.
-    private var changes: [Place: (proposal: Proposal, change: ClusterCommand)] = [:]
+    private var changes: [LogID: (proposal: Proposal, change: ClusterCommand)] = [:]
     /// Entries that repeat a change which has its entry.
-    private var copies: [Place: LogIndex] = [:]
+    private var copies: [LogID: LogIndex] = [:]
     private var collected: [ClusterID: LogIndex] = [:]
     private var applied: [Int: Applied] = [:]
     private var acknowledged: Set<Proposal> = []
@@ -45,11 +45,14 @@ final class ExactlyOnceChecker: Checker {
         // Entries that an earlier process has applied are not checked again.
         guard let before, before.cluster == cluster, before.index < index else { return }
         for position in before.index.next.rawValue...index.rawValue {
-            let place = Place(cluster: cluster, index: LogIndex(position))
-            guard let maker = copies[place], process.engine.state.names(position) else { continue }
+            let logID = LogID(cluster: cluster, index: LogIndex(position))
+            guard let maker = copies[logID], process.engine.state.names(position) else {
+                continue
+            }
             world.fail(
                 "I13",
-                "\(world.describe(node)) makes the change of \(maker) once more at \(place.index)")
+                "\(world.describe(node)) makes the change of \(maker) once more at \(logID.index)"
+            )
         }
     }
 
@@ -60,19 +63,19 @@ final class ExactlyOnceChecker: Checker {
         else { return }
         let identity = process.engine.identity
         collect(from: process, in: identity.cluster, through: process.engine.applied)
-        let place = Place(cluster: identity.cluster, index: LogIndex(revision))
-        guard place.index <= collected[place.cluster] ?? .zero else { return }
-        guard let (proposal, change) = changes[place], change == call.command,
+        let logID = LogID(cluster: identity.cluster, index: LogIndex(revision))
+        guard logID.index <= collected[logID.cluster] ?? .zero else { return }
+        guard let (proposal, change) = changes[logID], change == call.command,
             proposal.client == process.engine.proposalClient
         else {
             return world.fail(
                 "I13",
-                "\(world.describe(node)) answers call \(id.rawValue) with \(place.index), which is "
+                "\(world.describe(node)) answers call \(id.rawValue) with \(logID.index), which is "
                     + "not the entry that made its change")
         }
         if !acknowledged.insert(proposal).inserted {
             world.fail(
-                "I13", "\(world.describe(node)) answers for the change of \(place.index) twice")
+                "I13", "\(world.describe(node)) answers for the change of \(logID.index) twice")
         }
     }
 
@@ -86,14 +89,14 @@ final class ExactlyOnceChecker: Checker {
             guard case .command(let command) = entry.payload, let stamp = command.stamp else {
                 continue
             }
-            let place = Place(cluster: cluster, index: entry.index)
+            let logID = LogID(cluster: cluster, index: entry.index)
             let proposal = Proposal(
                 cluster: cluster, client: stamp.client, sequence: stamp.sequence)
             if let maker = makers[proposal] {
-                copies[place] = maker
+                copies[logID] = maker
             } else {
                 makers[proposal] = entry.index
-                changes[place] = (proposal, command.change)
+                changes[logID] = (proposal, command.change)
             }
         }
     }

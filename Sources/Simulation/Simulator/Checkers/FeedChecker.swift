@@ -17,7 +17,7 @@ final class FeedChecker: Checker {
         /// The offset at which the effects on the connection begin.
         let start: UInt64
         /// The last write that was acknowledged since then.
-        var acknowledged: StreamPlace?
+        var acknowledged: HistoryPosition?
 
         var way: SimDataLink.Way { link.way(to: .opener) }
         var keepsUp: Bool { link.isIntact && way.fullCount == fullCount }
@@ -45,20 +45,21 @@ final class FeedChecker: Checker {
         followers[node.index] = known
     }
 
-    func acknowledged(_ place: StreamPlace, by node: SimNode, in world: World) {
+    func acknowledged(_ position: HistoryPosition, by node: SimNode, in world: World) {
         guard let replicator = node.process?.replicator else { return }
         for (index, follower) in (followers[node.index] ?? []).enumerated() where follower.keepsUp {
             guard replicator.replicas.contains(where: { $0.id == follower.id }),
-                place.history == replicator.store.histories?.current
+                position.history == replicator.store.histories?.current
             else { continue }
             let sent = follower.start + follower.way.effectByteCount
-            if sent < place.offset {
+            if sent < position.offset {
                 world.fail(
                     "D30",
-                    "n\(node.index) acknowledges the write that ended at \(place.offset), and has "
-                        + "sent \(sent) bytes to n\(follower.link[.opener].node), which keeps up")
+                    "n\(node.index) acknowledges the write that ended at \(position.offset), and "
+                        + "sent \(sent) bytes to n\(follower.link[.opener].node), which keeps up"
+                )
             }
-            followers[node.index]?[index].acknowledged = place
+            followers[node.index]?[index].acknowledged = position
         }
     }
 
@@ -79,8 +80,8 @@ final class FeedChecker: Checker {
 
     func unlinked(_ node: SimNode, in world: World) {
         guard let (follower, since) = heirs.removeValue(forKey: node.index),
-            let place = follower.acknowledged, follower.way.disturbedAt < since,
-            let replicator = node.process?.replicator, replicator.store.offset < place.offset
+            let position = follower.acknowledged, follower.way.disturbedAt < since,
+            let replicator = node.process?.replicator, replicator.store.offset < position.offset
         else { return }
         switch replicator.ended.last?.end {
         case .roleChanged? where replicator.isPaused, .disconnected?: break
@@ -89,6 +90,6 @@ final class FeedChecker: Checker {
         world.fail(
             "D30",
             "n\(node.index) stops at \(replicator.store.offset), and its dead primary has sent and "
-                + "acknowledged the write that ended at \(place.offset)")
+                + "acknowledged the write that ended at \(position.offset)")
     }
 }

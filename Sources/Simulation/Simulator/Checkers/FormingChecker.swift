@@ -44,7 +44,7 @@ final class FormingChecker: Checker {
     func dataStepped(_ node: SimNode, in world: World) {
         guard world.plan.settings.forming.isOn, let process = node.process,
             let id = node.identity?.node, !holders.contains(id),
-            process.engine.state.role(of: id) == .replica, process.replicator.store.place != nil
+            process.engine.state.role(of: id) == .replica, process.replicator.store.position != nil
         else { return }
         holders.insert(id)
     }

@@ -70,14 +70,14 @@ final class HistoryChecker: Checker {
     /// Describes a violation of (W2): keys in one process of a node, during its ownership of their
     /// slot, that do not behave like one store. Nil if there is none.
     private func keyViolation(in history: [History.Operation]) -> String? {
-        struct Place: Hashable {
+        struct Scope: Hashable {
             let key: Int
             let node: Int
             let bootCount: Int
             let generation: History.Generation?
         }
-        var groups: [Place: [RecordedOperation<Register.Operation, Register.Outcome>]] = [:]
-        var order: [Place] = []
+        var groups: [Scope: [RecordedOperation<Register.Operation, Register.Outcome>]] = [:]
+        var order: [Scope] = []
         // Operations without an answer. They may have run on any node, or not at all.
         var unanswered: [Int: [RecordedOperation<Register.Operation, Register.Outcome>]] = [:]
         for operation in history {
@@ -86,24 +86,24 @@ final class HistoryChecker: Checker {
                 unanswered[key, default: []].append(record)
                 continue
             }
-            let place = Place(
+            let scope = Scope(
                 key: key, node: operation.node, bootCount: operation.bootCount,
                 generation: operation.generation)
-            if groups[place] == nil { order.append(place) }
-            groups[place, default: []].append(record)
+            if groups[scope] == nil { order.append(scope) }
+            groups[scope, default: []].append(record)
         }
-        for (position, place) in order.enumerated() {
-            let (records, open) = (groups[place] ?? [], unanswered[place.key] ?? [])
+        for (position, scope) in order.enumerated() {
+            let (records, open) = (groups[scope] ?? [], unanswered[scope.key] ?? [])
             guard let found = violation(of: Register(), in: records + open) else { continue }
             // A node that joins another cluster brings its keys into a new generation.
             let earlier = order[..<position].last {
-                ($0.key, $0.node, $0.bootCount) == (place.key, place.node, place.bootCount)
+                ($0.key, $0.node, $0.bootCount) == (scope.key, scope.node, scope.bootCount)
             }
-            if let earlier, earlier.generation?.cluster != place.generation?.cluster {
-                groups[place] = (groups[earlier] ?? []) + records
-                if violation(of: Register(), in: (groups[place] ?? []) + open) == nil { continue }
+            if let earlier, earlier.generation?.cluster != scope.generation?.cluster {
+                groups[scope] = (groups[earlier] ?? []) + records
+                if violation(of: Register(), in: (groups[scope] ?? []) + open) == nil { continue }
             }
-            return "key \(place.key) at n\(place.node) is not linearizable:\n"
+            return "key \(scope.key) at n\(scope.node) is not linearizable:\n"
                 + Self.text(of: found)
         }
         return nil

@@ -6,20 +6,20 @@ import ShardReplication
 /// F3: a node that never had all keys of a shard is not in its in-sync set. F4: only the latest
 /// primary changes that set.
 final class InSyncChecker: Checker {
-    private struct Place: Hashable {
+    private struct Scope: Hashable {
         let cluster: ClusterID
         let shard: ShardID
     }
 
     private struct Copy: Hashable {
-        let place: Place
+        let scope: Scope
         let member: InSyncMember
     }
 
     /// Processes that have had all keys of a shard.
     private var complete: Set<Copy> = []
     /// When each shard got another primary.
-    private var successions: [Place: Set<Revision>] = [:]
+    private var successions: [Scope: Set<Revision>] = [:]
 
     func moved(_ node: SimNode, in world: World) {
         guard let process = node.process, let histories = process.replicator.store.histories else {
@@ -28,7 +28,7 @@ final class InSyncChecker: Checker {
         let replicator = process.replicator
         complete.insert(
             Copy(
-                place: Place(
+                scope: Scope(
                     cluster: process.engine.identity.cluster, shard: histories.current.shard),
                 member: InSyncMember(node: replicator.node, boot: replicator.boot)))
     }
@@ -44,24 +44,24 @@ final class InSyncChecker: Checker {
         else { return }
         switch change {
         case .failOver(let failover):
-            let place = Place(cluster: cluster, shard: failover.shard)
-            successions[place, default: []].insert(index.rawValue)
+            let scope = Scope(cluster: cluster, shard: failover.shard)
+            successions[scope, default: []].insert(index.rawValue)
         case .setInSync(let shard, let since, let members):
-            let place = Place(cluster: cluster, shard: shard)
-            judge(members, of: place, since: since, at: index, in: world)
+            let scope = Scope(cluster: cluster, shard: shard)
+            judge(members, of: scope, since: since, at: index, in: world)
         default: break
         }
     }
 
     private func judge(
-        _ members: [InSyncMember], of place: Place, since: Revision, at index: LogIndex,
+        _ members: [InSyncMember], of scope: Scope, since: Revision, at index: LogIndex,
         in world: World
     ) {
-        let later = successions[place]?.filter { $0 > since && $0 < index.rawValue } ?? []
+        let later = successions[scope]?.filter { $0 > since && $0 < index.rawValue } ?? []
         if let next = later.min() {
-            world.fail("F4", "the primary since \(since) of \(place.shard) is heard after \(next)")
+            world.fail("F4", "the primary since \(since) of \(scope.shard) is heard after \(next)")
         }
-        for member in members where !complete.contains(Copy(place: place, member: member)) {
+        for member in members where !complete.contains(Copy(scope: scope, member: member)) {
             world.fail("F3", "\(member.node.short) is in sync, and has never had all keys")
         }
     }

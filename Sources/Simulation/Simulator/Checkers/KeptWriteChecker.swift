@@ -29,10 +29,10 @@ final class KeptWriteChecker: Checker {
     private var seenEntries: Set<LogIndex> = []
     private var judged: Set<Origin> = []
 
-    func acknowledged(_ place: StreamPlace, by node: SimNode, in world: World) {
-        let origin = Origin(shard: place.history.shard, since: place.history.since)
-        if place.offset > writes[origin]?.last?.offset ?? 0 {
-            writes[origin, default: []].append(Write(offset: place.offset, time: world.time))
+    func acknowledged(_ position: HistoryPosition, by node: SimNode, in world: World) {
+        let origin = Origin(shard: position.history.shard, since: position.history.since)
+        if position.offset > writes[origin]?.last?.offset ?? 0 {
+            writes[origin, default: []].append(Write(offset: position.offset, time: world.time))
         }
     }
 

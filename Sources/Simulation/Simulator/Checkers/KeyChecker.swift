@@ -85,12 +85,13 @@ final class KeyChecker: Checker {
     ) {
         guard let process = node.process else { return }
         guard let assignment = process.replicator.assignment,
-            let place = process.replicator.store.place
+            let streamPosition = process.replicator.store.position
         else {
             early.insert(process.replicator.boot)
             return
         }
-        let origin = Origin(shard: place.history.shard, since: place.history.since)
+        let origin = Origin(
+            shard: streamPosition.history.shard, since: streamPosition.history.since)
         if parts[origin] == nil { parts[origin] = beginning(of: origin, process, at: world.time) }
         if case .primary = assignment.role { compareAge(of: origin, since: begin, node, in: world) }
         guard let steps = KeyStep.steps(of: commands, reply) else {
@@ -102,34 +103,38 @@ final class KeyChecker: Checker {
         if case .primary = assignment.role, let slot {
             compareMoves(of: slot, since: begin, arrival: arrival, node, in: world)
         }
-        let contents = check(steps, of: arrival, in: origin, at: place.offset, node, in: world)
+        let contents = check(
+            steps, of: arrival, in: origin, at: streamPosition.offset, node, in: world)
         for (key, content) in contents {
             // A replica may be read that is behind.
             let versions = parts[origin]?.versions[key] ?? []
-            let position = versions.firstIndex { $0.offset > place.offset } ?? versions.endIndex
+            let position =
+                versions.firstIndex { $0.offset > streamPosition.offset } ?? versions.endIndex
             parts[origin]?.versions[key, default: []].insert(
-                (place.offset, content), at: position)
+                (streamPosition.offset, content), at: position)
         }
         let end = parts[origin]?.end ?? 0
         if !contents.isEmpty || steps.contains(where: { !$0.isRead }) {
-            parts[origin]?.end = max(end, place.offset)
+            parts[origin]?.end = max(end, streamPosition.offset)
         }
     }
 
-    /// An eviction is a deletion at its place in the stream. No key may vanish without one.
+    /// An eviction is a deletion at its position in the stream. No key may vanish without one.
     func evicted(_ name: [UInt8], by node: SimNode, in world: World) {
-        guard let process = node.process, let place = process.replicator.store.place else { return }
-        let origin = Origin(shard: place.history.shard, since: place.history.since)
+        guard let process = node.process, let streamPosition = process.replicator.store.position
+        else { return }
+        let origin = Origin(
+            shard: streamPosition.history.shard, since: streamPosition.history.since)
         if parts[origin] == nil { parts[origin] = beginning(of: origin, process, at: world.time) }
         let generations = process.published.routing.owned.generations
         let key = Stay(key: name, arrival: stay(of: keySlot(name), by: generations))
-        let content = find(key, in: origin, upTo: place.offset)
+        let content = find(key, in: origin, upTo: streamPosition.offset)
         if world.plan.workload.evictionPolicy.isVolatile, content != .unknown, content != .nothing,
             content.expiry == nil
         {
             world.fail("W9", "n\(node.index) evicts \(Self.text(name)), which does not expire")
         }
-        parts[origin]?.versions[key, default: []].append((place.offset, .nothing))
+        parts[origin]?.versions[key, default: []].append((streamPosition.offset, .nothing))
     }
 
     /// Compares the replies of one unit, which ends at this offset, with those of a correct store.

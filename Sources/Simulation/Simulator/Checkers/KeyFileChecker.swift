@@ -18,8 +18,8 @@ final class KeyFileChecker: Checker {
         let histories: HistoryChain
         let offset: UInt64
 
-        func contains(_ place: StreamPlace) -> Bool {
-            place.offset <= min(offset, histories.commonEnd(with: place.history) ?? 0)
+        func contains(_ position: HistoryPosition) -> Bool {
+            position.offset <= min(offset, histories.commonEnd(with: position.history) ?? 0)
         }
     }
 
@@ -39,14 +39,14 @@ final class KeyFileChecker: Checker {
     private var setAside: [Int: [SetAsideID: Int64]] = [:]
     private var steps = 0
 
-    func acknowledged(_ place: StreamPlace, by node: SimNode, in world: World) {
+    func acknowledged(_ position: HistoryPosition, by node: SimNode, in world: World) {
         guard world.persistence != nil else { return }
-        if place.offset > writes[place.history]?.last?.offset ?? 0 {
-            writes[place.history, default: []].append((place.offset, world.time))
+        if position.offset > writes[position.history]?.last?.offset ?? 0 {
+            writes[position.history, default: []].append((position.offset, world.time))
         }
         // Reading the files for each write would take too long, and a disk with room takes all.
         guard node.volume.keys.foreignByteCount > 0,
-            files(of: node).held?.contains(place) != true
+            files(of: node).held?.contains(position) != true
         else { return }
         world.fail("D15", "n\(node.index) acknowledges a write that its files lack")
     }
@@ -76,8 +76,8 @@ final class KeyFileChecker: Checker {
         if store.isDamaged { damaged.insert(node.index) } else { damaged.remove(node.index) }
         guard let before = beforeDamage.removeValue(forKey: node.index), store.cutBefore != .max
         else { return }
-        let place = StreamPlace(history: before.histories.current, offset: before.offset)
-        guard held[node.index]?.contains(place) != true else { return }
+        let position = HistoryPosition(history: before.histories.current, offset: before.offset)
+        guard held[node.index]?.contains(position) != true else { return }
         world.fail("D15", "n\(node.index) has lost flushed records, and has not noticed")
     }
 
@@ -117,13 +117,14 @@ final class KeyFileChecker: Checker {
             setAside[node.index, default: [:]][files.id] = world.time
         }
         for history in before.histories.former.map(\.history) + [before.histories.current] {
-            let place = { (offset: UInt64) in StreamPlace(history: history, offset: offset) }
-            guard let write = writes[history]?.last(where: { before.contains(place($0.offset)) }),
-                !now.contains(place(write.offset)),
+            let position = { (offset: UInt64) in HistoryPosition(history: history, offset: offset) }
+            guard
+                let write = writes[history]?.last(where: { before.contains(position($0.offset)) }),
+                !now.contains(position(write.offset)),
                 setAside[node.index]?.values.contains(where: { $0 >= write.time }) != true,
                 !files(of: node).setsAside,
                 !world.nodes.contains(where: {
-                    files(of: $0).held?.contains(place(write.offset)) == true
+                    files(of: $0).held?.contains(position(write.offset)) == true
                 })
             else { continue }
             world.fail(
@@ -142,9 +143,9 @@ final class KeyFileChecker: Checker {
             kind, body throws(LinkEnd) in
             if kind == .effects { offset += UInt64(body.count) }
             guard kind != .effects, kind != .copy else { return }
-            let place = try JournalPlace(body)
-            (histories, offset) = (place.histories, place.offset)
-            if place.setAsideNumber != nil { files.setsAside = true }
+            let position = try JournalPosition(body)
+            (histories, offset) = (position.histories, position.offset)
+            if position.setAsideNumber != nil { files.setsAside = true }
         }
         withExtendedLifetime(volume) {}
         files.held = histories.map { Held(histories: $0, offset: offset) }

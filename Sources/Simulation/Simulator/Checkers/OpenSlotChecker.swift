@@ -85,7 +85,10 @@ final class OpenSlotChecker: Checker {
         var mayBeLast = true
         for count in (0...all.count).reversed() {
             let write = all[..<count].last
-            if mayBeLast, write?.value == value { return writes[key] = Array(all[..<count]) }
+            if mayBeLast, write?.value == value {
+                writes[key] = Array(all[..<count])
+                return
+            }
             guard let write else { break }
             mayBeLast = mayBeLast && !write.isAcknowledged || mayBeLost(write, in: world)
         }

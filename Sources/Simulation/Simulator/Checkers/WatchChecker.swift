@@ -42,7 +42,7 @@ final class WatchChecker: Checker {
         _ watch: ClientWatch, of client: Int, _ reply: [UInt8], by node: SimNode, in world: World
     ) {
         guard let routing = node.process?.gate.routing else { return }
-        let generation = routing.owned.generations[History.watchedSlots[watch.place]]
+        let generation = routing.owned.generations[History.watchedSlots[watch.keyIndex]]
         guard reply.first == UInt8(ascii: "*") else {
             watches[client] = Watch(
                 connection: watch, value: reply, generation: generation,

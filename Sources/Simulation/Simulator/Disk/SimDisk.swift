@@ -180,14 +180,14 @@ package final class SimDisk: Disk {
 
     /// Flips one flushed bit of a segment of keys, or cuts the segment there.
     ///
-    /// - Returns: A description of the place; nil when there is nothing to damage.
+    /// - Returns: A description of the location; nil when there is nothing to damage.
     func damageSegment(using generator: inout SplitMix64) -> String? {
         let candidates = names.keys.sorted().filter { name in
             name.hasPrefix("keys-")
                 && names[name].map { min($0.durable.count, $0.cached.count) } ?? 0 > 0
         }
         guard !candidates.isEmpty else { return nil }
-        // The end of the log is the place that most resembles a torn write.
+        // The end of the log is the location that most resembles a torn write.
         let name =
             generator.chance(500) ? candidates[candidates.count - 1] : generator.pick(candidates)
         guard let file = names[name] else { return nil }

@@ -173,7 +173,7 @@ extension Fault.Action: CustomStringConvertible {
         case .rollBack(let node): "rollback n\(node)"
         case .loseLog(let node): "loselog n\(node)"
         case .mislead(let node): "mislead n\(node)"
-        case .copy(let node, let place): "copy n\(node) n\(place)"
+        case .copy(let node, let target): "copy n\(node) n\(target)"
         case .move(let node): "move n\(node)"
         case .join(let node): "join n\(node)"
         case .remove(let node): "remove n\(node)"

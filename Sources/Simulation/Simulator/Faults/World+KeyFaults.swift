@@ -41,10 +41,10 @@ extension World {
         end(node, .killed)
         guard let flushed else { return }
         for checker in checkers { checker.keysWillBeDamaged(at: node, flushed: flushed) }
-        guard let place = node.volume.keys.damageSegment(using: &faultRandom) else { return }
+        guard let damage = node.volume.keys.damageSegment(using: &faultRandom) else { return }
         node.hadKeyDamage = true
         node.keyLosses.append(0...time)
-        log.add(.fault, node: node.index, at: time, 0) { "damaged: \(place)" }
+        log.add(.fault, node: node.index, at: time, 0) { "damaged: \(damage)" }
     }
 
     /// The folder of the keys is removed while the process is down.

@@ -2,6 +2,6 @@
 /// arrives in its place.
 package protocol Attacker: AnyObject {
     /// - Parameter frame: One whole frame of a connection.
-    func frames(inPlaceOf frame: [UInt8]) -> [[UInt8]]
-    func datagrams(inPlaceOf datagram: [UInt8]) -> [[UInt8]]
+    func frames(replacing frame: [UInt8]) -> [[UInt8]]
+    func datagrams(replacing datagram: [UInt8]) -> [[UInt8]]
 }

@@ -21,7 +21,7 @@ extension World {
                 let offset = networkRandom.below(copy.count)
                 copy[offset] ^= 1 << UInt8(networkRandom.below(8))
             }
-            for arriving in attacker?.datagrams(inPlaceOf: copy) ?? [copy] {
+            for arriving in attacker?.datagrams(replacing: copy) ?? [copy] {
                 schedule(.datagram(to: target, arriving), at: time + drawLatency())
             }
         }

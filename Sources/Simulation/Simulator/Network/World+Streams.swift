@@ -67,7 +67,7 @@ extension World {
         guard !link.isBroken, !giveUp(link) else { return }
         let arrival = max(link.lastArrival, time + drawLatency() + drawRetransmissions())
         link.lastArrival = arrival
-        for arriving in attacker?.frames(inPlaceOf: frame) ?? [frame] {
+        for arriving in attacker?.frames(replacing: frame) ?? [frame] {
             link.inFlight.append((arrival, arriving))
         }
         wake(link, at: link.inFlight[0].arrival)

@@ -32,7 +32,7 @@ final class SimWait {
     let connection = Connection()
     let waiter: Waiter
     /// Of a waiter that a write has served, with the end of the stream behind that write.
-    var served: (reply: [UInt8], written: StreamPlace?)?
+    var served: (reply: [UInt8], written: HistoryPosition?)?
 
     init(at process: ProcessID, _ counter: Counter) {
         (number, self.process) = (counter.next(), process)
@@ -69,7 +69,7 @@ extension World {
     }
 
     /// Shows the checkers the commands that the last write has served.
-    func noteServed(behind written: StreamPlace?, at node: SimNode, _ process: SimProcess) {
+    func noteServed(behind written: HistoryPosition?, at node: SimNode, _ process: SimProcess) {
         let woken = process.blockedRequests.filter { $0.wait?.connection.wakeNumber != nil }
         let number = { (request: DataRequest) in request.wait?.connection.wakeNumber ?? 0 }
         for request in woken.sorted(by: { number($0) < number($1) }) {
@@ -127,7 +127,7 @@ extension World {
     }
 
     private func deliver(
-        _ served: (reply: [UInt8], written: StreamPlace?), to request: DataRequest,
+        _ served: (reply: [UInt8], written: HistoryPosition?), to request: DataRequest,
         at node: SimNode, _ process: SimProcess
     ) {
         let id = UInt64(request.wait?.number ?? 0)

@@ -30,7 +30,7 @@ struct HeldReply {
     let reply: DataReply
     let primarySince: Revision
     /// The end of the stream behind the command, if that was a write.
-    let written: StreamPlace?
+    let written: HistoryPosition?
 }
 
 private func text(_ words: [[UInt8]]) -> String {
@@ -44,7 +44,7 @@ struct WrittenReply {
     let reply: DataReply
     let lease: ReplyLease?
     /// As in ``HeldReply``.
-    let written: StreamPlace?
+    let written: HistoryPosition?
 }
 
 extension World {
@@ -130,11 +130,11 @@ extension World {
             generation: slot.map { .init(cluster: owned.cluster, index: owned.generations[$0]) })
         reportThread(of: node, process)
         guard slot != nil else { return answer(request, reply) }
-        let place = store.offset > offset ? store.place : nil
-        noteServed(behind: place, at: node, process)
+        let position = store.offset > offset ? store.position : nil
+        noteServed(behind: position, at: node, process)
         send(
             WrittenReply(
-                request: request, reply: reply, lease: process.gate.replyLease, written: place),
+                request: request, reply: reply, lease: process.gate.replyLease, written: position),
             since: process.gate.routing.primarySince, at: node, process)
     }
 
@@ -167,7 +167,7 @@ extension World {
     }
 
     private func mayLeave(
-        under lease: ReplyLease?, behind written: StreamPlace?, _ node: SimNode,
+        under lease: ReplyLease?, behind written: HistoryPosition?, _ node: SimNode,
         _ process: SimProcess
     ) -> Bool {
         let effects = process.published.effects
@@ -182,9 +182,9 @@ extension World {
         }
     }
 
-    private func noteAcknowledged(_ place: StreamPlace?, by node: SimNode) {
-        guard let place else { return }
-        for checker in checkers { checker.acknowledged(place, by: node, in: self) }
+    private func noteAcknowledged(_ position: HistoryPosition?, by node: SimNode) {
+        guard let position else { return }
+        for checker in checkers { checker.acknowledged(position, by: node, in: self) }
         killAfterWrite(node)
     }
 

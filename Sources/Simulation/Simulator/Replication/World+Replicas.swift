@@ -129,8 +129,9 @@ extension World {
     }
 
     private func isElsewhere(_ replica: Store, _ primary: Store) -> String? {
-        guard let place = replica.place else { return "has no whole copy" }
-        return place == primary.place ? nil : "has \(place.offset) bytes of \(primary.offset)"
+        guard let position = replica.position else { return "has no whole copy" }
+        return position == primary.position
+            ? nil : "has \(position.offset) bytes of \(primary.offset)"
     }
 
     private func hasOtherKeys(_ replica: Store, _ primary: Store) -> String? {

@@ -37,17 +37,17 @@ extension DataClient {
         "RPUSH @jobs #", "ZADD @due % ?", "LRANGE @jobs 0 -1",
     ]
 
-    func drawCollectionRead(_ place: Int) -> [[UInt8]] { fill(Self.collectionReads, place) }
+    func drawCollectionRead(_ keyIndex: Int) -> [[UInt8]] { fill(Self.collectionReads, keyIndex) }
 
-    func drawOnCollection(_ place: Int) -> [[UInt8]] {
-        fill(random.chance(250) ? Self.collectionReads : Self.collectionWrites, place)
+    func drawOnCollection(_ keyIndex: Int) -> [[UInt8]] {
+        fill(random.chance(250) ? Self.collectionReads : Self.collectionWrites, keyIndex)
     }
 
-    func drawOnQueue(_ place: Int) -> [[UInt8]] { fill(Self.queueCommands, place) }
+    func drawOnQueue(_ keyIndex: Int) -> [[UInt8]] { fill(Self.queueCommands, keyIndex) }
 
-    private func fill(_ templates: [String], _ place: Int) -> [[UInt8]] {
+    private func fill(_ templates: [String], _ keyIndex: Int) -> [[UInt8]] {
         random.pick(templates).split(separator: " ").map { word in
-            if word.first == "@" { return Self.key(String(word.dropFirst()), at: place) }
+            if word.first == "@" { return Self.key(String(word.dropFirst()), at: keyIndex) }
             return word.flatMap { character -> [UInt8] in
                 switch character {
                 case "#": Array("\(nextValue())".utf8)

@@ -11,7 +11,7 @@ import RESPCodec
 final class OpenSlotCall {
     let client: OpenSlotClient
     /// Of the slot, in ``History/watchedSlots``.
-    let place: Int
+    let keyIndex: Int
     let commands: [[[UInt8]]]
     /// The opening in which the last node has answered `ASK`; nil if it has not.
     var askedIn: Revision?
@@ -19,13 +19,13 @@ final class OpenSlotCall {
     var script: SimScript?
     var redirects = 0
 
-    init(by client: OpenSlotClient, place: Int, _ commands: [[[UInt8]]]) {
+    init(by client: OpenSlotClient, keyIndex: Int, _ commands: [[[UInt8]]]) {
         self.client = client
-        self.place = place
+        self.keyIndex = keyIndex
         self.commands = commands
     }
 
-    var slot: HashSlot { History.watchedSlots[place] }
+    var slot: HashSlot { History.watchedSlots[keyIndex] }
 }
 
 /// Confined to the thread that runs the world.
@@ -44,8 +44,8 @@ final class OpenSlotClient: @unchecked Sendable {
             number: 2_000 + number, random: world.streams.stream("open slot client \(number)"))
     }
 
-    private func key(_ name: String, at place: Int) -> [UInt8] {
-        Array("{".utf8) + DataClient.keys[place] + Array("}\(base.number):\(name)".utf8)
+    private func key(_ name: String, at keyIndex: Int) -> [UInt8] {
+        Array("{".utf8) + DataClient.keys[keyIndex] + Array("}\(base.number):\(name)".utf8)
     }
 
     func takeTurnLater() {
@@ -54,18 +54,18 @@ final class OpenSlotClient: @unchecked Sendable {
             await world.sleep(pause)
             guard !world.isWorkloadOver else { return }
             world.counters.operations += 1
-            let place = base.random.below(Self.slotCount)
+            let keyIndex = base.random.below(Self.slotCount)
             let count = base.random.chance(150) ? 2 : 1
-            let commands = (0..<count).map { _ in drawCommand(at: place) }
-            let call = OpenSlotCall(by: self, place: place, commands)
+            let commands = (0..<count).map { _ in drawCommand(at: keyIndex) }
+            let call = OpenSlotCall(by: self, keyIndex: keyIndex, commands)
             call.script = SimScript(
                 for: commands, share: world.plan.workload.scriptShare, &base.random)
-            send(call, to: base.nodeOfKey[place])
+            send(call, to: base.nodeOfKey[keyIndex])
         }
     }
 
-    private func drawCommand(at place: Int) -> [[UInt8]] {
-        let key = key("\(base.random.below(Self.keyCount))", at: place)
+    private func drawCommand(at keyIndex: Int) -> [[UInt8]] {
+        let key = key("\(base.random.below(Self.keyCount))", at: keyIndex)
         base.lastValue += 1
         let value = Array("\(base.lastValue)".utf8)
         switch base.random.below(20) {
@@ -74,13 +74,13 @@ final class OpenSlotClient: @unchecked Sendable {
         case 17..<19: return [Array("DEL".utf8), key]
         default:
             let time = Array("\(1 + base.random.below(300))".utf8)
-            return [Array("PSETEX".utf8), self.key("expiring", at: place), time, value]
+            return [Array("PSETEX".utf8), self.key("expiring", at: keyIndex), time, value]
         }
     }
 
     private func send(_ call: OpenSlotCall, to node: Int) {
         let request = DataRequest(
-            client: base, operation: nil, key: call.place, commands: call.commands)
+            client: base, operation: nil, key: call.keyIndex, commands: call.commands)
         (request.openSlotCall, request.script) = (call, call.script)
         world.schedule(
             .request(request, node: node), at: world.time + world.drawClientLatency(base))
@@ -88,7 +88,7 @@ final class OpenSlotClient: @unchecked Sendable {
 
     func receive(_ reply: DataReply, to call: OpenSlotCall) {
         guard case .reply(let bytes, let node, _, _) = reply else {
-            base.nodeOfKey[call.place] = base.random.below(world.nodes.count)
+            base.nodeOfKey[call.keyIndex] = base.random.below(world.nodes.count)
             return takeTurnLater()
         }
         guard bytes.first == UInt8(ascii: "-") else {
@@ -99,7 +99,7 @@ final class OpenSlotClient: @unchecked Sendable {
         let isRedirect = ["-MOVED", "-ASK"].contains(words[0])
         if isRedirect, call.redirects < 5, let target = world.index(ofRESP: Array(words[2].utf8)) {
             call.redirects += 1
-            if words[0] == "-MOVED" { base.nodeOfKey[call.place] = target }
+            if words[0] == "-MOVED" { base.nodeOfKey[call.keyIndex] = target }
             return send(call, to: target)
         }
         if call.script != nil, words.contains("stopped") { return takeTurnLater() }
@@ -107,7 +107,7 @@ final class OpenSlotClient: @unchecked Sendable {
             return world.fail("E2", "a command for an open slot was answered with \(words)")
         }
         if words[0] != "-TRYAGAIN" {
-            base.nodeOfKey[call.place] = base.random.below(world.nodes.count)
+            base.nodeOfKey[call.keyIndex] = base.random.below(world.nodes.count)
         }
         takeTurnLater()
     }

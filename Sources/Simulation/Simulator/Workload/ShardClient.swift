@@ -8,15 +8,15 @@ import Keyspace
 /// A connection on which a client has sent `WATCH`. Confined to the thread that runs the world.
 package final class ClientWatch {
     /// Index of the watched slot.
-    let place: Int
+    let keyIndex: Int
     let key: [UInt8]
     let session = ClientSession()
     /// The process that has accepted the `WATCH`; nil before that.
     var process: ProcessID?
 
-    init(_ key: [UInt8], at place: Int) {
+    init(_ key: [UInt8], at keyIndex: Int) {
         self.key = key
-        self.place = place
+        self.keyIndex = keyIndex
     }
 }
 
@@ -42,13 +42,13 @@ extension DataClient {
     }
 
     /// A tag in braces names the slot.
-    static func key(_ name: String, at place: Int) -> [UInt8] {
-        Array("{".utf8) + keys[place] + Array("}\(name)".utf8)
+    static func key(_ name: String, at keyIndex: Int) -> [UInt8] {
+        Array("{".utf8) + keys[keyIndex] + Array("}\(name)".utf8)
     }
 
-    private func words(_ words: String, _ place: Int, _ name: String) -> Command {
+    private func words(_ words: String, _ keyIndex: Int, _ name: String) -> Command {
         let parts = words.split(separator: " ").map { Array($0.utf8) }
-        return [parts[0], Self.key(name, at: place)] + parts[1...]
+        return [parts[0], Self.key(name, at: keyIndex)] + parts[1...]
     }
 
     /// No two values of a run are the same.
@@ -60,24 +60,25 @@ extension DataClient {
     fileprivate func drawRequest(of workload: Workload) -> DataRequest {
         if draws(workload.blockingShare) {
             // Few queues make clients meet.
-            let place = random.below(2)
-            let commands = (0..<random.pick([1, 1, 1, 3])).map { _ in drawOnQueue(place) }
-            return DataRequest(client: self, operation: nil, key: place, commands: commands)
+            let keyIndex = random.below(2)
+            let commands = (0..<random.pick([1, 1, 1, 3])).map { _ in drawOnQueue(keyIndex) }
+            return DataRequest(client: self, operation: nil, key: keyIndex, commands: commands)
         }
-        let place = random.below(Self.keys.count)
+        let keyIndex = random.below(Self.keys.count)
         let isCopyRead = random.chance(100)
         let watches = !isCopyRead && random.chance(workload.watchShare)
         let commands =
             if isCopyRead {
-                [drawRead(place, of: workload)]
+                [drawRead(keyIndex, of: workload)]
             } else if watches {
-                [words("GET", place, "value")]
+                [words("GET", keyIndex, "value")]
             } else {
-                drawCommands(place, of: workload)
+                drawCommands(keyIndex, of: workload)
             }
         let request = DataRequest(
-            client: self, operation: nil, key: place, commands: commands, readsCopies: isCopyRead)
-        if watches { watch = ClientWatch(Self.key("value", at: place), at: place) }
+            client: self, operation: nil, key: keyIndex, commands: commands, readsCopies: isCopyRead
+        )
+        if watches { watch = ClientWatch(Self.key("value", at: keyIndex), at: keyIndex) }
         request.watch = watch
         return request
     }
@@ -85,51 +86,51 @@ extension DataClient {
     /// The transaction of an accepted `WATCH`.
     fileprivate func finishWatch() -> DataRequest? {
         guard let watch = watch.take(), watch.process != nil else { return nil }
-        let commands = ["GET", "SET \(nextValue())"].map { words($0, watch.place, "value") }
+        let commands = ["GET", "SET \(nextValue())"].map { words($0, watch.keyIndex, "value") }
         let request = DataRequest(
-            client: self, operation: nil, key: watch.place, commands: commands)
+            client: self, operation: nil, key: watch.keyIndex, commands: commands)
         request.watch = watch
         return request
     }
 
     /// Several are a transaction.
-    private func drawCommands(_ place: Int, of workload: Workload) -> [Command] {
-        var commands = [drawCommand(place, of: workload)]
+    private func drawCommands(_ keyIndex: Int, of workload: Workload) -> [Command] {
+        var commands = [drawCommand(keyIndex, of: workload)]
         if random.chance(200) {
-            for _ in 0...random.below(3) { commands.append(drawCommand(place, of: workload)) }
+            for _ in 0...random.below(3) { commands.append(drawCommand(keyIndex, of: workload)) }
             // The effects of such a transaction are one unit for all slots.
             if random.chance(2 * workload.multiKeyShare) { commands.append([Array("DBSIZE".utf8)]) }
         }
-        if random.chance(40) { commands = drawLargeUnit(place) }
+        if random.chance(40) { commands = drawLargeUnit(keyIndex) }
         guard random.chance(workload.flushShare) else { return commands }
         if random.chance(600) { commands = [] }
         commands.insert([Array("FLUSHALL".utf8)], at: random.below(commands.count + 1))
         return commands
     }
 
-    private func drawRead(_ place: Int, of workload: Workload) -> Command {
-        if draws(workload.collectionShare) { return drawCollectionRead(place) }
-        if random.chance(workload.largeValueShare) { return words("GET", place, "blob") }
-        if random.chance(workload.expiryShare) { return words("GET", place, "fleeting") }
-        return words("GET", place, random.pick(["text", "count", "value"]))
+    private func drawRead(_ keyIndex: Int, of workload: Workload) -> Command {
+        if draws(workload.collectionShare) { return drawCollectionRead(keyIndex) }
+        if random.chance(workload.largeValueShare) { return words("GET", keyIndex, "blob") }
+        if random.chance(workload.expiryShare) { return words("GET", keyIndex, "fleeting") }
+        return words("GET", keyIndex, random.pick(["text", "count", "value"]))
     }
 
-    private func drawCommand(_ place: Int, of workload: Workload) -> Command {
-        if draws(workload.collectionShare) { return drawOnCollection(place) }
-        if random.chance(workload.largeValueShare) { return drawOnLargeValue(place) }
-        if random.chance(workload.expiryShare) { return drawOnExpiry(place, "fleeting") }
-        if random.chance(workload.multiKeyShare) { return drawOnSeveralKeys(place) }
+    private func drawCommand(_ keyIndex: Int, of workload: Workload) -> Command {
+        if draws(workload.collectionShare) { return drawOnCollection(keyIndex) }
+        if random.chance(workload.largeValueShare) { return drawOnLargeValue(keyIndex) }
+        if random.chance(workload.expiryShare) { return drawOnExpiry(keyIndex, "fleeting") }
+        if random.chance(workload.multiKeyShare) { return drawOnSeveralKeys(keyIndex) }
         if workload.memoryByteLimit != nil, random.chance(200) {
-            return drawOnBallast(place, expires: workload.evictionPolicy.isVolatile)
+            return drawOnBallast(keyIndex, expires: workload.evictionPolicy.isVolatile)
         }
         let value = nextValue()
         switch random.below(19) {
-        case 0..<5: return drawRead(place, of: workload)
-        case 5..<9: return words("SET \(value)", place, "value")
-        case 9..<13: return words("INCR", place, "count")
-        case 13..<17: return words("APPEND \(value % 1_000),", place, "text")
-        case 17: return words("DEL", place, random.pick(["text", "count", "value"]))
-        default: return words("SET \(value) PX \(drawLifetime())", place, "fleeting")
+        case 0..<5: return drawRead(keyIndex, of: workload)
+        case 5..<9: return words("SET \(value)", keyIndex, "value")
+        case 9..<13: return words("INCR", keyIndex, "count")
+        case 13..<17: return words("APPEND \(value % 1_000),", keyIndex, "text")
+        case 17: return words("DEL", keyIndex, random.pick(["text", "count", "value"]))
+        default: return words("SET \(value) PX \(drawLifetime())", keyIndex, "fleeting")
         }
     }
 
@@ -139,14 +140,14 @@ extension DataClient {
     /// In milliseconds.
     private func drawLifetime() -> Int { 20 + random.below(2_000) }
 
-    private func drawOnExpiry(_ place: Int, _ name: String) -> Command {
+    private func drawOnExpiry(_ keyIndex: Int, _ name: String) -> Command {
         switch random.below(10) {
-        case 0..<3: words("SET \(nextValue()) PX \(drawLifetime())", place, name)
-        case 3: words("PEXPIRE \(drawLifetime())", place, name)
-        case 4: words("PERSIST", place, name)
-        case 5: words("APPEND \(nextValue())", place, name)
-        case 6, 7: words("PTTL", place, name)
-        default: words("GET", place, name)
+        case 0..<3: words("SET \(nextValue()) PX \(drawLifetime())", keyIndex, name)
+        case 3: words("PEXPIRE \(drawLifetime())", keyIndex, name)
+        case 4: words("PERSIST", keyIndex, name)
+        case 5: words("APPEND \(nextValue())", keyIndex, name)
+        case 6, 7: words("PTTL", keyIndex, name)
+        default: words("GET", keyIndex, name)
         }
     }
 
@@ -156,38 +157,40 @@ extension DataClient {
         return Array(repeatElement(unit, count: byteCount / unit.count).joined())
     }
 
-    private func drawOnLargeValue(_ place: Int) -> Command {
+    private func drawOnLargeValue(_ keyIndex: Int) -> Command {
         switch random.below(10) {
-        case 0..<4: words("SET", place, "blob") + [drawText(byteCount: 1_200 + random.below(1_500))]
-        case 4, 5: words("APPEND \(nextValue())", place, "blob")
-        case 6: drawOnExpiry(place, "blob")
-        case 7: words("PEXPIRE \(drawLifetime())", place, "blob")
-        default: words("GET", place, "blob")
+        case 0..<4:
+            words("SET", keyIndex, "blob") + [drawText(byteCount: 1_200 + random.below(1_500))]
+        case 4, 5: words("APPEND \(nextValue())", keyIndex, "blob")
+        case 6: drawOnExpiry(keyIndex, "blob")
+        case 7: words("PEXPIRE \(drawLifetime())", keyIndex, "blob")
+        default: words("GET", keyIndex, "blob")
         }
     }
 
-    private func drawOnSeveralKeys(_ place: Int) -> Command {
+    private func drawOnSeveralKeys(_ keyIndex: Int) -> Command {
         guard random.chance(500) else {
-            return words("MGET", place, "value") + ["twin", "text"].map { Self.key($0, at: place) }
+            return words("MGET", keyIndex, "value")
+                + ["twin", "text"].map { Self.key($0, at: keyIndex) }
         }
         let value = nextValue()
-        return words("MSET \(value)", place, "value")
-            + [Self.key("twin", at: place), Array("\(value)".utf8)]
+        return words("MSET \(value)", keyIndex, "value")
+            + [Self.key("twin", at: keyIndex), Array("\(value)".utf8)]
     }
 
     /// Values that fill a node's memory, and leave it again.
-    private func drawOnBallast(_ place: Int, expires: Bool) -> Command {
+    private func drawOnBallast(_ keyIndex: Int, expires: Bool) -> Command {
         let name = "ballast\(random.below(3))"
-        guard random.chance(700) else { return words("DEL", place, name) }
+        guard random.chance(700) else { return words("DEL", keyIndex, name) }
         let value = drawText(byteCount: 5_000 + random.below(45_000))
-        guard expires, random.chance(950) else { return words("SET", place, name) + [value] }
+        guard expires, random.chance(950) else { return words("SET", keyIndex, name) + [value] }
         let lifetime = ["PX", "\(60_000 + drawLifetime())"].map { Array($0.utf8) }
-        return words("SET", place, name) + [value] + lifetime
+        return words("SET", keyIndex, name) + [value] + lifetime
     }
 
     /// Large in the stream, and nothing afterwards.
-    private func drawLargeUnit(_ place: Int) -> [Command] {
+    private func drawLargeUnit(_ keyIndex: Int) -> [Command] {
         let large = [UInt8](repeating: UInt8(ascii: "x"), count: random.below(200_000))
-        return [words("SET", place, "large") + [large], words("DEL", place, "large")]
+        return [words("SET", keyIndex, "large") + [large], words("DEL", keyIndex, "large")]
     }
 }

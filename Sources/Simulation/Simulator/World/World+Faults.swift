@@ -39,7 +39,7 @@ extension World {
         case .rollBack(let index): rollBack(nodes[index])
         case .loseLog(let index): loseLog(nodes[index])
         case .mislead(let index): mislead(nodes[index])
-        case .copy(let index, let place): copy(nodes[index], to: nodes[place])
+        case .copy(let index, let target): copy(nodes[index], to: nodes[target])
         case .move(let index), .install(let index, _): end(nodes[index], .killed)
         case .join(let index): letJoin(nodes[index])
         case .remove(let index): letGo(nodes[index])
@@ -165,9 +165,9 @@ extension World {
 
     private func rot(_ node: SimNode) {
         end(node, .killed)
-        guard let place = node.volume.rot(using: &faultRandom) else { return }
+        guard let damage = node.volume.rot(using: &faultRandom) else { return }
         node.isRotten = true
-        log.add(.fault, node: node.index, at: time, 0) { "rotten: \(place)" }
+        log.add(.fault, node: node.index, at: time, 0) { "rotten: \(damage)" }
     }
 
     private func wipe(_ node: SimNode) {
@@ -181,12 +181,12 @@ extension World {
     }
 
     /// Does not copy a node that is alone: no other node could detect the copy or answer it.
-    private func copy(_ node: SimNode, to place: SimNode) {
+    private func copy(_ node: SimNode, to target: SimNode) {
         guard let process = node.process, process.summary.nodeCount > 1
         else { return }
-        end(place, .killed)
-        place.takeCopy(of: node)
-        start(place)
+        end(target, .killed)
+        target.takeCopy(of: node)
+        start(target)
     }
 
     private func loseLog(_ node: SimNode) {

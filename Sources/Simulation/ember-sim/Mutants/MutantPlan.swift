@@ -27,7 +27,7 @@ enum MutantPlan {
         case .heartbeatsUncounted, .windowNeverReopens, .answeredBeforeCommit: ["raft-3", "raft-5"]
         case .voteNotPersisted, .termNotPersisted: ["raft-3", "raft-5"]
         case .ackBeforeFlush, .truncationNotRecorded: ["raft-3", "raft-5", "raft-storage"]
-        case .oldWriteVouches: ["slow-disks", "raft-storage"]
+        case .oldWriteConfirms: ["slow-disks", "raft-storage"]
         case .fileNotFlushed, .directoryNotFlushed, .appliedBeforeDurable:
             ["raft-storage", "raft-3"]
         case .badRecordAccepted, .failedFlushIgnored: ["raft-storage", "swarm"]

@@ -99,7 +99,7 @@ struct KeyCollector {
             if let error = outcome.error, !Self.isOfNode(error) { throw error }
             failures[outcome.fetch.sources[0].node] = outcome.error.map { "\($0)" }
             let before = plan.missing.count
-            plan.end(outcome.fetch, vouched: download.slots)
+            plan.end(outcome.fetch, confirmed: download.slots)
             if plan.missing.count < before {
                 (stalledSince, nextRound) = (nil, .now)
             } else {

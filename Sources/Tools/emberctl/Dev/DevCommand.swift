@@ -38,10 +38,10 @@ struct DevCommand: ParsableCommand {
         @Flag(help: "Leaves the saved contexts alone.")
         var noContext = false
 
-        @OptionGroup var place: DevOptions
+        @OptionGroup var dev: DevOptions
 
         func run() throws {
-            let path = try place.path()
+            let path = try dev.path()
             var cluster =
                 try DevCluster.open(path) ?? DevCluster.create(path, as: shape(after: nil))
             try cluster.lock()
@@ -52,7 +52,7 @@ struct DevCommand: ParsableCommand {
             try DevLauncher.bringUp(cluster)
             if !noContext { try select(cluster) }
             let status = DevStatus(of: cluster)
-            try place.output.print(status) { status.lines + suggestions(for: cluster) }
+            try dev.output.print(status) { status.lines + suggestions(for: cluster) }
         }
 
         /// What the options leave out stays. Once nodes have run, only replicas can be added.
@@ -76,7 +76,7 @@ struct DevCommand: ParsableCommand {
                         + "\(old.replicas) --base-port \(old.basePort)"
                         + (old.isSecure ? " --secure" : ""),
                     hint:
-                        "remove it with '\(place.command("down --clean"))', or choose another --dir"
+                        "remove it with '\(dev.command("down --clean"))', or choose another --dir"
                 )
             }
             return shape
@@ -84,7 +84,7 @@ struct DevCommand: ParsableCommand {
 
         /// A context of that name for another machine may hold the only copy of a token.
         private func checkContextName(of cluster: DevCluster) throws {
-            let name = place.contextName(for: cluster)
+            let name = dev.contextName(for: cluster)
             let texts: [String] = (try? ContextFile.load())?.contexts[name]?.endpoints ?? []
             let isLocal = texts.allSatisfy { Endpoint($0, usesTLS: false)?.isLoopback == true }
             guard !isLocal else { return }
@@ -94,7 +94,7 @@ struct DevCommand: ParsableCommand {
         }
 
         private func select(_ cluster: DevCluster) throws {
-            let name = place.contextName(for: cluster)
+            let name = dev.contextName(for: cluster)
             try ContextFile.update { file in
                 if let former = file.current, former != name {
                     Terminal.note("The current context is '\(name)' now; it was '\(former)'.")
@@ -126,8 +126,8 @@ struct DevCommand: ParsableCommand {
                 noContext ? nil : "emberctl status",
                 "\(password)redis-cli -c -p \(first.port)\(login) set foo bar",
                 "\(header)curl -s\(bearer) \(url)/v1/cluster",
-                place.command("kill \(cluster.shape.shardCount)"),
-                place.command("down"),
+                dev.command("kill \(cluster.shape.shardCount)"),
+                dev.command("down"),
             ]
             let console: StyledText =
                 "The console is at \(url)/\(isSecure ? " and takes the token in \(token)" : "")"
@@ -146,15 +146,15 @@ struct DevCommand: ParsableCommand {
         @Flag(help: "Also removes the data, the logs and the context.")
         var clean = false
 
-        @OptionGroup var place: DevOptions
+        @OptionGroup var dev: DevOptions
 
         func validate() throws {
             if clean, node != nil { throw ValidationError("--clean is for the whole cluster.") }
         }
 
         func run() throws {
-            guard let cluster = try DevCluster.open(place.path()) else {
-                return Terminal.note("Nothing to do: \(try place.absence().description).")
+            guard let cluster = try DevCluster.open(dev.path()) else {
+                return Terminal.note("Nothing to do: \(try dev.absence().description).")
             }
             try cluster.lock()
             let nodes = try node.map { [try cluster.node(named: $0)] } ?? cluster.nodes
@@ -162,20 +162,20 @@ struct DevCommand: ParsableCommand {
             let count = try DevCommand.end(nodes, with: clean ? SIGKILL : SIGTERM)
             let stopped = "Stopped \(Format.count(count, "node"))"
             guard clean else {
-                return place.output.say(
-                    "\(stopped). '\(place.command("up"))' goes on with the same data.")
+                return dev.output.say(
+                    "\(stopped). '\(dev.command("up"))' goes on with the same data.")
             }
             try forget(cluster)
             guard try cluster.remove() else {
-                return place.output.say(
+                return dev.output.say(
                     "\(stopped), and removed the data. Other files stay in \(cluster.directory).")
             }
-            place.output.say("\(stopped), and removed \(cluster.directory).")
+            dev.output.say("\(stopped), and removed \(cluster.directory).")
         }
 
         /// No other context becomes the current one: the next command could be meant for this one.
         private func forget(_ cluster: DevCluster) throws {
-            let name = place.contextName(for: cluster)
+            let name = dev.contextName(for: cluster)
             var saved = (try? ContextFile.load())?.contexts[name]
             saved?.cluster_id = nil
             guard saved == cluster.context(for: cluster.nodes) else { return }
@@ -190,11 +190,11 @@ struct DevCommand: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Shows which nodes run.", discussion: "It exits with 3 if one does not.")
 
-        @OptionGroup var place: DevOptions
+        @OptionGroup var dev: DevOptions
 
         func run() throws {
-            let status = DevStatus(of: try place.cluster())
-            try place.output.print(status) { status.lines }
+            let status = DevStatus(of: try dev.cluster())
+            try dev.output.print(status) { status.lines }
             if status.nodes.contains(where: { $0.pid == nil }) { throw CommandError(.unhealthy) }
         }
     }
@@ -204,15 +204,15 @@ struct DevCommand: ParsableCommand {
             abstract: "Ends a node with SIGKILL, as a crash would.")
 
         @Argument(help: "Its number from 1, or its Redis port.") var node: String
-        @OptionGroup var place: DevOptions
+        @OptionGroup var dev: DevOptions
 
         func run() throws {
-            let victim = try place.cluster().node(named: node)
-            let again = "'\(place.command("up"))' starts it again"
+            let victim = try dev.cluster().node(named: node)
+            let again = "'\(dev.command("up"))' starts it again"
             guard try DevCommand.end([victim], with: SIGKILL) > 0 else {
                 throw CommandError("node \(victim.number) does not run", hint: again)
             }
-            place.output.say("Killed node \(victim.number) on \(victim.address). \(again).")
+            dev.output.say("Killed node \(victim.number) on \(victim.address). \(again).")
         }
     }
 

@@ -17,27 +17,27 @@ struct KeysWhere: ParsableCommand {
     func run() throws {
         let query = "?key=" + APIRequest.escape(bytes: try bytes())
         let client = try options.client()
-        let place: KeySlotDocument = try client.get("/v1/keyslot" + query)
-        // The place is shown also to a viewer, and while the primary is down.
-        var request = APIRequest("GET", "/v1/slots/\(place.slot)/keys" + query)
+        let location: KeySlotDocument = try client.get("/v1/keyslot" + query)
+        // The location is shown also to a viewer, and while the primary is down.
+        var request = APIRequest("GET", "/v1/slots/\(location.slot)/keys" + query)
         request.isRetried = false
         let found = (try? client.send(request).decode(SlotKeyListDocument.self))?.keys
-        try options.output.print(Report(place: place, value: found?.first)) {
+        try options.output.print(Report(location: location, value: found?.first)) {
             Table.fields(
-                Self.fields(of: place, in: try client.topology())
+                Self.fields(of: location, in: try client.topology())
                     + (found.map { Self.fields(of: $0.first) } ?? []))
         }
     }
 
-    /// The fields of the place, and those of the value if they are known.
+    /// The fields of the location, and those of the value if they are known.
     private struct Report: Encodable {
         private enum CodingKeys: CodingKey { case type, length, memory_bytes }
 
-        let place: KeySlotDocument
+        let location: KeySlotDocument
         let value: SlotKeyDocument?
 
         func encode(to encoder: any Encoder) throws {
-            try place.encode(to: encoder)
+            try location.encode(to: encoder)
             var fields = encoder.container(keyedBy: CodingKeys.self)
             try fields.encodeIfPresent(value?.type, forKey: .type)
             try fields.encodeIfPresent(value?.length, forKey: .length)
@@ -69,15 +69,15 @@ struct KeysWhere: ParsableCommand {
     }
 
     private static func fields(
-        of place: KeySlotDocument, in topology: TopologyDocument
+        of location: KeySlotDocument, in topology: TopologyDocument
     ) -> Fields {
         func node(_ id: String) -> StyledText {
             let health = topology.node(withID: id)?.health ?? "gone"
             let remark = health == "alive" ? "" : " (\(health))"
             return "\(topology.name(ofNode: id))\(remark, .red)"
         }
-        var fields: Fields = [("Slot", "\(place.slot)")]
-        guard let shard = place.shard_id.flatMap({ topology.shard(withID: $0) }) else {
+        var fields: Fields = [("Slot", "\(location.slot)")]
+        guard let shard = location.shard_id.flatMap({ topology.shard(withID: $0) }) else {
             return fields + [("Shard", "\("none has this slot", .red)")]
         }
         fields += [("Shard", "\(Format.id(shard.id))"), ("Primary", node(shard.primary_id))]

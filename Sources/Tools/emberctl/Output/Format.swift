@@ -9,8 +9,8 @@ enum Format {
     /// `1,234,567`.
     static func count(_ number: some BinaryInteger) -> String {
         var text = ""
-        for (place, digit) in String(number.magnitude).reversed().enumerated() {
-            text = "\(digit)\(place > 0 && place % 3 == 0 ? "," : "")\(text)"
+        for (index, digit) in String(number.magnitude).reversed().enumerated() {
+            text = "\(digit)\(index > 0 && index % 3 == 0 ? "," : "")\(text)"
         }
         return number < 0 ? "-" + text : text
     }

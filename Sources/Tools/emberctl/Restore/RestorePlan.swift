@@ -3,7 +3,7 @@ import JSONCoding
 
 /// The requests of a restore, with the result of their dry runs.
 ///
-/// Users and settings come before the keys. So the keys are never open to strangers, they are
+/// Users and settings come before the keys. So the keys are never open to outsiders, they are
 /// written as durably as the settings say, and nothing is left to do when the import succeeds.
 /// The caller adds the steps in that order, and the keys are planned under the new settings.
 struct RestorePlan {

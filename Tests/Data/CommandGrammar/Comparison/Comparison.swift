@@ -72,7 +72,8 @@ package struct Comparison {
     private mutating func note(_ difference: Difference) {
         guard !UndefinedKeys(after: history + [difference.request]).concern(difference.request)
         else {
-            return undefinedCount += 1
+            undefinedCount += 1
+            return
         }
         differences.append(difference.after(history))
         isDrawn[difference.request.name] = false

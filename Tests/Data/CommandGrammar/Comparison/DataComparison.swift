@@ -67,7 +67,7 @@ package struct Difference: CustomStringConvertible, Sendable {
     }
 
     package var description: String {
-        // Long replies are shown from shortly before the place where they part.
+        // Long replies are shown from shortly before the position where they part.
         let texts = [ours.description, theirs.description]
         let common = zip(texts[0], texts[1]).prefix { $0 == $1 }.count
         let shown = texts.map { (common > 300 ? "…" + $0.dropFirst(common - 100) : $0).prefix(500) }

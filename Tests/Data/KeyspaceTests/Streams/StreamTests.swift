@@ -39,7 +39,7 @@ import Testing
                 return "xadd s \(number * number)-\(random.below(200)) f\(number % 7 / 6) \(value)"
             })
         try pair.send((0..<50).map { "xtrim s maxlen ~ \(400 - 8 * $0)" })
-        // The node keeps its place, although it has no entries left.
+        // The node keeps its position, although it has no entries left.
         try pair.send(
             "config set stream-node-max-entries 3", "xadd t 1 f v", "xadd t 5 f v", "xdel t 5",
             "xtrim t minid 3", "xinfo stream t", "xadd t 6 f v", "xadd t 7 f v",

@@ -2,13 +2,13 @@ import Foundation
 
 /// What a contract promises to clients of `/v1`, without its prose and examples.
 ///
-/// A *place* is an operation, a parameter, a body, a reply or a field. The text has one line for
+/// A *location* is an operation, a parameter, a body, a reply or a field. The text has one line for
 /// each: the name, a tab, and its facts as JSON. An object with a name in the contract stands once
 /// for requests (`in Name`) and once for replies (`out Name`), because their rules differ.
 struct Baseline: Equatable {
     typealias Facts = [String: JSONValue]
 
-    private(set) var places: [String: Facts] = [:]
+    private(set) var locations: [String: Facts] = [:]
 
     private static let lowerLimits = ["minimum", "minLength", "minItems"]
     private static let upperLimits = ["maximum", "maxLength", "maxItems"]
@@ -19,13 +19,13 @@ struct Baseline: Equatable {
     init(text: String) throws {
         for line in text.split(separator: "\n") where !line.hasPrefix("#") {
             let parts = line.split(separator: "\t", maxSplits: 1)
-            places[String(parts[0])] = try JSONValue(parsing: parts[parts.count - 1].utf8).object
+            locations[String(parts[0])] = try JSONValue(parsing: parts[parts.count - 1].utf8).object
         }
     }
 
     var text: String {
         "# What /v1 has promised. CompatibilityTests writes and checks this; see README.md.\n"
-            + places.sorted { $0.key < $1.key }.map { "\($0)\t\(JSONValue.object($1).text)\n" }
+            + locations.sorted { $0.key < $1.key }.map { "\($0)\t\(JSONValue.object($1).text)\n" }
             .joined()
     }
 
@@ -38,9 +38,9 @@ struct Baseline: Equatable {
     }
 
     private mutating func add(_ operation: Contract.Operation, of contract: Contract) {
-        let (place, definition) = ("\(operation.method) \(operation.path)", operation.definition)
+        let (location, definition) = ("\(operation.method) \(operation.path)", operation.definition)
         let statuses = contract.statuses(of: operation).sorted()
-        places[place] = [
+        locations[location] = [
             "id": .string(operation.id), "role": definition["x-ember-role"] ?? .string("anybody"),
             "statuses": .array(statuses.map { .integer(Int64($0)) }),
         ]
@@ -48,23 +48,23 @@ struct Baseline: Equatable {
         for parameter in (shared + (definition["parameters"]?.array ?? [])).map(contract.resolved) {
             let name = ["in", "name"].compactMap { parameter[$0]?.string }.joined(separator: ":")
             add(
-                parameter["schema"], at: "in \(place) > \(name)",
+                parameter["schema"], at: "in \(location) > \(name)",
                 isRequired: parameter["required"]?.bool == true, of: contract)
         }
         let body = definition["requestBody"].map(contract.resolved)
         for (type, media) in body?["content"]?.object ?? [:] {
             add(
-                media["schema"], at: "in \(place) > \(type)",
+                media["schema"], at: "in \(location) > \(type)",
                 isRequired: body?["required"]?.bool == true, of: contract)
         }
         for status in statuses {
             // The replies that many operations share stand once, unless they are a success.
             let reference = definition["responses"]?["\(status)"]?["$ref"]?.string
-            let name = reference != nil && status >= 300 ? "any \(status)" : "\(place) \(status)"
+            let name = reference != nil && status >= 300 ? "any \(status)" : "\(location) \(status)"
             let response = contract.response(operation, status: status)
             let headers = (response?["headers"]?.object ?? [:]).keys
-            let all = Set(headers).union(places["out \(name)"]?["headers"]?.strings ?? [])
-            places["out \(name)"] = ["headers": .array(all.sorted().map(JSONValue.string))]
+            let all = Set(headers).union(locations["out \(name)"]?["headers"]?.strings ?? [])
+            locations["out \(name)"] = ["headers": .array(all.sorted().map(JSONValue.string))]
             for (type, media) in response?["content"]?.object ?? [:] {
                 add(media["schema"], at: "out \(name) > \(type)", of: contract)
             }
@@ -72,14 +72,14 @@ struct Baseline: Equatable {
     }
 
     private mutating func add(
-        _ schema: JSONValue?, at place: String, isRequired: Bool = false, of contract: Contract
+        _ schema: JSONValue?, at location: String, isRequired: Bool = false, of contract: Contract
     ) {
-        let isInput = place.hasPrefix("in ")
+        let isInput = location.hasPrefix("in ")
         var (facts, name) = Self.flattened(schema, in: contract)
         if let name, facts["properties"] != nil {
             let own = (isInput ? "in " : "out ") + name
-            if places[own] == nil {
-                places[own] = [:]
+            if locations[own] == nil {
+                locations[own] = [:]
                 var object = facts
                 object["nullable"] = nil
                 add(.object(object), at: own, of: contract)
@@ -97,18 +97,18 @@ struct Baseline: Equatable {
         for choice in facts["oneOf"]?.array ?? [] {
             let (inner, name) = Self.flattened(choice, in: contract)
             let label = name ?? inner["type"]?.string ?? "any"
-            add(choice, at: "\(place) > |\(label)", of: contract)
+            add(choice, at: "\(location) > |\(label)", of: contract)
         }
-        places[place] = own
+        locations[location] = own
         let required = facts["required"]?.strings ?? []
         for (field, schema) in facts["properties"]?.object ?? [:] {
             add(
-                schema, at: "\(place) > \(field)", isRequired: required.contains(field),
+                schema, at: "\(location) > \(field)", isRequired: required.contains(field),
                 of: contract)
         }
-        if let items = facts["items"] { add(items, at: "\(place) > []", of: contract) }
+        if let items = facts["items"] { add(items, at: "\(location) > []", of: contract) }
         if let values = facts["additionalProperties"], values.object != nil {
-            add(values, at: "\(place) > *", of: contract)
+            add(values, at: "\(location) > *", of: contract)
         }
     }
 
@@ -134,29 +134,29 @@ struct Baseline: Equatable {
     /// The changes in `new` that can break a client of this baseline.
     func breaks(in new: Baseline) -> [String] {
         var found: [String] = []
-        for (place, old) in places {
-            guard let facts = new.places[place] else {
+        for (location, old) in locations {
+            guard let facts = new.locations[location] else {
                 // The removal of its parent says it all.
-                if Self.parent(of: place).map({ new.places[$0] != nil }) ?? true {
-                    found.append("\(place): was removed")
+                if Self.parent(of: location).map({ new.locations[$0] != nil }) ?? true {
+                    found.append("\(location): was removed")
                 }
                 continue
             }
-            found += Self.breaks(old, facts, isInput: place.hasPrefix("in ")).map {
-                "\(place): \($0)"
+            found += Self.breaks(old, facts, isInput: location.hasPrefix("in ")).map {
+                "\(location): \($0)"
             }
         }
-        for (place, facts) in new.places
-        where places[place] == nil && place.hasPrefix("in ") && facts["required"] != nil {
-            guard let parent = Self.parent(of: place), places[parent] != nil else { continue }
-            found.append("\(place): is new and required")
+        for (location, facts) in new.locations
+        where locations[location] == nil && location.hasPrefix("in ") && facts["required"] != nil {
+            guard let parent = Self.parent(of: location), locations[parent] != nil else { continue }
+            found.append("\(location): is new and required")
         }
         return found.sorted()
     }
 
-    private static func parent(of place: String) -> String? {
-        guard let separator = place.ranges(of: " > ").last else { return nil }
-        let parent = place[..<separator.lowerBound]
+    private static func parent(of location: String) -> String? {
+        guard let separator = location.ranges(of: " > ").last else { return nil }
+        let parent = location[..<separator.lowerBound]
         // Parameters and bodies belong to their operation.
         let isOperation = parent.hasPrefix("in ") && parent.contains(" /") && !parent.contains(">")
         return String(isOperation ? parent.dropFirst(3) : parent)

@@ -23,7 +23,7 @@ struct Provocation {
     }
 
     /// - Returns: The subject of the finding, and whether its commands end it at once.
-    func provoke(_ code: Finding.Code) -> (subject: String, isMended: Bool) {
+    func provoke(_ code: Finding.Code) -> (subject: String, isFixed: Bool) {
         let whole = "cluster:\(state.id)"
         let (shard, peer, replica) = ("shard:\(shards[0])", "node:\(nodes[1])", "node:\(nodes[3])")
         switch code {

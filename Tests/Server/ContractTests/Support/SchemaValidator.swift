@@ -12,90 +12,96 @@ struct SchemaValidator {
         "oneOf", "additionalProperties", "default", "x-ember-problems",
     ]
 
-    /// What does not fit, each with its place; empty if the document fits.
+    /// What does not fit, each with its location; empty if the document fits.
     func issues(
-        _ value: JSONValue, _ schema: JSONValue, at place: String = "$"
+        _ value: JSONValue, _ schema: JSONValue, at location: String = "$"
     ) -> [String] {
         let schema = contract.resolved(schema)
         let unknown = Set((schema.object ?? [:]).keys).subtracting(Self.known)
-        guard unknown.isEmpty else { return ["\(place): schema keywords \(unknown.sorted())"] }
+        guard unknown.isEmpty else { return ["\(location): schema keywords \(unknown.sorted())"] }
         if value == .null {
-            return schema["nullable"] == .bool(true) ? [] : ["\(place): null"]
+            return schema["nullable"] == .bool(true) ? [] : ["\(location): null"]
         }
         if let parts = schema["allOf"]?.array {
-            return parts.flatMap { issues(value, $0, at: place) }
+            return parts.flatMap { issues(value, $0, at: location) }
         }
         if let choices = schema["oneOf"]?.array {
-            let results = choices.map { issues(value, $0, at: place) }
+            let results = choices.map { issues(value, $0, at: location) }
             let fitting = results.count(where: \.isEmpty)
-            return fitting == 1 ? [] : ["\(place): fits \(fitting) of oneOf: \(results)"]
+            return fitting == 1 ? [] : ["\(location): fits \(fitting) of oneOf: \(results)"]
         }
         if let allowed = schema["enum"]?.array, !allowed.contains(value) {
-            return ["\(place): \(value) is not in \(allowed.compactMap(\.string))"]
+            return ["\(location): \(value) is not in \(allowed.compactMap(\.string))"]
         }
         switch (schema["type"]?.string, value) {
-        case ("object", .object(let members)): return object(members, schema, place)
-        case ("array", .array(let items)): return array(items, schema, place)
-        case ("string", .string(let text)): return string(text, schema, place)
-        case ("integer", .integer(let number)): return checkedNumber(Double(number), schema, place)
-        case ("number", .integer(let number)): return checkedNumber(Double(number), schema, place)
-        case ("number", .real(let number)): return checkedNumber(number, schema, place)
+        case ("object", .object(let members)): return object(members, schema, location)
+        case ("array", .array(let items)): return array(items, schema, location)
+        case ("string", .string(let text)): return string(text, schema, location)
+        case ("integer", .integer(let number)):
+            return checkedNumber(Double(number), schema, location)
+        case ("number", .integer(let number)):
+            return checkedNumber(Double(number), schema, location)
+        case ("number", .real(let number)): return checkedNumber(number, schema, location)
         case ("boolean", .bool): return []
-        default: return ["\(place): \(value) is no \(schema["type"]?.string ?? "typed value")"]
+        default: return ["\(location): \(value) is no \(schema["type"]?.string ?? "typed value")"]
         }
     }
 
     private func object(
-        _ members: [String: JSONValue], _ schema: JSONValue, _ place: String
+        _ members: [String: JSONValue], _ schema: JSONValue, _ location: String
     ) -> [String] {
         guard let properties = schema["properties"]?.object else { return [] }
         let missing = (schema["required"]?.strings ?? []).filter { members[$0] == nil }
-        var found = missing.map { "\(place): \($0) is missing" }
+        var found = missing.map { "\(location): \($0) is missing" }
         for (name, value) in members.sorted(by: { $0.key < $1.key }) {
             if let property = properties[name] {
-                found += issues(value, property, at: "\(place).\(name)")
+                found += issues(value, property, at: "\(location).\(name)")
             } else {
-                found.append("\(place): \(name) is not in the contract")
+                found.append("\(location): \(name) is not in the contract")
             }
         }
         return found
     }
 
     private func array(
-        _ items: [JSONValue], _ schema: JSONValue, _ place: String
+        _ items: [JSONValue], _ schema: JSONValue, _ location: String
     ) -> [String] {
         var found: [String] = []
         if let least = schema["minItems"]?.integer, items.count < least {
-            found.append("\(place): fewer than \(least) items")
+            found.append("\(location): fewer than \(least) items")
         }
         if let most = schema["maxItems"]?.integer, items.count > most {
-            found.append("\(place): more than \(most) items")
+            found.append("\(location): more than \(most) items")
         }
-        guard let element = schema["items"] else { return found + ["\(place): items unknown"] }
+        guard let element = schema["items"] else { return found + ["\(location): items unknown"] }
         return found
-            + items.enumerated().flatMap { issues($1, element, at: "\(place)[\($0)]") }
+            + items.enumerated().flatMap { issues($1, element, at: "\(location)[\($0)]") }
     }
 
-    private func string(_ text: String, _ schema: JSONValue, _ place: String) -> [String] {
+    private func string(_ text: String, _ schema: JSONValue, _ location: String) -> [String] {
         if let pattern = schema["pattern"]?.string {
-            guard let expression = try? Regex(pattern) else { return ["\(place): bad pattern"] }
-            if text.firstMatch(of: expression) == nil { return ["\(place): \(text) !~ \(pattern)"] }
+            guard let expression = try? Regex(pattern) else { return ["\(location): bad pattern"] }
+            if text.firstMatch(of: expression) == nil {
+                return ["\(location): \(text) !~ \(pattern)"]
+            }
         }
         if let least = schema["minLength"]?.integer, text.unicodeScalars.count < least {
-            return ["\(place): too short"]
+            return ["\(location): too short"]
         }
         if let most = schema["maxLength"]?.integer, text.unicodeScalars.count > most {
-            return ["\(place): too long"]
+            return ["\(location): too long"]
         }
         return []
     }
 
-    private func checkedNumber(_ number: Double, _ schema: JSONValue, _ place: String) -> [String] {
+    private func checkedNumber(_ number: Double, _ schema: JSONValue, _ location: String)
+        -> [String]
+    {
         if let least = schema["minimum"]?.integer, number < Double(least) {
-            return ["\(place): \(number) is below \(least)"]
+            return ["\(location): \(number) is below \(least)"]
         }
         if let most = schema["maximum"]?.integer, number > Double(most) {
-            return ["\(place): \(number) is above \(most)"]
+            return ["\(location): \(number) is above \(most)"]
         }
         return []
     }

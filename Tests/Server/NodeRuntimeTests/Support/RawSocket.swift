@@ -1,6 +1,6 @@
 import Glibc
 
-/// A stranger's socket on the loopback, connected to a port.
+/// An outsider's socket on the loopback, connected to a port.
 final class RawSocket {
     private let descriptor: Int32
 

@@ -70,7 +70,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 300
-          # It fails only for a stuck thread. A restart mends nothing else, such as a lost leader.
+          # It fails only for a stuck thread. A restart fixes nothing else, such as a lost leader.
           livenessProbe:
             httpGet: {path: /livez, port: http, scheme: {{ $scheme }}}
             periodSeconds: 10

@@ -40,9 +40,9 @@ extension StorePartition {
     ) {
         // As in Redis, a missing key is answered before the options are read.
         guard let given = ScanOptions.cursor(call.arguments[2], into: &reply),
-            let place = find(call, 1, as: type, into: &reply)
+            let lookup = find(call, 1, as: type, into: &reply)
         else { return }
-        guard let entry = place.entry else { return reply.raw("*2\r\n$1\r\n0\r\n*0\r\n") }
+        guard let entry = lookup.entry else { return reply.raw("*2\r\n$1\r\n0\r\n*0\r\n") }
         guard let options = ScanOptions(call.arguments, over: type, into: &reply) else { return }
         let own = fingerprint(opening: 0) >> 43
         let keepsPosition = given >> 32 == own || role == .replica && given != 0

@@ -16,7 +16,7 @@ struct ExpiryIndex {
     /// The name that expires first. It is valid until the next change.
     var first: (name: UnsafeRawBufferPointer, when: Int64)? { count == 0 ? nil : self[0] }
 
-    /// The name at this place in the order of the times.
+    /// The name at this position in the order of the times.
     subscript(rank: Int) -> (name: UnsafeRawBufferPointer, when: Int64) {
         var found: ScoredMember?
         _ = order.visit(rank..<rank + 1, reversed: false) { member in

@@ -155,7 +155,10 @@ struct FieldRequest {
             let last = isOfSet ? "KEEPTTL" : "PERSIST"
             throw Refusal("Only one of EX, PX, EXAT, PXAT or \(last) arguments can be specified")
         }
-        guard let unit else { return expiry = isOfSet ? .keep : .remove }
+        guard let unit else {
+            expiry = isOfSet ? .keep : .remove
+            return
+        }
         guard rest > 0 else { throw Refusal("missing expire time") }
         expiry = .set(try readTime(unit, isAbsolute: relative == nil))
     }

@@ -19,8 +19,8 @@ extension StorePartition {
     mutating func findHash(
         _ call: KeyspaceCall, writing names: StrideTo<Int>, into reply: inout ReplyWriter
     ) -> Entry?? {
-        guard let place = find(call, 1, as: .hash, into: &reply) else { return nil }
-        return .some(place.entry.map { removeExpired(names, of: $0, call) })
+        guard let lookup = find(call, 1, as: .hash, into: &reply) else { return nil }
+        return .some(lookup.entry.map { removeExpired(names, of: $0, call) })
     }
 
     /// Removes those of the named fields that have expired. The hash has a live field, so it stays.
@@ -148,7 +148,8 @@ extension StorePartition {
     private func indexedHash(_ name: UnsafeRawBufferPointer) -> Entry? {
         let slot = HashSlot(Int(name.loadUnaligned(as: UInt16.self)))!
         let key = UnsafeRawBufferPointer(rebasing: name[2...])
-        let entry = contents.tables[layout.place(of: slot)].find(key, hash: hash(of: key))?.entry
+        let entry = contents.tables[layout.tableIndex(of: slot)].find(key, hash: hash(of: key))?
+            .entry
         guard let entry, entry.type == .hash, HashView(entry, now: .min).mayHaveExpiries else {
             return nil
         }

@@ -17,12 +17,12 @@ extension StorePartition {
     mutating func httl(
         _ call: KeyspaceCall, unit: TimeUnit, isAbsolute: Bool, into reply: inout ReplyWriter
     ) {
-        guard let place = find(call, 1, as: .hash, into: &reply),
+        guard let lookup = find(call, 1, as: .hash, into: &reply),
             let request = FieldRequest(call, .plain, into: &reply)
         else { return }
         reply.array(request.count)
         for position in request.names {
-            let field = namedField(of: place.entry, call, at: position)
+            let field = namedField(of: lookup.entry, call, at: position)
             guard let when = field?.expiry else {
                 reply.integer((field == nil ? FieldStatus.missing : .persistent).rawValue)
                 continue
@@ -60,10 +60,10 @@ extension StorePartition {
         otherwise: FieldRequest.ExpiryChange = .keep, answersValues: Bool = false,
         into reply: inout ReplyWriter
     ) {
-        guard let place = find(call, 1, as: .hash, into: &reply),
+        guard let lookup = find(call, 1, as: .hash, into: &reply),
             let request = FieldRequest(call, syntax, into: &reply)
         else { return }
-        var hash = place.entry.map { removeExpired(request.names, of: $0, call) }
+        var hash = lookup.entry.map { removeExpired(request.names, of: $0, call) }
         let change = request.expiry ?? otherwise
         if answersValues, change.deletes(at: call.time) {
             guard admitsRemoval(request, of: hash, call, into: &reply) else { return }

@@ -118,10 +118,10 @@ extension StorePartition {
 
     /// `HGET`, and `HMGET` with an array around the values.
     mutating func hget(_ call: KeyspaceCall, asArray: Bool, into reply: inout ReplyWriter) {
-        guard let place = find(call, 1, as: .hash, into: &reply) else { return }
+        guard let lookup = find(call, 1, as: .hash, into: &reply) else { return }
         if asArray { reply.array(call.arguments.count - 2) }
         for position in 2..<call.arguments.count {
-            if let field = namedField(of: place.entry, call, at: position) {
+            if let field = namedField(of: lookup.entry, call, at: position) {
                 reply.bulk(field.value)
             } else {
                 reply.null()
@@ -130,26 +130,26 @@ extension StorePartition {
     }
 
     mutating func hexists(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let place = find(call, 1, as: .hash, into: &reply) else { return }
-        reply.integer(namedField(of: place.entry, call) == nil ? 0 : 1)
+        guard let lookup = find(call, 1, as: .hash, into: &reply) else { return }
+        reply.integer(namedField(of: lookup.entry, call) == nil ? 0 : 1)
     }
 
     mutating func hstrlen(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let place = find(call, 1, as: .hash, into: &reply) else { return }
-        reply.integer(namedField(of: place.entry, call)?.value.count ?? 0)
+        guard let lookup = find(call, 1, as: .hash, into: &reply) else { return }
+        reply.integer(namedField(of: lookup.entry, call)?.value.count ?? 0)
     }
 
     mutating func hlen(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let place = find(call, 1, as: .hash, into: &reply) else { return }
-        reply.integer(place.entry.map { HashView($0, now: call.time).count } ?? 0)
+        guard let lookup = find(call, 1, as: .hash, into: &reply) else { return }
+        reply.integer(lookup.entry.map { HashView($0, now: call.time).count } ?? 0)
     }
 
     /// `HGETALL`, `HKEYS` and `HVALS`.
     mutating func hgetall(
         _ call: KeyspaceCall, names: Bool, values: Bool, into reply: inout ReplyWriter
     ) {
-        guard let place = find(call, 1, as: .hash, into: &reply) else { return }
-        let hash = place.entry.map { HashView($0, now: call.time) }
+        guard let lookup = find(call, 1, as: .hash, into: &reply) else { return }
+        let hash = lookup.entry.map { HashView($0, now: call.time) }
         let count = hash?.count ?? 0
         if names, values { reply.map(count) } else { reply.array(count) }
         hash?.forEach { name, value in
@@ -170,9 +170,9 @@ extension StorePartition {
 
     mutating func hrandfield(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let request = RandomRequest(call.arguments, option: "withvalues", into: &reply),
-            let place = find(call, 1, as: .hash, into: &reply)
+            let lookup = find(call, 1, as: .hash, into: &reply)
         else { return }
-        guard let entry = place.entry else { return request.writeNothing(into: &reply) }
+        guard let entry = lookup.entry else { return request.writeNothing(into: &reply) }
         let hash = HashView(entry, now: call.time)
         guard !hash.hasQuickRandomAccess(for: request.drawCount) else {
             return request.write(from: hash, using: &generator, into: &reply)

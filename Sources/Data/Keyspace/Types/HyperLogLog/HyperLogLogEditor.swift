@@ -1,7 +1,7 @@
 /// Changes a copy of a HyperLogLog, so that a corrupt value is refused before anything is stored.
 ///
 /// The bytes of a sparse value depend on the order of its changes. Runs are split and joined at the
-/// same places as in Redis.
+/// same positions as in Redis.
 struct HyperLogLogEditor {
     struct Corrupt: Error {}
 

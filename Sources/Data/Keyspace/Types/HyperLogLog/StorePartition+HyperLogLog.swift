@@ -10,20 +10,20 @@ extension StorePartition {
 
     /// `PFADD key [element ...]`
     mutating func pfadd(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let place = findHyperLogLog(call, 1, into: &reply) else { return }
-        if let entry = place.entry, HyperLogLog(entry.value)!.isDense {
+        guard let lookup = findHyperLogLog(call, 1, into: &reply) else { return }
+        if let entry = lookup.entry, HyperLogLog(entry.value)!.isDense {
             return reply.integer(add(call, toDense: entry) ? 1 : 0)
         }
         do {
-            var editor = try editor(at: place, call)
-            var isChanged = place.entry == nil
+            var editor = try editor(at: lookup, call)
+            var isChanged = lookup.entry == nil
             for position in 2..<call.arguments.count {
                 let register = HyperLogLog.register(for: call.arguments[position])
                 if try editor.raise(register) { isChanged = true }
             }
             if isChanged {
                 editor.invalidateCount()
-                store(editor, at: place, call)
+                store(editor, at: lookup, call)
             }
             reply.integer(isChanged ? 1 : 0)
         } catch {
@@ -57,8 +57,8 @@ extension StorePartition {
             guard let union = union(call, into: &reply) else { return }
             return reply.integer(HyperLogLog.count(of: union.registers))
         }
-        guard let place = findHyperLogLog(call, 1, into: &reply) else { return }
-        guard let entry = place.entry, let value = HyperLogLog(entry.value) else {
+        guard let lookup = findHyperLogLog(call, 1, into: &reply) else { return }
+        guard let entry = lookup.entry, let value = HyperLogLog(entry.value) else {
             return reply.integer(0)
         }
         if let count = value.cachedCount { return reply.integer(count) }
@@ -90,17 +90,17 @@ extension StorePartition {
     /// `PFMERGE destination [source ...]`
     mutating func pfmerge(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let union = union(call, into: &reply) else { return }
-        let place = find(call, 1)
+        let lookup = find(call, 1)
         do {
-            var editor = try editor(at: place, call)
+            var editor = try editor(at: lookup, call)
             if union.hasDense { try editor.makeDense() }
             for (index, value) in union.registers.enumerated() where value > 0 {
                 try editor.raise(.init(index: index, value: value))
             }
             editor.invalidateCount()
-            let growth = editor.bytes.count - (place.entry?.valueCount ?? 0)
+            let growth = editor.bytes.count - (lookup.entry?.valueCount ?? 0)
             guard admitGrowth(growth, call, into: &reply) else { return }
-            store(editor, at: place, call)
+            store(editor, at: lookup, call)
             reply.ok()
         } catch {
             refuseCorrupt(into: &reply)
@@ -115,9 +115,9 @@ extension StorePartition {
         var hasDense = false
         var seen: Set<UnsafeMutableRawPointer> = []
         for position in 1..<call.arguments.count {
-            guard let place = findHyperLogLog(call, position, into: &reply) else { return nil }
-            notifyMiss(ofSource: place, call, position)
-            guard let entry = place.entry, let value = HyperLogLog(entry.value),
+            guard let lookup = findHyperLogLog(call, position, into: &reply) else { return nil }
+            notifyMiss(ofSource: lookup, call, position)
+            guard let entry = lookup.entry, let value = HyperLogLog(entry.value),
                 seen.insert(entry.base).inserted
             else { continue }
             guard value.merge(into: &registers) else {
@@ -133,8 +133,8 @@ extension StorePartition {
 
     /// `PFDEBUG (GETREG | DECODE | ENCODING | TODENSE) key`
     mutating func pfdebug(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let place = findHyperLogLog(call, 2, into: &reply) else { return }
-        guard let entry = place.entry, let value = HyperLogLog(entry.value) else {
+        guard let lookup = findHyperLogLog(call, 2, into: &reply) else { return }
+        guard let entry = lookup.entry, let value = HyperLogLog(entry.value) else {
             return reply.error("ERR The specified key does not exist")
         }
         let name = call.arguments[1]
@@ -145,10 +145,10 @@ extension StorePartition {
             reply.bulk(text: describeRuns(of: value))
         } else if equalsIgnoringCase(name, "todense") {
             let wasDense = value.isDense
-            guard makeDense(at: place, call, into: &reply) != nil else { return }
+            guard makeDense(at: lookup, call, into: &reply) != nil else { return }
             reply.integer(wasDense ? 0 : 1)
         } else if equalsIgnoringCase(name, "getreg") {
-            guard let dense = makeDense(at: place, call, into: &reply) else { return }
+            guard let dense = makeDense(at: lookup, call, into: &reply) else { return }
             reply.array(HyperLogLog.registerCount)
             _ = dense.forEachRun { _, value in reply.integer(Int(value)) }
         } else {
@@ -158,17 +158,17 @@ extension StorePartition {
     }
 
     private mutating func makeDense(
-        at place: Place, _ call: KeyspaceCall, into reply: inout ReplyWriter
+        at lookup: Lookup, _ call: KeyspaceCall, into reply: inout ReplyWriter
     ) -> HyperLogLog? {
-        if let entry = place.entry, let value = HyperLogLog(entry.value), value.isDense {
+        if let entry = lookup.entry, let value = HyperLogLog(entry.value), value.isDense {
             return value
         }
-        guard var editor = try? editor(at: place, call), (try? editor.makeDense()) != nil else {
+        guard var editor = try? editor(at: lookup, call), (try? editor.makeDense()) != nil else {
             refuseCorrupt(into: &reply)
             return nil
         }
         let entry = editor.bytes.withUnsafeBytes {
-            setValue($0, of: call.arguments[2], in: call.slot, at: place)
+            setValue($0, of: call.arguments[2], in: call.slot, at: lookup)
         }
         propagateString(of: entry)
         return HyperLogLog(entry.value)
@@ -191,9 +191,9 @@ extension StorePartition {
     /// Looks up a key that must be missing or have the header of a HyperLogLog.
     private mutating func findHyperLogLog(
         _ call: KeyspaceCall, _ position: Int, into reply: inout ReplyWriter
-    ) -> Place? {
-        guard let place = find(call, position, as: .string, into: &reply) else { return nil }
-        guard let entry = place.entry, HyperLogLog(entry.value) == nil else { return place }
+    ) -> Lookup? {
+        guard let lookup = find(call, position, as: .string, into: &reply) else { return nil }
+        guard let entry = lookup.entry, HyperLogLog(entry.value) == nil else { return lookup }
         reply.error("WRONGTYPE Key is not a valid HyperLogLog string value.")
         return nil
     }
@@ -203,18 +203,19 @@ extension StorePartition {
     }
 
     private func editor(
-        at place: Place, _ call: KeyspaceCall
+        at lookup: Lookup, _ call: KeyspaceCall
     ) throws(HyperLogLogEditor.Corrupt) -> HyperLogLogEditor {
         try HyperLogLogEditor(
-            place.entry.flatMap { HyperLogLog($0.value) },
+            lookup.entry.flatMap { HyperLogLog($0.value) },
             sparseByteLimit: sparseByteLimit(for: call))
     }
 
     /// Stores the value in the key at position 1, and propagates that.
-    private mutating func store(_ editor: HyperLogLogEditor, at place: Place, _ call: KeyspaceCall)
-    {
+    private mutating func store(
+        _ editor: HyperLogLogEditor, at lookup: Lookup, _ call: KeyspaceCall
+    ) {
         let entry = editor.bytes.withUnsafeBytes {
-            setValue($0, of: call.arguments[1], in: call.slot, at: place)
+            setValue($0, of: call.arguments[1], in: call.slot, at: lookup)
         }
         notify(.string, "pfadd", entry.key)
         sparseByteLimit(for: call) == Self.defaultSparseByteLimit

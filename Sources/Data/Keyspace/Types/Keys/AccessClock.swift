@@ -46,7 +46,10 @@ struct AccessClock {
     /// Marks a new key.
     @inline(__always)
     func stamp(_ entry: Entry) {
-        guard countsFrequency else { return entry.clock = seconds }
+        guard countsFrequency else {
+            entry.clock = seconds
+            return
+        }
         setFrequency(of: entry, to: Self.initialFrequency)
     }
 
@@ -90,7 +93,10 @@ extension StorePartition {
     /// Records an access to the key.
     @inline(__always)
     mutating func touch(_ entry: Entry) {
-        guard clock.countsFrequency else { return entry.clock = clock.seconds }
+        guard clock.countsFrequency else {
+            entry.clock = clock.seconds
+            return
+        }
         let clock = clock
         clock.countAccess(to: entry, using: &generator)
     }
@@ -101,9 +107,9 @@ extension StorePartition {
         _ write: (Entry, AccessClock, inout ReplyWriter) -> Void
     ) {
         // As in Redis, a miss of this command is no event.
-        let place = find(call.arguments[2], in: call.slot, now: call.time, isRead: true)
-        countRead(at: place, of: nil)
-        guard let entry = place.entry else { return reply.null() }
+        let lookup = find(call.arguments[2], in: call.slot, now: call.time, isRead: true)
+        countRead(at: lookup, of: nil)
+        guard let entry = lookup.entry else { return reply.null() }
         write(entry, clock, &reply)
     }
 }

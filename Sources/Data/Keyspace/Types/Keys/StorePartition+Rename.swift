@@ -4,13 +4,13 @@ extension StorePartition {
     /// `RENAME key newkey`, and `RENAMENX`. An object moves as it is.
     mutating func rename(_ call: KeyspaceCall, replaces: Bool, into reply: inout ReplyWriter) {
         guard let source = find(call, 1).entry else { return reply.error("ERR no such key") }
-        let place = find(call, 2)
-        let isMoved = place.entry == nil || replaces && place.entry != source
+        let lookup = find(call, 2)
+        let isMoved = lookup.entry == nil || replaces && lookup.entry != source
         if isMoved {
             let growth = nameGrowth(to: call.arguments[2], freeing: source.keyCount)
             guard admitGrowth(growth, call, into: &reply) else { return }
             let object: ValueObject? = source.isObject ? source.object() : nil
-            transfer(source, object: object, to: place, call).clock = source.clock
+            transfer(source, object: object, to: lookup, call).clock = source.clock
             discard(source)
             notify(.generic, "rename_from", call.arguments[1])
             notify(.generic, "rename_to", call.arguments[2])
@@ -26,15 +26,15 @@ extension StorePartition {
             return reply.error("ERR source and destination objects are the same")
         }
         guard let source = findSource(call, 1).entry else { return reply.integer(0) }
-        let place = find(call, 2)
-        guard place.entry == nil || options.replaces else { return reply.integer(0) }
+        let lookup = find(call, 2)
+        guard lookup.entry == nil || options.replaces else { return reply.integer(0) }
         // The copy shares its chunks at first, but counts in full.
         let object = source.isObject ? source.object(as: ValueObject.self).copy() : nil
         let overhead = object?.copyOverhead(under: call.arguments[2]) ?? 0
         guard admitGrowth(source.byteCount, copyOverhead: overhead, call, into: &reply) else {
             return
         }
-        transfer(source, object: object, to: place, call)
+        transfer(source, object: object, to: lookup, call)
         notify(.generic, "copy_to", call.arguments[2])
         propagate(call)
         reply.integer(1)
@@ -43,12 +43,12 @@ extension StorePartition {
     /// Gives the key at position 2 the value and the expiry of the source.
     @discardableResult
     private mutating func transfer(
-        _ source: Entry, object: ValueObject?, to place: Place, _ call: KeyspaceCall
+        _ source: Entry, object: ValueObject?, to lookup: Lookup, _ call: KeyspaceCall
     ) -> Entry {
         let key = call.arguments[2]
         let entry: Entry
         if source.type == .string {
-            entry = setValue(source.value, of: key, in: call.slot, at: place)
+            entry = setValue(source.value, of: key, in: call.slot, at: lookup)
             removeExpiry(of: entry)
         } else {
             let value = object.map(StoredValue.object) ?? .packed(source.type, Array(source.value))
@@ -56,7 +56,7 @@ extension StorePartition {
         }
         if let when = contents.expiries.when(source) { setExpiry(of: entry, to: when) }
         // Redis removes a key that is in the way, and then adds a new one.
-        if place.entry != nil { notify(.newKey, "new", key) }
+        if lookup.entry != nil { notify(.newKey, "new", key) }
         return entry
     }
 }

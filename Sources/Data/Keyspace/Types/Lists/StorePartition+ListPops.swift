@@ -13,8 +13,8 @@ extension StorePartition {
         guard let limit = hasCount ? parseDecimal(call.arguments[2]) : 1, limit >= 0 else {
             return reply.error("ERR value is out of range, must be positive")
         }
-        guard let place = find(call, 1, as: .list, into: &reply) else { return }
-        guard let entry = place.entry else { return hasCount ? reply.nullArray() : reply.null() }
+        guard let lookup = find(call, 1, as: .list, into: &reply) else { return }
+        guard let entry = lookup.entry else { return hasCount ? reply.nullArray() : reply.null() }
         let count = hasCount ? min(Int(limit), entry.itemCount) : 1
         if hasCount { reply.array(count) }
         if count > 0, pop(count, at: end, ofList: entry, into: &reply) { propagate(call) }
@@ -78,8 +78,8 @@ extension StorePartition {
         into reply: inout ReplyWriter
     ) -> Bool {
         for position in readyKeys(among: keys) {
-            guard let place = find(call, position, as: .list, into: &reply) else { return true }
-            guard let entry = place.entry else { continue }
+            guard let lookup = find(call, position, as: .list, into: &reply) else { return true }
+            guard let entry = lookup.entry else { continue }
             let (key, count) = (call.arguments[position], limit.map { min($0, entry.itemCount) })
             reply.array(2)
             reply.bulk(key)
@@ -110,9 +110,9 @@ extension StorePartition {
     ) {
         let last = call.arguments.count - 1
         guard let deadline = blocks ? timeoutArgument(call, last, unit: .seconds, into: &reply) : 0,
-            let place = find(call, 1, as: .list, into: &reply)
+            let lookup = find(call, 1, as: .list, into: &reply)
         else { return }
-        guard let source = place.entry else {
+        guard let source = lookup.entry else {
             guard blocks, call.waiter != nil else { return reply.null() }
             return block(call, on: 1..<2, for: .list, until: deadline, into: &reply)
         }

@@ -8,9 +8,9 @@ extension StorePartition {
     mutating func lpush(
         _ call: KeyspaceCall, at end: ListEnd, creates: Bool = true, into reply: inout ReplyWriter
     ) {
-        guard let place = find(call, 1, as: .list, into: &reply) else { return }
-        guard creates || place.entry != nil else { return reply.integer(0) }
-        var entry = place.entry ?? createList(call, 1, for: call.arguments[2])
+        guard let lookup = find(call, 1, as: .list, into: &reply) else { return }
+        guard creates || lookup.entry != nil else { return reply.integer(0) }
+        var entry = lookup.entry ?? createList(call, 1, for: call.arguments[2])
         for position in 2..<call.arguments.count {
             push(call.arguments[position], at: end, ofList: &entry)
         }
@@ -37,13 +37,13 @@ extension StorePartition {
     // MARK: By index
 
     mutating func llen(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let place = find(call, 1, as: .list, into: &reply) else { return }
-        reply.integer(place.entry?.itemCount ?? 0)
+        guard let lookup = find(call, 1, as: .list, into: &reply) else { return }
+        reply.integer(lookup.entry?.itemCount ?? 0)
     }
 
     mutating func lindex(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let place = find(call, 1, as: .list, into: &reply) else { return }
-        guard let entry = place.entry else { return reply.null() }
+        guard let lookup = find(call, 1, as: .list, into: &reply) else { return }
+        guard let entry = lookup.entry else { return reply.null() }
         guard let index = integerArgument(call.arguments[2], into: &reply) else { return }
         guard let range = itemRange(at: index, of: entry.itemCount) else { return reply.null() }
         writeItems(range, of: entry, into: &reply)
@@ -52,9 +52,9 @@ extension StorePartition {
     mutating func lrange(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let start = integerArgument(call.arguments[2], into: &reply),
             let last = integerArgument(call.arguments[3], into: &reply),
-            let place = find(call, 1, as: .list, into: &reply)
+            let lookup = find(call, 1, as: .list, into: &reply)
         else { return }
-        guard let entry = place.entry else { return reply.array(0) }
+        guard let entry = lookup.entry else { return reply.array(0) }
         let range = itemRange(from: start, through: last, of: entry.itemCount)
         reply.array(range.count)
         writeItems(range, of: entry, into: &reply)
@@ -68,8 +68,8 @@ extension StorePartition {
     }
 
     mutating func lset(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let place = find(call, 1, as: .list, into: &reply) else { return }
-        guard var entry = place.entry else { return reply.error("ERR no such key") }
+        guard let lookup = find(call, 1, as: .list, into: &reply) else { return }
+        guard var entry = lookup.entry else { return reply.error("ERR no such key") }
         guard let index = integerArgument(call.arguments[2], into: &reply) else { return }
         guard let range = itemRange(at: index, of: entry.itemCount) else {
             return reply.error("ERR index out of range")
@@ -84,10 +84,10 @@ extension StorePartition {
     mutating func ltrim(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let start = integerArgument(call.arguments[2], into: &reply),
             let last = integerArgument(call.arguments[3], into: &reply),
-            let place = find(call, 1, as: .list, into: &reply)
+            let lookup = find(call, 1, as: .list, into: &reply)
         else { return }
         reply.ok()
-        guard var entry = place.entry else { return }
+        guard var entry = lookup.entry else { return }
         let count = entry.itemCount
         let kept = itemRange(from: start, through: last, of: count)
         notify(.list, "ltrim", entry.key)
@@ -107,8 +107,8 @@ extension StorePartition {
         guard isAfter || equalsIgnoringCase(call.arguments[2], "before") else {
             return reply.error("ERR syntax error")
         }
-        guard let place = find(call, 1, as: .list, into: &reply) else { return }
-        guard var entry = place.entry else { return reply.integer(0) }
+        guard let lookup = find(call, 1, as: .list, into: &reply) else { return }
+        guard var entry = lookup.entry else { return reply.integer(0) }
         var pivot: Int?
         entry.forEachIndex(of: call.arguments[3], from: .head) { index in
             pivot = index
@@ -125,16 +125,16 @@ extension StorePartition {
 
     mutating func lrem(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let limit = integerArgument(call.arguments[2], into: &reply),
-            let place = find(call, 1, as: .list, into: &reply)
+            let lookup = find(call, 1, as: .list, into: &reply)
         else { return }
         let end: ListEnd = limit < 0 ? .tail : .head
         var count = 0
-        place.entry?.forEachIndex(of: call.arguments[3], from: end) { _ in
+        lookup.entry?.forEachIndex(of: call.arguments[3], from: end) { _ in
             count += 1
             return count != limit.magnitude
         }
         reply.integer(count)
-        guard var entry = place.entry, count > 0 else { return }
+        guard var entry = lookup.entry, count > 0 else { return }
         removeItems(count, equalTo: call.arguments[3], from: end, ofList: &entry)
         didShorten(list: entry, by: "lrem")
         propagate(call)
@@ -142,11 +142,11 @@ extension StorePartition {
 
     mutating func lpos(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let options = PositionOptions(call.arguments, into: &reply),
-            let place = find(call, 1, as: .list, into: &reply)
+            let lookup = find(call, 1, as: .list, into: &reply)
         else { return }
         let (mark, end) = (reply.count, options.rank < 0 ? ListEnd.tail : .head)
         var (matchCount, count) = (0, 0)
-        place.entry?.forEachIndex(of: call.arguments[2], from: end, within: options.scanLimit) {
+        lookup.entry?.forEachIndex(of: call.arguments[2], from: end, within: options.scanLimit) {
             matchCount += 1
             guard matchCount >= options.rank.magnitude else { return true }
             reply.integer($0)

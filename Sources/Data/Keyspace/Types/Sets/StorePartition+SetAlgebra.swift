@@ -72,8 +72,10 @@ extension StorePartition {
     ) -> [Entry?]? {
         var sets: [Entry?] = []
         for position in positions {
-            guard let place = findSource(call, position, as: .set, into: &reply) else { return nil }
-            sets.append(place.entry)
+            guard let lookup = findSource(call, position, as: .set, into: &reply) else {
+                return nil
+            }
+            sets.append(lookup.entry)
         }
         return sets
     }

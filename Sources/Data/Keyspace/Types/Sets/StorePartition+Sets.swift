@@ -5,9 +5,9 @@ import RESPCodec
 
 extension StorePartition {
     mutating func sadd(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let place = find(call, 1, as: .set, into: &reply) else { return }
+        guard let lookup = find(call, 1, as: .set, into: &reply) else { return }
         let frame = call.arguments
-        var set = place.entry ?? createSet(frame[1], in: call.slot, for: frame[2])
+        var set = lookup.entry ?? createSet(frame[1], in: call.slot, for: frame[2])
         var added = 0
         for position in 2..<frame.count where addMember(frame[position], toSet: &set) { added += 1 }
         if added > 0 {
@@ -19,8 +19,8 @@ extension StorePartition {
     }
 
     mutating func srem(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let place = find(call, 1, as: .set, into: &reply) else { return }
-        guard var set = place.entry else { return reply.integer(0) }
+        guard let lookup = find(call, 1, as: .set, into: &reply) else { return }
+        guard var set = lookup.entry else { return reply.integer(0) }
         var removed = 0
         for position in 2..<call.arguments.count
         where removeMember(call.arguments[position], fromSet: &set) {
@@ -35,8 +35,8 @@ extension StorePartition {
 
     mutating func smove(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         // As in Redis, a missing source is answered whatever the destination holds.
-        guard let place = find(call, 1, as: .set, into: &reply) else { return }
-        guard var source = place.entry else { return reply.integer(0) }
+        guard let lookup = find(call, 1, as: .set, into: &reply) else { return }
+        guard var source = lookup.entry else { return reply.integer(0) }
         guard let other = find(call, 2, as: .set, into: &reply) else { return }
         let (existing, name) = (other.entry, call.arguments[3])
         guard existing != source else { return reply.integer(setContains(source, name) ? 1 : 0) }
@@ -54,23 +54,23 @@ extension StorePartition {
     }
 
     mutating func scard(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let place = find(call, 1, as: .set, into: &reply) else { return }
-        reply.integer(place.entry.map(setCount) ?? 0)
+        guard let lookup = find(call, 1, as: .set, into: &reply) else { return }
+        reply.integer(lookup.entry.map(setCount) ?? 0)
     }
 
     /// `SISMEMBER`, and `SMISMEMBER` with an array around the answers.
     mutating func sismember(_ call: KeyspaceCall, asArray: Bool, into reply: inout ReplyWriter) {
-        guard let place = find(call, 1, as: .set, into: &reply) else { return }
+        guard let lookup = find(call, 1, as: .set, into: &reply) else { return }
         if asArray { reply.array(call.arguments.count - 2) }
         for position in 2..<call.arguments.count {
-            let isMember = place.entry.map { setContains($0, call.arguments[position]) } ?? false
+            let isMember = lookup.entry.map { setContains($0, call.arguments[position]) } ?? false
             reply.integer(isMember ? 1 : 0)
         }
     }
 
     mutating func smembers(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let place = find(call, 1, as: .set, into: &reply) else { return }
-        guard let set = place.entry else { return reply.set(0) }
+        guard let lookup = find(call, 1, as: .set, into: &reply) else { return }
+        guard let set = lookup.entry else { return reply.set(0) }
         writeMembers(of: set, into: &reply)
     }
 
@@ -89,9 +89,9 @@ extension StorePartition {
 
     mutating func srandmember(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let request = RandomRequest(call.arguments, option: nil, into: &reply),
-            let place = find(call, 1, as: .set, into: &reply)
+            let lookup = find(call, 1, as: .set, into: &reply)
         else { return }
-        guard let set = place.entry else { return request.writeNothing(into: &reply) }
+        guard let set = lookup.entry else { return request.writeNothing(into: &reply) }
         guard !set.isObject else {
             let members = set.object(as: SetObject.self).members
             return request.write(from: members, using: &generator, into: &reply)
@@ -110,8 +110,8 @@ extension StorePartition {
     mutating func spop(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard call.arguments.count <= 3 else { return reply.error("ERR syntax error") }
         guard call.arguments.count == 2 else { return spopMany(call, into: &reply) }
-        guard let place = find(call, 1, as: .set, into: &reply) else { return }
-        guard var set = place.entry else { return reply.null() }
+        guard let lookup = find(call, 1, as: .set, into: &reply) else { return }
+        guard var set = lookup.entry else { return reply.null() }
         withRandomMember(of: set) { partition, name in
             reply.bulk(name)
             guard reply.admitsRemoval() else { return }
@@ -129,8 +129,8 @@ extension StorePartition {
         guard let count = parseDecimal(call.arguments[2]), count >= 0 else {
             return reply.error("ERR value is out of range, must be positive")
         }
-        guard let place = find(call, 1, as: .set, into: &reply) else { return }
-        guard var set = place.entry, count > 0 else { return reply.set(0) }
+        guard let lookup = find(call, 1, as: .set, into: &reply) else { return }
+        guard var set = lookup.entry, count > 0 else { return reply.set(0) }
         guard count < setCount(set) else {
             writeMembers(of: set, into: &reply)
             guard reply.admitsRemoval() else { return }

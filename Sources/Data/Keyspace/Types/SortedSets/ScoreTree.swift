@@ -35,7 +35,10 @@ struct ScoreTree {
     mutating func insert(_ member: ScoredMember) {
         let byteCount = member.recordByteCount
         recordByteCount += byteCount
-        guard count > 0 else { return root = Node(children: [Node(member)]) }
+        guard count > 0 else {
+            root = Node(children: [Node(member)])
+            return
+        }
         root.insert(member, byteCount: byteCount)
         if root.byteCount > Node.byteLimit { root = Node(children: root.halves) }
     }
@@ -302,7 +305,10 @@ private struct Node {
 
     private mutating func removeRecords(_ offsets: Range<Int>, count removed: Int) {
         count -= removed
-        guard count > 0 else { return records = [] }
+        guard count > 0 else {
+            records = []
+            return
+        }
         records.removeSubrange(offsets)
         if records.capacity - records.count > 3 * Self.spareByteCount {
             records = records.withUnsafeBufferPointer { Array($0) }
@@ -333,7 +339,10 @@ private struct Node {
 
     private mutating func append(_ node: Node) {
         count += node.count
-        guard isLeaf else { return children += node.children }
+        guard isLeaf else {
+            children += node.children
+            return
+        }
         records.reserveCapacity(records.count + node.records.count)
         records += node.records
     }

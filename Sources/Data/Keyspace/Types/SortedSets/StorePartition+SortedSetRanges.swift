@@ -210,11 +210,11 @@ extension StorePartition {
         _ call: KeyspaceCall, by kind: SortedSetRange.Kind, into reply: inout ReplyWriter
     ) {
         guard let range = SortedSetRange(kind, call.arguments[2], call.arguments[3], into: &reply),
-            let place = find(call, 1, as: .sortedSet, into: &reply)
+            let lookup = find(call, 1, as: .sortedSet, into: &reply)
         else { return }
-        let ranks = range.ranks(in: SortedSet(place.entry))
+        let ranks = range.ranks(in: SortedSet(lookup.entry))
         reply.integer(ranks.count)
-        guard let entry = place.entry, !ranks.isEmpty else { return }
+        guard let entry = lookup.entry, !ranks.isEmpty else { return }
         let event: StaticString =
             switch kind {
             case .rank: "zremrangebyrank"

@@ -98,11 +98,12 @@ extension StorePartition {
         _ members: UnsafeBufferPointer<ScoredMember>, _ call: KeyspaceCall, _ options: AddOptions,
         into reply: inout ReplyWriter
     ) {
-        guard let place = find(call, 1, as: .sortedSet, into: &reply) else { return }
-        guard place.entry != nil || !options.onlyExisting else {
+        guard let lookup = find(call, 1, as: .sortedSet, into: &reply) else { return }
+        guard lookup.entry != nil || !options.onlyExisting else {
             return options.increments ? reply.null() : reply.integer(0)
         }
-        var entry = place.entry ?? createSortedSet(call, room: min(members[0].recordByteCount, 128))
+        var entry =
+            lookup.entry ?? createSortedSet(call, room: min(members[0].recordByteCount, 128))
         var (added, changed) = (0, 0)
         var result: Double?
         for member in members {
@@ -129,8 +130,8 @@ extension StorePartition {
     }
 
     mutating func zrem(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let place = find(call, 1, as: .sortedSet, into: &reply) else { return }
-        guard var entry = place.entry else { return reply.integer(0) }
+        guard let lookup = find(call, 1, as: .sortedSet, into: &reply) else { return }
+        guard var entry = lookup.entry else { return reply.integer(0) }
         var removed = 0
         for position in 2..<call.arguments.count
         where removeMember(call.arguments[position], ofSortedSet: &entry) {
@@ -216,8 +217,8 @@ extension StorePartition {
         guard let wanted = frame.count == 3 ? parseDecimal(frame[2]) : 1, wanted >= 0 else {
             return reply.error("ERR value is out of range, must be positive")
         }
-        guard let place = find(call, 1, as: .sortedSet, into: &reply) else { return }
-        guard let entry = place.entry, wanted > 0 else { return reply.array(0) }
+        guard let lookup = find(call, 1, as: .sortedSet, into: &reply) else { return }
+        guard let entry = lookup.entry, wanted > 0 else { return reply.array(0) }
         let count = min(Int(wanted), SortedSet(entry).count)
         let form: MemberForm = frame.count == 3 ? .withScores(reply.version) : .flat
         reply.array(of: count, form)
@@ -229,8 +230,8 @@ extension StorePartition {
         guard let deadline = timeoutArgument(call, keys.upperBound, unit: .seconds, into: &reply)
         else { return }
         for position in readyKeys(among: keys) {
-            guard let place = find(call, position, as: .sortedSet, into: &reply) else { return }
-            guard let entry = place.entry else { continue }
+            guard let lookup = find(call, position, as: .sortedSet, into: &reply) else { return }
+            guard let entry = lookup.entry else { continue }
             reply.array(3)
             reply.bulk(entry.key)
             return pop(1, from: end, of: entry, as: .flat, into: &reply)
@@ -245,8 +246,8 @@ extension StorePartition {
             let deadline = blocks ? timeoutArgument(call, 1, unit: .seconds, into: &reply) : 0
         else { return }
         for position in readyKeys(among: request.keys) {
-            guard let place = find(call, position, as: .sortedSet, into: &reply) else { return }
-            guard let entry = place.entry else { continue }
+            guard let lookup = find(call, position, as: .sortedSet, into: &reply) else { return }
+            guard let entry = lookup.entry else { continue }
             let count = min(request.count, SortedSet(entry).count)
             reply.array(2)
             reply.bulk(entry.key)

@@ -140,7 +140,7 @@ struct ConsumerGroup: StreamNamed {
 }
 
 extension PagedList where Element: StreamNamed {
-    /// The place of the name, or the place where it belongs.
+    /// The position of the name, or the position where it belongs.
     func lowerBound(named name: UnsafeRawBufferPointer) -> Index {
         lowerBound { $0.compareName(with: name) >= 0 }
     }

@@ -143,13 +143,13 @@ extension StorePartition {
     mutating func xclaim(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let frame = call.arguments
         let ids = 5..<((5..<frame.count).first { StreamID(frame[$0]) == nil } ?? frame.count)
-        guard let place = existingGroup(call, into: &reply),
+        guard let handle = existingGroup(call, into: &reply),
             var claim = Claim(call, name: "XCLAIM", into: &reply),
             claim.readOptions(frame, from: ids.upperBound, into: &reply),
-            admitClaim(of: ids.count, in: place, call, into: &reply)
+            admitClaim(of: ids.count, in: handle, call, into: &reply)
         else { return }
-        let movesGroup = claim.lastDeliveredID > place.group.lastDeliveredID
-        deliver(in: place) { group, entries in
+        let movesGroup = claim.lastDeliveredID > handle.group.lastDeliveredID
+        deliver(in: handle) { group, entries in
             if movesGroup { group.lastDeliveredID = claim.lastDeliveredID }
             reply.countedArray { reply in
                 for position in ids {
@@ -158,22 +158,22 @@ extension StorePartition {
                 return claim.claimed.count
             }
         }
-        finish(claim, of: call, in: place, movesGroup: movesGroup)
+        finish(claim, of: call, in: handle, movesGroup: movesGroup)
     }
 
     mutating func xautoclaim(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard var claim = Claim(call, name: "XAUTOCLAIM", into: &reply),
             let start = StreamID.start(call.arguments[5], into: &reply),
             let wanted = claim.readScanOptions(call.arguments, into: &reply),
-            let place = existingGroup(call, into: &reply),
-            admitClaim(of: 1, in: place, call, into: &reply)
+            let handle = existingGroup(call, into: &reply),
+            admitClaim(of: 1, in: handle, call, into: &reply)
         else { return }
         // The cursor leads to the entries that the budget has no room for.
-        let cost = DeliveryCost(place, consumer: claim.consumer)
+        let cost = DeliveryCost(handle, consumer: claim.consumer)
         let count = min(wanted, cost.entryCount(within: budget(of: call).effectRoom))
         reply.array(3)
         let mark = reply.count
-        let next = deliver(in: place) { group, entries in
+        let next = deliver(in: handle) { group, entries in
             claim.scan(from: start, count: count, entries, &group, into: &reply)
         }
         let end = reply.count
@@ -182,14 +182,14 @@ extension StorePartition {
         reply.bringForward(from: end, to: mark)
         reply.array(claim.dropped.count)
         for id in claim.dropped { reply.bulk(id: id) }
-        finish(claim, of: call, in: place, movesGroup: false)
+        finish(claim, of: call, in: handle, movesGroup: false)
     }
 
     private mutating func admitClaim(
-        of entryCount: Int, in place: GroupPlace, _ call: KeyspaceCall,
+        of entryCount: Int, in handle: GroupHandle, _ call: KeyspaceCall,
         into reply: inout ReplyWriter
     ) -> Bool {
-        let cost = DeliveryCost(place, consumer: call.arguments[3])
+        let cost = DeliveryCost(handle, consumer: call.arguments[3])
         return admitNames(call.arguments[2], call.arguments[3], call, into: &reply)
             && admitDelivery(call, into: &reply)
             && admitEffects(cost.byteCount(of: entryCount), call, into: &reply)
@@ -197,18 +197,18 @@ extension StorePartition {
 
     /// Counts and propagates what the claim has changed.
     private mutating func finish(
-        _ claim: Claim, of call: KeyspaceCall, in place: GroupPlace, movesGroup: Bool
+        _ claim: Claim, of call: KeyspaceCall, in handle: GroupHandle, movesGroup: Bool
     ) {
         guard movesGroup || !claim.claimed.isEmpty || !claim.dropped.isEmpty else { return }
-        didChangeGroups(of: place.entry)
+        didChangeGroups(of: handle.entry)
         if !claim.claimed.isEmpty {
-            propagateDelivery(claim.claimed, to: claim.consumer, at: call.time, in: place)
+            propagateDelivery(claim.claimed, to: claim.consumer, at: call.time, in: handle)
         } else if movesGroup {
-            propagate("XSETID", place.entry.key) { $0.addState(of: place.group) }
+            propagate("XSETID", handle.entry.key) { $0.addState(of: handle.group) }
         }
-        let batchSize = CommandWriter.pendingEntryLimit(for: place.entry.key)
+        let batchSize = CommandWriter.pendingEntryLimit(for: handle.entry.key)
         for first in stride(from: 0, to: claim.dropped.count, by: batchSize) {
-            propagate("XACK", place.entry.key) { effect in
+            propagate("XACK", handle.entry.key) { effect in
                 effect.add(call.arguments[2])
                 for id in claim.dropped[first...].prefix(batchSize) { effect.add(id: id) }
             }

@@ -142,10 +142,10 @@ extension StorePartition {
         if options.milliseconds == 0, options.sequence == 0 {
             return reply.error("ERR The ID specified in XADD must be greater than 0-0")
         }
-        guard let place = find(call, 1, as: .stream, into: &reply) else { return }
-        guard place.entry != nil || options.createsStream else { return reply.null() }
+        guard let lookup = find(call, 1, as: .stream, into: &reply) else { return }
+        guard lookup.entry != nil || options.createsStream else { return reply.null() }
         // A new stream accepts every id but 0-0, so no error leaves an empty one behind.
-        let entry = place.entry ?? createStream(call, 1)
+        let entry = lookup.entry ?? createStream(call, 1)
         let stream = entry.stream
         guard let id = options.id(after: stream.value.lastID, now: call.time) else {
             return refuseID(after: stream.value.lastID, into: &reply)
@@ -178,10 +178,10 @@ extension StorePartition {
         let options = TrimOptions(
             call.arguments, isAdd: false, nodeEntries: context.limits.streamNodeEntries,
             into: &reply)
-        guard let trim = options?.trim, let place = find(call, 1, as: .stream, into: &reply) else {
+        guard let trim = options?.trim, let lookup = find(call, 1, as: .stream, into: &reply) else {
             return
         }
-        guard let entry = place.entry else { return reply.integer(0) }
+        guard let entry = lookup.entry else { return reply.integer(0) }
         let removed = entry.stream.value.entries.trim(trim)
         reply.integer(removed)
         guard removed > 0 else { return }
@@ -195,8 +195,8 @@ extension StorePartition {
 
     mutating func xdel(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let frame = call.arguments
-        guard let place = find(call, 1, as: .stream, into: &reply) else { return }
-        guard let entry = place.entry else { return reply.integer(0) }
+        guard let lookup = find(call, 1, as: .stream, into: &reply) else { return }
+        guard let entry = lookup.entry else { return reply.integer(0) }
         guard StreamID.areValid(frame, from: 2, into: &reply) else { return }
         let stream = entry.stream
         let removed = (2..<frame.count).count { stream.value.delete(StreamID(frame[$0])!) }
@@ -208,8 +208,8 @@ extension StorePartition {
     }
 
     mutating func xlen(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let place = find(call, 1, as: .stream, into: &reply) else { return }
-        reply.integer(place.entry?.stream.count ?? 0)
+        guard let lookup = find(call, 1, as: .stream, into: &reply) else { return }
+        reply.integer(lookup.entry?.stream.count ?? 0)
     }
 
     mutating func xrange(_ call: KeyspaceCall, isReversed: Bool, into reply: inout ReplyWriter) {
@@ -225,8 +225,8 @@ extension StorePartition {
             guard let count = integerArgument(frame[position + 1], into: &reply) else { return }
             limit = Int(count)
         }
-        guard let place = find(call, 1, as: .stream, into: &reply) else { return }
-        guard let entries = place.entry?.stream.value.entries else { return reply.array(0) }
+        guard let lookup = find(call, 1, as: .stream, into: &reply) else { return }
+        guard let entries = lookup.entry?.stream.value.entries else { return reply.array(0) }
         guard limit > 0 else { return reply.nullArray() }
         guard isReversed else {
             return reply.streamEntries(entries, from: start, through: end, limit: limit)

@@ -36,16 +36,16 @@ extension StorePartition {
         let frame = call.arguments
         guard let options = GroupOptions(frame, isCreate: true, into: &reply),
             admitNames(frame[3], nil, call, into: &reply),
-            let place = find(call, 2, as: .stream, into: &reply)
+            let lookup = find(call, 2, as: .stream, into: &reply)
         else { return }
-        guard place.entry != nil || options.createsStream else { return refuseMissingKey(&reply) }
+        guard lookup.entry != nil || options.createsStream else { return refuseMissingKey(&reply) }
         guard frame.count <= 8 else { return reply.wrongSubcommandSyntax(frame, of: "XGROUP") }
         guard
             let id = equalsIgnoringCase(frame[4], "$")
-                ? place.entry?.stream.value.lastID ?? .zero
+                ? lookup.entry?.stream.value.lastID ?? .zero
                 : StreamID.argument(frame[4], into: &reply)
         else { return }
-        let entry = place.entry ?? createStream(call, 2)
+        let entry = lookup.entry ?? createStream(call, 2)
         let group = ConsumerGroup(
             name: Array(frame[3]), lastDeliveredID: id, entriesRead: options.entriesRead)
         guard entry.stream.value.add(group) else {
@@ -60,18 +60,18 @@ extension StorePartition {
     mutating func xgroupSetID(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let frame = call.arguments
         guard let options = GroupOptions(frame, isCreate: false, into: &reply),
-            let place = groupOfSubcommand(call, into: &reply)
+            let handle = groupOfSubcommand(call, into: &reply)
         else { return }
         guard frame.count <= 7 else { return reply.wrongSubcommandSyntax(frame, of: "XGROUP") }
         guard
             let id = equalsIgnoringCase(frame[4], "$")
-                ? place.entry.stream.value.lastID : StreamID.bound(frame[4], into: &reply)
+                ? handle.entry.stream.value.lastID : StreamID.bound(frame[4], into: &reply)
         else { return }
-        place.change { group, _ in
+        handle.change { group, _ in
             group.lastDeliveredID = id
             group.entriesRead = options.entriesRead
         }
-        didChangeGroups(of: place.entry)
+        didChangeGroups(of: handle.entry)
         notify(.stream, "xgroup-setid", call.arguments[2])
         propagate(call)
         reply.ok()
@@ -79,8 +79,8 @@ extension StorePartition {
 
     mutating func xgroupDestroy(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let entry = streamOfSubcommand(call, into: &reply) else { return }
-        guard let place = GroupPlace(entry, call.arguments[3]) else { return reply.integer(0) }
-        entry.stream.value.removeGroup(at: place.index)
+        guard let handle = GroupHandle(entry, call.arguments[3]) else { return reply.integer(0) }
+        entry.stream.value.removeGroup(at: handle.index)
         didChangeGroups(of: entry)
         notify(.stream, "xgroup-destroy", call.arguments[2])
         propagate(call)
@@ -88,24 +88,24 @@ extension StorePartition {
     }
 
     mutating func xgroupCreateConsumer(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let place = groupOfSubcommand(call, into: &reply) else { return }
+        guard let handle = groupOfSubcommand(call, into: &reply) else { return }
         let name = call.arguments[4]
         guard admitNames(call.arguments[3], name, call, into: &reply) else { return }
-        guard place.group.consumers.index(named: name) == nil else { return reply.integer(0) }
-        place.change { group, _ in _ = group.touchConsumer(name, at: call.time) }
-        didChangeGroups(of: place.entry)
+        guard handle.group.consumers.index(named: name) == nil else { return reply.integer(0) }
+        handle.change { group, _ in _ = group.touchConsumer(name, at: call.time) }
+        didChangeGroups(of: handle.entry)
         notify(.stream, "xgroup-createconsumer", call.arguments[2])
-        propagateDelivery([], to: name, at: call.time, in: place)
+        propagateDelivery([], to: name, at: call.time, in: handle)
         reply.integer(1)
     }
 
     mutating func xgroupDeleteConsumer(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let place = groupOfSubcommand(call, into: &reply) else { return }
-        guard let consumer = place.group.consumers.index(named: call.arguments[4]) else {
+        guard let handle = groupOfSubcommand(call, into: &reply) else { return }
+        guard let consumer = handle.group.consumers.index(named: call.arguments[4]) else {
             return reply.integer(0)
         }
-        reply.integer(place.change { group, _ in group.removeConsumer(at: consumer) })
-        didChangeGroups(of: place.entry)
+        reply.integer(handle.change { group, _ in group.removeConsumer(at: consumer) })
+        didChangeGroups(of: handle.entry)
         notify(.stream, "xgroup-delconsumer", call.arguments[2])
         propagate(call)
     }
@@ -113,18 +113,18 @@ extension StorePartition {
     private mutating func streamOfSubcommand(
         _ call: KeyspaceCall, into reply: inout ReplyWriter
     ) -> Entry? {
-        guard let place = find(call, 2, as: .stream, into: &reply) else { return nil }
-        if place.entry == nil { refuseMissingKey(&reply) }
-        return place.entry
+        guard let lookup = find(call, 2, as: .stream, into: &reply) else { return nil }
+        if lookup.entry == nil { refuseMissingKey(&reply) }
+        return lookup.entry
     }
 
     private mutating func groupOfSubcommand(
         _ call: KeyspaceCall, into reply: inout ReplyWriter
-    ) -> GroupPlace? {
+    ) -> GroupHandle? {
         guard let entry = streamOfSubcommand(call, into: &reply) else { return nil }
-        let place = GroupPlace(entry, call.arguments[3])
-        if place == nil { reply.noSuchGroup(of: call.arguments) }
-        return place
+        let handle = GroupHandle(entry, call.arguments[3])
+        if handle == nil { reply.noSuchGroup(of: call.arguments) }
+        return handle
     }
 
     private func refuseMissingKey(_ reply: inout ReplyWriter) {
@@ -138,33 +138,33 @@ extension StorePartition {
     // MARK: Pending entries
 
     /// Looks up the key and the group that the arguments 1 and 2 name. Both must exist.
-    mutating func existingGroup(_ call: KeyspaceCall, into reply: inout ReplyWriter) -> GroupPlace?
+    mutating func existingGroup(_ call: KeyspaceCall, into reply: inout ReplyWriter) -> GroupHandle?
     {
         guard let key = findSource(call, 1, as: .stream, into: &reply) else { return nil }
-        let place = GroupPlace(key.entry, call.arguments[2])
-        if place == nil { reply.noSuchKeyOrGroup(call.arguments[1], call.arguments[2]) }
-        return place
+        let handle = GroupHandle(key.entry, call.arguments[2])
+        if handle == nil { reply.noSuchKeyOrGroup(call.arguments[1], call.arguments[2]) }
+        return handle
     }
 
     mutating func xack(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let frame = call.arguments
         guard let key = findSource(call, 1, as: .stream, into: &reply) else { return }
-        guard let place = GroupPlace(key.entry, frame[2]) else { return reply.integer(0) }
+        guard let handle = GroupHandle(key.entry, frame[2]) else { return reply.integer(0) }
         guard StreamID.areValid(frame, from: 3, into: &reply) else { return }
-        let count = place.change { group, _ in
+        let count = handle.change { group, _ in
             (3..<frame.count).count { group.acknowledge(StreamID(frame[$0])!) }
         }
         reply.integer(count)
         guard count > 0 else { return }
-        didChangeGroups(of: place.entry)
+        didChangeGroups(of: handle.entry)
         propagate(call)
     }
 
     mutating func xpending(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let frame = call.arguments
         guard frame.count > 3 else {
-            guard let place = existingGroup(call, into: &reply) else { return }
-            return place.group.writePendingSummary(into: &reply)
+            guard let handle = existingGroup(call, into: &reply) else { return }
+            return handle.group.writePendingSummary(into: &reply)
         }
         guard let query = PendingQuery(frame, into: &reply),
             let group = existingGroup(call, into: &reply)?.group

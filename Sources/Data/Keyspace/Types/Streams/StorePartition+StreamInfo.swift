@@ -29,7 +29,7 @@ extension StorePartition {
 
     mutating func xinfoConsumers(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let entry = existingStream(call, 2, into: &reply) else { return }
-        guard let group = GroupPlace(entry, call.arguments[3])?.group else {
+        guard let group = GroupHandle(entry, call.arguments[3])?.group else {
             return reply.noSuchGroup(of: call.arguments)
         }
         reply.array(group.consumers.count)

@@ -139,10 +139,10 @@ extension StorePartition {
     ) -> (entry: Entry?, after: StreamID)? {
         // A waiter goes on waiting while its key has another type.
         guard
-            let place = call.isRetry
+            let lookup = call.isRetry
                 ? find(call, position) : find(call, position, as: .stream, into: &reply)
         else { return nil }
-        let entry = place.entry?.type == .stream ? place.entry : nil
+        let entry = lookup.entry?.type == .stream ? lookup.entry : nil
         let text = call.arguments[idPosition]
         if equalsIgnoringCase(text, "$") { return (entry, entry?.stream.value.lastID ?? .zero) }
         guard !equalsIgnoringCase(text, ">") else {
@@ -163,33 +163,33 @@ extension StorePartition {
             let group = options.group
         else { return }
         let (frame, keys) = (call.arguments, options.keys)
-        var sources: [(place: GroupPlace, after: StreamID)] = []
+        var sources: [(handle: GroupHandle, after: StreamID)] = []
         for position in readyKeys(among: keys) {
-            guard let place = groupToRead(call, position, named: frame[group], into: &reply),
+            guard let handle = groupToRead(call, position, named: frame[group], into: &reply),
                 let after = historyID(frame[position + keys.count], into: &reply)
             else { return }
-            sources.append((place, after))
+            sources.append((handle, after))
         }
         let name = frame[group + 1]
         // Each stream gets at least one entry. The rest of the budget goes to the first ones.
         let least = sources.reduce(0) {
-            $0 + DeliveryCost($1.place, consumer: name).byteCount(of: 1)
+            $0 + DeliveryCost($1.handle, consumer: name).byteCount(of: 1)
         }
         guard admitNames(frame[group], name, call, into: &reply),
-            admitRepeats(of: sources.lazy.map(\.place.entry), into: &reply),
+            admitRepeats(of: sources.lazy.map(\.handle.entry), into: &reply),
             admitDelivery(call, into: &reply), admitEffects(least, call, into: &reply),
             reply.admitsRemoval(adding: 0)
         else { return }
         var room = budget(of: call).effectRoom - least
         var streams = StreamsReply(reply)
-        for (place, after) in sources {
-            guard after != .max || place.hasUndeliveredEntries else { continue }
+        for (handle, after) in sources {
+            guard after != .max || handle.hasUndeliveredEntries else { continue }
             // A reply that overflows would lose its entries. The next read gets the rest.
             guard streams.isEmpty || reply.count < reply.byteLimit / 2 else { break }
-            streams.add(place.entry.key, to: &reply)
-            let cost = DeliveryCost(place, consumer: name)
+            streams.add(handle.entry.key, to: &reply)
+            let cost = DeliveryCost(handle, consumer: name)
             var delivery = Delivery(options, affording: 1 + room / cost.perEntry, at: call.time)
-            deliver(&delivery, behind: after, to: name, in: place, into: &reply)
+            deliver(&delivery, behind: after, to: name, in: handle, into: &reply)
             room -= max(0, delivery.pending.count - 1) * cost.perEntry
         }
         guard !streams.finish(&reply) else { return }
@@ -199,10 +199,10 @@ extension StorePartition {
 
     private mutating func deliver(
         _ delivery: inout Delivery, behind after: StreamID, to name: UnsafeRawBufferPointer,
-        in place: GroupPlace, into reply: inout ReplyWriter
+        in handle: GroupHandle, into reply: inout ReplyWriter
     ) {
-        let progress = place.entry.stream.value.progress
-        deliver(in: place) { group, entries in
+        let progress = handle.entry.stream.value.progress
+        deliver(in: handle) { group, entries in
             let consumer = group.touchConsumer(name, at: delivery.time)
             reply.countedArray { reply in
                 if let start = after.successor {
@@ -212,20 +212,20 @@ extension StorePartition {
                 }
             }
         }
-        didChangeGroups(of: place.entry)
-        propagateDelivery(delivery.pending, to: name, at: delivery.time, in: place)
+        didChangeGroups(of: handle.entry)
+        propagateDelivery(delivery.pending, to: name, at: delivery.time, in: handle)
     }
 
     private mutating func groupToRead(
         _ call: KeyspaceCall, _ position: Int, named name: UnsafeRawBufferPointer,
         into reply: inout ReplyWriter
-    ) -> GroupPlace? {
+    ) -> GroupHandle? {
         if call.isRetry, find(call, position).entry?.type != .stream {
             reply.error("UNBLOCKED the stream key no longer exists")
             return nil
         }
-        guard let place = findSource(call, position, as: .stream, into: &reply) else { return nil }
-        if let group = GroupPlace(place.entry, name) { return group }
+        guard let lookup = findSource(call, position, as: .stream, into: &reply) else { return nil }
+        if let group = GroupHandle(lookup.entry, name) { return group }
         if call.isRetry {
             reply.error("NOGROUP the consumer group this client was blocked on no longer exists")
         } else {
@@ -252,7 +252,7 @@ extension StorePartition {
     }
 }
 
-extension GroupPlace {
+extension GroupHandle {
     fileprivate var hasUndeliveredEntries: Bool {
         group.lastDeliveredID.successor.map(entry.stream.value.entries.hasEntry) ?? false
     }

@@ -48,7 +48,7 @@ extension CommandWriter {
 }
 
 /// A group that was looked up.
-struct GroupPlace {
+struct GroupHandle {
     let entry: Entry
     let index: StreamValue.GroupIndex
 
@@ -75,9 +75,9 @@ struct DeliveryCost {
     let fixed: Int
     let perEntry: Int
 
-    init(_ place: GroupPlace, consumer: UnsafeRawBufferPointer) {
-        fixed = place.entry.keyCount + place.group.name.count + consumer.count + 192
-        perEntry = 104 + fixed / CommandWriter.pendingEntryLimit(for: place.entry.key)
+    init(_ handle: GroupHandle, consumer: UnsafeRawBufferPointer) {
+        fixed = handle.entry.keyCount + handle.group.name.count + consumer.count + 192
+        perEntry = 104 + fixed / CommandWriter.pendingEntryLimit(for: handle.entry.key)
     }
 
     func byteCount(of entryCount: Int) -> Int { fixed + entryCount * perEntry }
@@ -101,14 +101,14 @@ extension StorePartition {
     /// Propagates the position of a group, and that a consumer was seen and got these entries.
     func propagateDelivery(
         _ pending: [PendingEntry], to consumer: UnsafeRawBufferPointer, at time: Int64,
-        in place: GroupPlace
+        in handle: GroupHandle
     ) {
         var rest = pending[...]
         repeat {
-            let batch = rest.prefix(CommandWriter.pendingEntryLimit(for: place.entry.key))
+            let batch = rest.prefix(CommandWriter.pendingEntryLimit(for: handle.entry.key))
             rest = rest.dropFirst(batch.count)
-            propagate("XSETID", place.entry.key) { effect in
-                effect.addState(of: place.group)
+            propagate("XSETID", handle.entry.key) { effect in
+                effect.addState(of: handle.group)
                 effect.addState(ofConsumer: consumer, seenTime: time, pending: batch)
             }
         } while !rest.isEmpty
@@ -117,13 +117,13 @@ extension StorePartition {
     /// Changes a group in a way that may give it a new consumer, and reports that.
     @inline(__always)
     func deliver<Result>(
-        in place: GroupPlace, _ change: (inout ConsumerGroup, StreamEntries) -> Result
+        in handle: GroupHandle, _ change: (inout ConsumerGroup, StreamEntries) -> Result
     ) -> Result {
-        place.change { group, entries in
+        handle.change { group, entries in
             let before = group.consumers.count
             let result = change(&group, entries)
             if group.consumers.count > before {
-                notify(.stream, "xgroup-createconsumer", place.entry.key)
+                notify(.stream, "xgroup-createconsumer", handle.entry.key)
             }
             return result
         }
@@ -168,10 +168,10 @@ extension StorePartition {
     ) -> Entry? {
         guard let number = integerArgument(call.arguments[4], into: &reply),
             let maxDeletedID = StreamID.argument(call.arguments[5], into: &reply),
-            let place = find(call, 1, as: .stream, into: &reply)
+            let lookup = find(call, 1, as: .stream, into: &reply)
         else { return nil }
         // An empty stream admits everything.
-        let entry = place.entry ?? createStream(call, 1)
+        let entry = lookup.entry ?? createStream(call, 1)
         let (stream, added) = (entry.stream, UInt64(bitPattern: number))
         guard admits(lastID: lastID, entriesAdded: added, stream, into: &reply) else { return nil }
         stream.value.lastID = lastID
@@ -208,11 +208,11 @@ extension StorePartition {
         guard admitNames(frame[4], frame.count > 6 ? frame[6] : nil, call, into: &reply),
             let entry = existingStream(call, 1, into: &reply)
         else { return nil }
-        if GroupPlace(entry, frame[4]) == nil {
+        if GroupHandle(entry, frame[4]) == nil {
             _ = entry.stream.value.add(
                 ConsumerGroup(name: Array(frame[4]), lastDeliveredID: .zero, entriesRead: 0))
         }
-        deliver(in: GroupPlace(entry, frame[4])!) { group, _ in
+        deliver(in: GroupHandle(entry, frame[4])!) { group, _ in
             group.lastDeliveredID = lastDeliveredID
             group.entriesRead = state.entriesRead
             guard let seenTime = state.seenTime else { return }
@@ -226,9 +226,9 @@ extension StorePartition {
     mutating func existingStream(
         _ call: KeyspaceCall, _ position: Int, into reply: inout ReplyWriter
     ) -> Entry? {
-        guard let place = find(call, position, as: .stream, into: &reply) else { return nil }
-        if place.entry == nil { reply.error("ERR no such key") }
-        return place.entry
+        guard let lookup = find(call, position, as: .stream, into: &reply) else { return nil }
+        if lookup.entry == nil { reply.error("ERR no such key") }
+        return lookup.entry
     }
 }
 

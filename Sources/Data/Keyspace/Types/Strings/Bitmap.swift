@@ -57,7 +57,7 @@ struct Bitmap {
         span.bytes.reduce(0) { $0 &<< 8 | UInt128($1 < bytes.count ? bytes[$1] : 0) }
     }
 
-    /// The up to nine bytes around a field, and its place in their big-endian number.
+    /// The up to nine bytes around a field, and its position in their big-endian number.
     fileprivate struct Span {
         let bytes: Range<Int>
         let shift: UInt128

@@ -28,12 +28,12 @@ private struct CommonSubsequence {
         let (isRightShorter, rowByteCount) = (isRightShorter, rowByteCount)
         let (short, long) = isRightShorter ? (right, left) : (left, right)
         let wordCount = (short.count + 63) / 64
-        // For each value of a byte, its places in the shorter string.
-        var places = [UInt64](repeating: 0, count: 256 * wordCount)
+        // For each value of a byte, its positions in the shorter string.
+        var positions = [UInt64](repeating: 0, count: 256 * wordCount)
         for (index, byte) in short.enumerated() {
-            places[Int(byte) * wordCount + index / 64] |= 1 << UInt64(index % 64)
+            positions[Int(byte) * wordCount + index / 64] |= 1 << UInt64(index % 64)
         }
-        // A zero marks a place at which the subsequence grows along the row.
+        // A zero marks a position at which the subsequence grows along the row.
         var row = [UInt64](repeating: .max, count: wordCount)
         // The last word of a row reaches into the next row, which is written later.
         table = [UInt8](repeating: 0, count: long.count * rowByteCount + 8)
@@ -42,9 +42,10 @@ private struct CommonSubsequence {
                 var carry: UInt64 = 0
                 for word in 0..<wordCount {
                     let old = row[word]
-                    let matches = old & places[Int(byte) * wordCount + word]
+                    let matches = old & positions[Int(byte) * wordCount + word]
                     let sum = old &+ matches &+ carry
-                    // A carry marks a place at which the subsequence has grown since the last row.
+                    // A carry marks a position at which the subsequence has grown since the last
+                    // row.
                     let carries = matches | old & ~sum
                     carry = carries >> 63
                     row[word] = sum | old & ~matches

@@ -9,15 +9,15 @@ extension StorePartition {
         guard end == 0 || call.command.isKeyspaceWrite else {
             return reply.error("ERR BITFIELD_RO only supports the GET subcommand")
         }
-        guard let place = find(call, 1, as: .string, into: &reply) else { return }
+        guard let lookup = find(call, 1, as: .string, into: &reply) else { return }
         guard end > 0 else {
-            notifyMiss(ofSource: place, call, 1)
+            notifyMiss(ofSource: lookup, call, 1)
             reply.array(operations.count)
-            for operation in operations { reply.integer(operation.value(in: Bitmap(place.entry))) }
+            for operation in operations { reply.integer(operation.value(in: Bitmap(lookup.entry))) }
             return
         }
-        var isChanged = end > Bitmap(place.entry).count
-        guard var entry = pad(place, to: (end + 7) / 8, call, into: &reply) else { return }
+        var isChanged = end > Bitmap(lookup.entry).count
+        guard var entry = pad(lookup, to: (end + 7) / 8, call, into: &reply) else { return }
         reply.array(operations.count)
         for operation in operations {
             if execute(operation, on: &entry, into: &reply) { isChanged = true }

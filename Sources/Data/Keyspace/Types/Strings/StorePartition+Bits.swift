@@ -4,9 +4,9 @@ extension StorePartition {
     /// `GETBIT key offset`
     mutating func getbit(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let offset = bitOffsetArgument(call.arguments[2], into: &reply),
-            let place = find(call, 1, as: .string, into: &reply)
+            let lookup = find(call, 1, as: .string, into: &reply)
         else { return }
-        reply.integer(Int(Bitmap(place.entry).field(at: offset, width: 1)))
+        reply.integer(Int(Bitmap(lookup.entry).field(at: offset, width: 1)))
     }
 
     /// `SETBIT key offset bit`
@@ -15,9 +15,9 @@ extension StorePartition {
         guard let bit = parseDecimal(call.arguments[3]), bit == 0 || bit == 1 else {
             return reply.error("ERR bit is not an integer or out of range")
         }
-        guard let place = find(call, 1, as: .string, into: &reply) else { return }
-        let grows = offset >= Bitmap(place.entry).count
-        guard var entry = pad(place, to: offset / 8 + 1, call, into: &reply) else { return }
+        guard let lookup = find(call, 1, as: .string, into: &reply) else { return }
+        let grows = offset >= Bitmap(lookup.entry).count
+        guard var entry = pad(lookup, to: offset / 8 + 1, call, into: &reply) else { return }
         let isFlipped = setBits(of: &entry, at: offset, width: 1, to: UInt64(bit))
         if isFlipped || grows {
             didChange(entry)
@@ -29,9 +29,9 @@ extension StorePartition {
 
     /// `BITCOUNT key [start end [BYTE | BIT]]`
     mutating func bitcount(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let place = find(call, 1, as: .string, into: &reply) else { return }
-        let (frame, bitmap) = (call.arguments, Bitmap(place.entry))
-        guard place.entry != nil, frame.count > 2 else {
+        guard let lookup = find(call, 1, as: .string, into: &reply) else { return }
+        let (frame, bitmap) = (call.arguments, Bitmap(lookup.entry))
+        guard lookup.entry != nil, frame.count > 2 else {
             return reply.integer(bitmap.countOnes(in: 0..<bitmap.count))
         }
         guard frame.count == 4 || frame.count == 5 else { return reply.error("ERR syntax error") }
@@ -50,8 +50,8 @@ extension StorePartition {
         guard bit == 0 || bit == 1 else {
             return reply.error("ERR The bit argument must be 1 or 0.")
         }
-        guard let place = find(call, 1, as: .string, into: &reply) else { return }
-        guard let entry = place.entry else { return reply.integer(-bit) }
+        guard let lookup = find(call, 1, as: .string, into: &reply) else { return }
+        guard let entry = lookup.entry else { return reply.integer(-bit) }
         guard frame.count <= 6 else { return reply.error("ERR syntax error") }
         let (bitmap, hasEnd) = (Bitmap(entry), frame.count > 4)
         guard let start = frame.count > 3 ? integerArgument(frame[3], into: &reply) : 0,
@@ -74,8 +74,8 @@ extension StorePartition {
         }
         var sources: [UnsafeRawBufferPointer] = []
         for position in 3..<call.arguments.count {
-            guard let place = findSource(call, position, as: .string, into: &reply) else { return }
-            sources.append(Bitmap(place.entry).bytes)
+            guard let lookup = findSource(call, position, as: .string, into: &reply) else { return }
+            sources.append(Bitmap(lookup.entry).bytes)
         }
         let count = sources.reduce(0) { max($0, $1.count) }
         guard admitGrowth(count, call, into: &reply) else { return }

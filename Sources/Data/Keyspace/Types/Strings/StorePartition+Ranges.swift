@@ -5,9 +5,9 @@ extension StorePartition {
     mutating func getrange(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let start = integerArgument(call.arguments[2], into: &reply),
             let end = integerArgument(call.arguments[3], into: &reply),
-            let place = find(call, 1, as: .string, into: &reply)
+            let lookup = find(call, 1, as: .string, into: &reply)
         else { return }
-        guard let value = place.entry?.value, start >= 0 || end >= 0 || start <= end else {
+        guard let value = lookup.entry?.value, start >= 0 || end >= 0 || start <= end else {
             return reply.bulk("")
         }
         let range = stringRange(from: start, through: end, count: value.count)
@@ -18,11 +18,11 @@ extension StorePartition {
     mutating func setrange(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let offset = integerArgument(call.arguments[2], into: &reply) else { return }
         guard offset >= 0 else { return reply.error("ERR offset is out of range") }
-        guard let place = find(call, 1, as: .string, into: &reply) else { return }
+        guard let lookup = find(call, 1, as: .string, into: &reply) else { return }
         let value = call.arguments[3]
-        guard !value.isEmpty else { return reply.integer(place.entry?.valueCount ?? 0) }
+        guard !value.isEmpty else { return reply.integer(lookup.entry?.valueCount ?? 0) }
         let start = Int(min(offset, Int64(Self.valueByteLimit)))
-        guard var entry = pad(place, to: start + value.count, call, into: &reply) else { return }
+        guard var entry = pad(lookup, to: start + value.count, call, into: &reply) else { return }
         patch(&entry, at: start, with: value)
         didChange(entry)
         notify(.string, "setrange", entry.key)
@@ -33,13 +33,13 @@ extension StorePartition {
     /// Extends the string at position 1 with zeros to `count` bytes, and creates it if need be.
     /// Writes an error and returns nil if there is no room. The caller reports the change.
     mutating func pad(
-        _ place: Place, to count: Int, _ call: KeyspaceCall, into reply: inout ReplyWriter
+        _ lookup: Lookup, to count: Int, _ call: KeyspaceCall, into reply: inout ReplyWriter
     ) -> Entry? {
-        let oldCount = place.entry?.valueCount ?? 0
-        guard count > oldCount else { return place.entry }
+        let oldCount = lookup.entry?.valueCount ?? 0
+        guard count > oldCount else { return lookup.entry }
         guard fitsString(count, into: &reply), admitGrowth(count - oldCount, call, into: &reply)
         else { return nil }
-        var entry = place.entry ?? create(.string, call.arguments[1], in: call.slot, room: count)
+        var entry = lookup.entry ?? create(.string, call.arguments[1], in: call.slot, room: count)
         splice(&entry, oldCount..<oldCount, count: count - oldCount)
             .initializeMemory(as: UInt8.self, repeating: 0, count: count - oldCount)
         return entry

@@ -75,7 +75,7 @@ final class HTTPMetrics: Sendable {
     func count(_ record: AccessRecord) {
         let (seconds, attoseconds) = record.duration.components
         let nanoseconds = UInt64(max(0, seconds * 1_000_000_000 + attoseconds / 1_000_000_000))
-        let place =
+        let bucket =
             Self.nanosecondBounds.firstIndex { nanoseconds <= $0 } ?? Self.nanosecondBounds.count
         let key = Key(
             template: record.template, method: Self.label(record.method), status: record.status)
@@ -84,7 +84,7 @@ final class HTTPMetrics: Sendable {
             let timing = state.series[position].timing
             state.series[position].count += 1
             state.series[position].nanoseconds += nanoseconds
-            state.timings[timing].counts[place] += 1
+            state.timings[timing].counts[bucket] += 1
             state.timings[timing].nanoseconds += nanoseconds
         }
     }

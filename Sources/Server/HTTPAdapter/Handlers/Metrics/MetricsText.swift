@@ -82,9 +82,9 @@ package struct MetricsText: Sendable {
         _ labels: Labels, bounds: [Double], counts: [UInt64], sum: Double
     ) {
         var total: UInt64 = 0
-        for (place, count) in counts.enumerated() {
+        for (bucket, count) in counts.enumerated() {
             total += count
-            let bound = place < bounds.count ? String(bounds[place]) : "+Inf"
+            let bound = bucket < bounds.count ? String(bounds[bucket]) : "+Inf"
             line("_bucket", labels, extra: ("le", bound), String(total))
         }
         line("_sum", labels, String(sum))

@@ -22,15 +22,15 @@ package struct HistoryFile {
 
     /// - Throws: ``HistoryFileError`` with the number of the first line that cannot be read.
     package init(_ text: String) throws(HistoryFileError) {
-        var places: [Int: Int] = [:]
+        var indices: [Int: Int] = [:]
         for (number, line) in text.split(separator: "\n").enumerated() {
             guard let (slot, record) = Self.parse(line) else {
                 throw HistoryFileError(line: number + 1)
             }
-            if let place = places[slot] {
-                slots[place].records.append(record)
+            if let index = indices[slot] {
+                slots[index].records.append(record)
             } else {
-                places[slot] = slots.count
+                indices[slot] = slots.count
                 slots.append((slot, [record]))
             }
         }

@@ -8,13 +8,13 @@ import Testing
 import WireCodec
 
 /// What comes to the bus from somebody who is no member.
-@Suite struct StrangersTests {
+@Suite struct HostilePeerTests {
     private let directory: TemporaryDirectory
     private static let seed: UInt64 = 0xBAD
 
     init() throws { directory = try TemporaryDirectory() }
 
-    /// A node with some slots, whose bus a stranger has found.
+    /// A node with some slots, whose bus an outsider has found.
     private func withNode(_ body: (TestNode) async throws -> Void) async throws {
         let node = try await TestNode.start(directory("a"))
         await node.isReady()
@@ -42,10 +42,10 @@ import WireCodec
         try await withNode { node in
             var random = SplitMix64(seed: Self.seed)
             for _ in 0..<20 {
-                let stranger = RawSocket(.stream, to: node.address.busPort)
+                let outsider = RawSocket(.stream, to: node.address.busPort)
                 let count = Int.random(in: BusFrame.headerByteCount...5_000, using: &random)
-                stranger.send((0..<count).map { _ in UInt8(truncatingIfNeeded: random.next()) })
-                #expect(stranger.isClosedByPeer, "seed \(Self.seed)")
+                outsider.send((0..<count).map { _ in UInt8(truncatingIfNeeded: random.next()) })
+                #expect(outsider.isClosedByPeer, "seed \(Self.seed)")
             }
             await expectRefused(20, by: node)
             #expect(node.runtime.busCounters.messagesReceived.value == 0)
@@ -55,17 +55,17 @@ import WireCodec
     @Test func `random datagrams are refused`() async throws {
         try await withNode { node in
             var random = SplitMix64(seed: Self.seed)
-            let stranger = RawSocket(.datagram, to: node.address.busPort)
+            let outsider = RawSocket(.datagram, to: node.address.busPort)
             for _ in 0..<50 {
                 let count = Int.random(in: 1...1_400, using: &random)
-                stranger.send((0..<count).map { _ in UInt8(truncatingIfNeeded: random.next()) })
+                outsider.send((0..<count).map { _ in UInt8(truncatingIfNeeded: random.next()) })
             }
             await expectRefused(50, by: node)
             #expect(node.runtime.busCounters.datagramsReceived.value == 0)
         }
     }
 
-    @Test func `well-formed frames of strangers are refused`() async throws {
+    @Test func `well-formed frames of outsiders are refused`() async throws {
         try await withNode { node in
             let cluster = node.service.view.state.id
             let foreign = ClusterID(high: 1, middle: 2, low: 3)
@@ -86,9 +86,9 @@ import WireCodec
                 damaged,
             ]
             for bytes in cases {
-                let stranger = RawSocket(.stream, to: node.address.busPort)
-                stranger.send(bytes)
-                #expect(stranger.isClosedByPeer)
+                let outsider = RawSocket(.stream, to: node.address.busPort)
+                outsider.send(bytes)
+                #expect(outsider.isClosedByPeer)
             }
             await expectRefused(UInt64(cases.count), by: node)
         }
@@ -120,7 +120,7 @@ import WireCodec
             let peer = PeerIdentity(
                 node: NodeID(high: 9, middle: 9, low: 9), cluster: foreign, boot: 1,
                 address: NodeAddress(host: "127.0.0.1", respPort: 1, httpPort: 2, busPort: 3))
-            let stranger = RawSocket(.stream, to: node.address.busPort)
+            let outsider = RawSocket(.stream, to: node.address.busPort)
             let standing = NodeStanding(
                 leader: RaftID(9), term: Term(1 << 40), applied: LogIndex(1 << 40), hint: .none)
             // A frame that may cross clusters, with messages in it that mean nothing between them.
@@ -129,7 +129,7 @@ import WireCodec
                 .request(id: 1, .propose(.unassignSlots(.all, from: nil))),
                 .reply(id: 1, .leased(standing)),
             ] as [BusMessage] {
-                stranger.send(BusFrame.bytes(kind: .join, cluster: foreign, message) ?? [])
+                outsider.send(BusFrame.bytes(kind: .join, cluster: foreign, message) ?? [])
             }
             let counters = node.runtime.busCounters
             await node.sees("all but the hello have arrived") { _ in

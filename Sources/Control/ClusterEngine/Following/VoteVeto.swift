@@ -4,7 +4,7 @@ import EmberCluster
 ///
 /// All nodes take over their leader's topology. So this member gets no vote from here, and the
 /// topology that a majority has will win an election.
-struct Dissent: Sendable {
+struct VoteVeto: Sendable {
     /// Gossip reports a difference once a second for as long as it lasts.
     private static let reportLifetime = Duration.seconds(2)
     /// No topology may have a majority. Any leader is better than none after this time.
