@@ -60,7 +60,7 @@ enum Layer: String {
         _ name: String, _ dependencies: [Target.Dependency], exclude: [String] = []
     ) -> Target {
         .testTarget(
-            name: name, dependencies: dependencies, path: "Tests/\(rawValue)/\(name)",
+            name: name, dependencies: dependencies + ["TestKit"], path: "Tests/\(rawValue)/\(name)",
             exclude: exclude, swiftSettings: strict)
     }
 
@@ -71,7 +71,7 @@ enum Layer: String {
 let core: [Target] = [
     .target(name: "EmberCluster", swiftSettings: strict),
     .testTarget(
-        name: "EmberClusterTests", dependencies: ["EmberCluster", "RedisTools"],
+        name: "EmberClusterTests", dependencies: ["EmberCluster", "TestKit"],
         swiftSettings: strict),
 ]
 
@@ -104,10 +104,10 @@ let platform: [Target] = [
 
     Layer.platform.tests("HostSystemTests", ["EmberCluster", "HostSystem", nioCore, nioPosix]),
     Layer.platform.tests("BusSecurityTests", ["BusSecurity"]),
-    Layer.platform.tests("TransportSecurityTests", ["TransportSecurity", "TestCertificates"]),
+    Layer.platform.tests("TransportSecurityTests", ["TransportSecurity"]),
     Layer.platform.tests(
         "HTTPServerTests",
-        ["HostSystem", "HTTPServer", "HTTPAdapter", "TransportSecurity", "TestCertificates"]),
+        ["HostSystem", "HTTPServer", "HTTPAdapter", "TransportSecurity"]),
     Layer.platform.tests(
         "JSONCodingTests", ["EmberCluster", "HostSystem", "APIDocuments", "JSONCoding"]),
 ]
@@ -160,11 +160,11 @@ let data: [Target] = [
 
     Layer.data.tests("RESPCodecTests", ["RESPCodec"]),
     Layer.data.tests(
-        "LuaSandboxTests", ["EmberCluster", "RESPCodec", "LuaSandbox", "RedisTools"],
+        "LuaSandboxTests", ["EmberCluster", "RESPCodec", "LuaSandbox"],
         exclude: ["scripts.txt"]),
     Layer.data.tests(
         "KeyspaceTests",
-        ["EmberCluster", "RESPCodec", "Keyspace", "RedisTools", "CommandGrammar", "RDBSpecimens"]),
+        ["EmberCluster", "RESPCodec", "Keyspace", "CommandGrammar", "RDBSpecimens"]),
     // A value in each encoding of RDB files.
     .target(name: "RDBSpecimens", path: "Tests/Data/RDBSpecimens", swiftSettings: strict),
     // Random requests of every command on keys, and the comparison of two servers' replies.
@@ -173,7 +173,7 @@ let data: [Target] = [
         swiftSettings: strict),
     Layer.data.tests(
         "AccessControlTests",
-        ["EmberCluster", "RESPCodec", "Keyspace", "AccessControl", "SecretHashing", "RedisTools"]),
+        ["EmberCluster", "RESPCodec", "Keyspace", "AccessControl", "SecretHashing"]),
     Layer.data.tests(
         "ShardReplicationTests",
         [
@@ -190,7 +190,7 @@ let data: [Target] = [
             "Simulator",
         ]),
     Layer.data.tests(
-        "KeyImportTests", ["EmberCluster", "RESPCodec", "Keyspace", "KeyImport", "RedisTools"]),
+        "KeyImportTests", ["EmberCluster", "RESPCodec", "Keyspace", "KeyImport"]),
     Layer.data.tests(
         "KeyBackupTests", ["EmberCluster", "RESPCodec", "Keyspace", "KeyImport", "KeyBackup"]),
 ]
@@ -264,8 +264,8 @@ let server: [Target] = [
         "RESPAdapterTests",
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
-            "ClusterService", "DataPath", "Keyspace", "RESPCodec", "RESPAdapter", "RedisTools",
-            nioCore, nioPosix, logging, "TransportSecurity", "TestCertificates",
+            "ClusterService", "DataPath", "Keyspace", "RESPCodec", "RESPAdapter",
+            nioCore, nioPosix, logging, "TransportSecurity",
             "NodeDriver", "AccessControl", "SecretHashing", "LuaSandbox",
         ]),
     Layer.server.tests(
@@ -288,7 +288,7 @@ let server: [Target] = [
         [
             "ember-node", "EmberCluster", "ClusterEngine", "GossipProtocol", "BusSecurity",
             "NodeRuntime", "HostSystem", "APIDocuments", "HTTPAdapter", "RESPAdapter", logging,
-            "ClusterService", "TransportSecurity", "TestCertificates",
+            "ClusterService", "TransportSecurity",
         ]),
 ]
 
@@ -328,23 +328,24 @@ let tools: [Target] = [
 
 /// These targets test or measure the whole, and belong to no layer.
 let checks: [Target] = [
-    // A real `redis-server` for the tests that compare with it.
-    .target(name: "RedisTools", path: "Tests/RedisTools", swiftSettings: strict),
-    // Authorities and certificates for one test.
+    // What the tests of several targets need: files, sockets, waiting, Redis, certificates.
     .target(
-        name: "TestCertificates", dependencies: ["TransportSecurity"],
-        path: "Tests/TestCertificates", swiftSettings: strict),
+        name: "TestKit",
+        dependencies: ["EmberCluster", "TransportSecurity"],
+        path: "Tests/TestKit", swiftSettings: strict),
     .testTarget(
         name: "IntegrationTests",
-        dependencies: ["ember-node", "emberctl", "RedisTools", "TestCertificates"],
+        dependencies: ["ember-node", "emberctl", "TestKit"],
         exclude: ["Fixtures"],
         swiftSettings: strict),
     // The examples on the landing pages of the library products.
     .testTarget(
         name: "LibraryTests",
-        dependencies: ["EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration"],
+        dependencies: [
+            "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "TestKit",
+        ],
         swiftSettings: strict),
-    .testTarget(name: "TidyTests", swiftSettings: strict),
+    .testTarget(name: "TidyTests", dependencies: ["TestKit"], swiftSettings: strict),
     // Gives bad bytes to everything that reads some; deploy/fuzz runs it.
     .executableTarget(
         name: "ember-fuzz",
@@ -360,7 +361,7 @@ let checks: [Target] = [
         swiftSettings: strict),
     // Compares a node with redis-server; Tests/Clients/differential runs it.
     .executableTarget(
-        name: "ember-differential", dependencies: ["CommandGrammar", "RedisTools"],
+        name: "ember-differential", dependencies: ["CommandGrammar", "TestKit"],
         path: "Tests/Data/Differential", swiftSettings: strict),
     // Prints the bars of the failure detector; see its head for the names.
     .executableTarget(

@@ -1,5 +1,5 @@
 import EmberCluster
-import RedisTools
+import TestKit
 import Testing
 
 /// The other side of the property is `redis-server` itself.

@@ -1,4 +1,5 @@
 import Foundation
+import TestKit
 import Testing
 
 /// One scan by `GET /v1/keys` and one by `CLUSTERSCAN`, side by side.

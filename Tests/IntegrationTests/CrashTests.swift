@@ -1,3 +1,4 @@
+import TestKit
 import Testing
 
 extension RealProcesses {
@@ -63,7 +64,7 @@ extension RealProcesses {
                 "\(key) is served through \(client.port)",
                 holds: {
                     let set = try await client.redisCluster("set", key, "\(client.port)")
-                    guard set == "OK" else { throw Loopback.Failure(description: set) }
+                    guard set == "OK" else { throw TestFailure(set) }
                     return try await client.redisCluster("get", key) == "\(client.port)"
                 })
         }

@@ -1,6 +1,6 @@
 import Foundation
 import Glibc
-import TestCertificates
+import TestKit
 import Testing
 
 extension RealProcesses {
@@ -39,7 +39,7 @@ extension RealProcesses {
         ) async throws -> JSON {
             try await eventually("\(method) \(target)") {
                 let reply = try await node.client.send(method, target, body, bearer(Self.bootstrap))
-                guard reply.status < 300 else { throw Loopback.Failure(description: reply.text) }
+                guard reply.status < 300 else { throw TestFailure(reply.text) }
                 return try reply.json
             }
         }
@@ -135,7 +135,7 @@ extension RealProcesses {
                 mkdir(node.data, 0o700)
                 write(Self.bootstrap, to: node.data + "/bootstrap-token")
                 try await start(node)
-                let fixtures = try Environment.repository + "/Tests/IntegrationTests/Fixtures"
+                let fixtures = Repository.root + "/Tests/IntegrationTests/Fixtures"
                 let script = fixtures + "/strangers.py"
                 let output = try await run(
                     [try Environment.python, script, "\(node.client.httpPort)", Self.bootstrap])

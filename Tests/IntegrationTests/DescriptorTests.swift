@@ -1,5 +1,6 @@
 import Foundation
 import Glibc
+import TestKit
 import Testing
 
 extension RealProcesses {
@@ -8,18 +9,11 @@ extension RealProcesses {
         /// Begins connections and says nothing on them; those that the node cannot take wait in its
         /// backlog.
         private final class Crowd {
-            private let sockets: [Int32]
+            private let sockets: [RawSocket]
 
             init(_ count: Int, on port: Int) {
-                sockets = (0..<count).map { _ in
-                    let kind = Int32(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue)
-                    let descriptor = socket(AF_INET, kind, 0)
-                    _ = Ports.withAddress(port) { connect(descriptor, $0, $1) }
-                    return descriptor
-                }
+                sockets = (0..<count).map { _ in RawSocket(connectingTo: port) }
             }
-
-            deinit { for socket in sockets { close(socket) } }
         }
 
         /// A node whose hard limit is `limit`.

@@ -1,4 +1,4 @@
-import RedisTools
+import TestKit
 import Testing
 
 /// Sources that fail over, refuse or are newer, and a node that stops.

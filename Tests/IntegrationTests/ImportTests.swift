@@ -1,4 +1,4 @@
-import RedisTools
+import TestKit
 import Testing
 
 extension RealProcesses {
@@ -145,7 +145,7 @@ extension RealProcesses {
                 holds: {
                     let progress = try await client.get("/v1/imports/\(id)")
                     guard try progress.json["state"].string == "running" else {
-                        throw Loopback.Failure(description: progress.text)
+                        throw TestFailure(progress.text)
                     }
                     return try progress.json["phase"].string == phase
                 })

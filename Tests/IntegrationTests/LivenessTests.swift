@@ -1,4 +1,5 @@
 import Foundation
+import TestKit
 import Testing
 
 extension RealProcesses {
@@ -8,7 +9,7 @@ extension RealProcesses {
             async throws
         {
             try await withNodes(1, options: ["--max-memory", "16000000"]) { nodes in
-                let script = try Environment.repository + "/Tests/Clients/fuzz_commands.py"
+                let script = Repository.root + "/Tests/Clients/fuzz_commands.py"
                 let result = try await run(
                     [Environment.python, script, "--port", "\(nodes[0].client.port)"],
                     within: .seconds(300))

@@ -1,4 +1,5 @@
 import Foundation
+import TestKit
 import Testing
 
 extension RealProcesses {
@@ -16,12 +17,12 @@ extension RealProcesses {
             #expect(page.faults == [])
             try #require(!page.steps.isEmpty)
             if let runner = page.runner {
-                let namesPage = try Self.text(of: runner).contains(path)
+                let namesPage = try Repository.text(of: runner).contains(path)
                 #expect(namesPage, "\(runner) does not read this page")
                 return
             }
-            let repository = try Environment.repository
-            let head = try Self.text(of: "Tests/IntegrationTests/Fixtures/manual.sh")
+            let repository = Repository.root
+            let head = try Repository.text(of: "Tests/IntegrationTests/Fixtures/manual.sh")
             try await withLocalCluster(ports: ManualPage.portCount) { cluster in
                 let script = head + page.script(base: cluster.base)
                 let arguments = try [repository, Environment.node, Environment.python]
@@ -37,11 +38,11 @@ extension RealProcesses {
         @Test func `few blocks are exempt, and the README stays short`() throws {
             let skipped = try Self.pages().flatMap { try Self.read($0).skipped }
             #expect(skipped.count <= 3, "\(skipped)")
-            #expect(try Self.text(of: "README.md").count { $0 == "\n" } <= 130)
+            #expect(try Repository.text(of: "README.md").count { $0 == "\n" } <= 130)
         }
 
         @Test func `every link leads to a file, and to its heading`() throws {
-            let root = try URL(fileURLWithPath: Environment.repository)
+            let root = URL(fileURLWithPath: Repository.root)
             for path in try Self.pages() + Self.markdown(in: ".github") {
                 let source = root.appendingPathComponent(path)
                 for link in try Self.read(path).links {
@@ -115,16 +116,12 @@ extension RealProcesses {
 
         private static func markdown(in folder: String) throws -> [String] {
             try FileManager.default.contentsOfDirectory(
-                atPath: Environment.repository + "/" + folder
+                atPath: Repository.root + "/" + folder
             ).filter { $0.hasSuffix(".md") }.sorted().map { folder + "/" + $0 }
         }
 
-        private static func text(of path: String) throws -> String {
-            try String(contentsOfFile: Environment.repository + "/" + path, encoding: .utf8)
-        }
-
         private static func read(_ path: String) throws -> ManualPage {
-            try ManualPage(text(of: path))
+            try ManualPage(Repository.text(of: path))
         }
     }
 }

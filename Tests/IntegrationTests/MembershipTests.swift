@@ -1,3 +1,4 @@
+import TestKit
 import Testing
 
 extension RealProcesses {
@@ -111,7 +112,7 @@ extension RealProcesses {
                     if reply.status == 200 { return true }
                     let isRetryable = try reply.json["retryable"].bool == true
                     #expect(isRetryable, "\(reply.text)")
-                    throw Loopback.Failure(description: reply.text)
+                    throw TestFailure(reply.text)
                 })
         }
 

@@ -1,4 +1,5 @@
 import Foundation
+import TestKit
 import Testing
 
 extension RealProcesses {
@@ -34,7 +35,7 @@ extension RealProcesses {
                     try await eventually("\(text) arrives") { () -> Bool? in
                         // A node that has just started refuses clients until it knows its users.
                         let reply = try await publisher.redis("publish", "news", text)
-                        guard reply == "0" else { throw Loopback.Failure(description: reply) }
+                        guard reply == "0" else { throw TestFailure(reply) }
                         return try lines().contains(text) ? true : nil
                     }
                 }

@@ -1,11 +1,12 @@
 import Foundation
+import TestKit
 import Testing
 
 extension RealProcesses {
     @Suite struct Metrics {
         @Test(
             .enabled(
-                if: Environment.tool("promtool") != nil,
+                if: Tool.installed("promtool") != nil,
                 "promtool is not installed; deploy/test installs it"))
         func `promtool has nothing to say about the metrics`() async throws {
             try await withBusyNode { client in
@@ -18,10 +19,10 @@ extension RealProcesses {
 
         @Test(
             .enabled(
-                if: Environment.tool("promtool") != nil,
+                if: Tool.installed("promtool") != nil,
                 "promtool is not installed; deploy/test installs it"))
         func `each alert rule fires when its trouble is there`() async throws {
-            let folder = try Environment.repository
+            let folder = Repository.root
             let tests = "Tests/IntegrationTests/Fixtures/alerts-test.yml"
             let check = try await run(["promtool", "test", "rules", tests], in: folder)
             #expect(check.succeeded, "\(check)")
@@ -31,7 +32,7 @@ extension RealProcesses {
             func names(_ pattern: Regex<(Substring, Substring)>, in path: String) throws -> [String]
             {
                 let text = try String(
-                    contentsOfFile: Environment.repository + path, encoding: .utf8)
+                    contentsOfFile: Repository.root + path, encoding: .utf8)
                 return Set(text.matches(of: pattern).map { String($0.1) }).sorted()
             }
             let rules = try names(/- alert: (\w+)/, in: "/deploy/prometheus/alerts.yml")
@@ -43,7 +44,7 @@ extension RealProcesses {
 
         @Test func `alert rules ask for metrics that exist`() async throws {
             let rules = try String(
-                contentsOfFile: Environment.repository + "/deploy/prometheus/alerts.yml",
+                contentsOfFile: Repository.root + "/deploy/prometheus/alerts.yml",
                 encoding: .utf8)
             let asked = Set(
                 rules.matches(of: /ember_[a-z_]+/).map {

@@ -1,5 +1,5 @@
 import Foundation
-import RedisTools
+import TestKit
 import Synchronization
 import Testing
 

@@ -1,3 +1,4 @@
+import TestKit
 import Testing
 
 extension RealProcesses {
@@ -86,7 +87,7 @@ extension RealProcesses {
             for number in 0..<100 where try await node.redis("set", "k\(number)", "x") == "OK" {
                 return "k\(number)"
             }
-            throw Loopback.Failure(description: "node \(node.number) serves none of 100 keys")
+            throw TestFailure("node \(node.number) serves none of 100 keys")
         }
 
         private func seesAllAlive(_ node: HostedNode) async throws {

@@ -1,4 +1,5 @@
 import Foundation
+import TestKit
 import Testing
 
 extension RealProcesses {
@@ -55,7 +56,7 @@ extension RealProcesses {
         ) async throws {
             try await withFolder { folder in
                 let archive =
-                    try Environment.repository
+                    Repository.root
                     + "/Tests/IntegrationTests/Fixtures/\(version).tar.xz"
                 let python = try Environment.python
                 let unpacked = try await run([python, "-m", "tarfile", "-e", archive, folder])

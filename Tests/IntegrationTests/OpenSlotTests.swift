@@ -1,6 +1,6 @@
 import Foundation
 import Glibc
-import RedisTools
+import TestKit
 import Testing
 
 /// Slot 5061 between two nodes. It has the keys `{bar}0` to `{bar}9`, each with its number.
@@ -105,7 +105,7 @@ extension RealProcesses {
             let servers = try (0..<3).map { _ in try RedisServer() }
             try await withThree { nodes in
                 let file =
-                    try Environment.repository + "/Tests/IntegrationTests/Fixtures/open_slots.py"
+                    Repository.root + "/Tests/IntegrationTests/Fixtures/open_slots.py"
                 let ports = nodes.map { "\($0.client.port)" } + servers.map { "\($0.port)" }
                 let script = try await run(
                     [Environment.python, file, "1", "500"] + ports, within: .seconds(300))

@@ -1,4 +1,5 @@
 import Foundation
+import TestKit
 import Testing
 
 extension RealProcesses {
@@ -55,7 +56,7 @@ extension RealProcesses {
                     let generated = try await run(
                         [
                             tools + "/openapi-python-client", "generate", "--meta", "none",
-                            "--path", Environment.repository + "/openapi/openapi.json",
+                            "--path", Repository.root + "/openapi/openapi.json",
                             "--output-path", folder + "/ember_client", "--fail-on-warning",
                         ],
                         environment: ["PATH": tools + ":" + path], within: .seconds(120))

@@ -1,5 +1,5 @@
 import Foundation
-import RedisTools
+import TestKit
 import Testing
 
 extension RealProcesses {
@@ -92,7 +92,7 @@ extension RealProcesses {
         /// The first column of the table in the manual.
         private func documented() throws -> Set<String> {
             let page = try String(
-                contentsOfFile: Environment.repository + "/deploy/docs/monitoring.md",
+                contentsOfFile: Repository.root + "/deploy/docs/monitoring.md",
                 encoding: .utf8)
             let cells = page.split(separator: "\n").filter { $0.hasPrefix("| `redis_") }
                 .map { $0.split(separator: "|")[0] }

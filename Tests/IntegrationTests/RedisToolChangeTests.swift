@@ -1,5 +1,5 @@
 import Foundation
-import RedisTools
+import TestKit
 import Testing
 
 extension RealProcesses {
@@ -145,7 +145,7 @@ extension RealProcesses {
         private func tool(_ arguments: [String]) async throws -> String {
             let output = try await run(
                 ["redis-cli", "--cluster"] + arguments, input: "yes\nyes\n", within: .seconds(120))
-            guard output.succeeded else { throw Loopback.Failure(description: "\(output)") }
+            guard output.succeeded else { throw TestFailure("\(output)") }
             return output.text
         }
     }

@@ -1,3 +1,4 @@
+import TestKit
 import Testing
 
 extension RealProcesses {
@@ -20,7 +21,7 @@ extension RealProcesses {
                 holds: {
                     let reply = try await client.send("POST", "/v1/shards/\(shard)/verify")
                     guard try reply.json["is_equal"].bool == true else {
-                        throw Loopback.Failure(description: reply.text)
+                        throw TestFailure(reply.text)
                     }
                     return try reply.json["replicas"].list.count == 1
                 })

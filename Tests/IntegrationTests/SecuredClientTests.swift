@@ -1,5 +1,5 @@
 import Foundation
-import RedisTools
+import TestKit
 import Testing
 
 extension RealProcesses {
@@ -59,7 +59,7 @@ extension RealProcesses {
         @Test func `a thousand hostile clients take little memory`() async throws {
             try await withClosedNodes(1) { nodes in
                 let path =
-                    try Environment.repository
+                    Repository.root
                     + "/Tests/IntegrationTests/Fixtures/resp_strangers.py"
                 let script = try await run(
                     [Environment.python, path, "\(nodes[0].client.port)", "bootstrap", Self.token],
@@ -169,14 +169,14 @@ extension RealProcesses {
                 ["redis-cli", "--user", user, "--pass", password, "--cluster"] + arguments,
                 within: .seconds(120))
             guard output.succeeded, !output.text.contains("NOPERM") else {
-                throw Loopback.Failure(description: "\(output)")
+                throw TestFailure("\(output)")
             }
             return output.text
         }
 
         /// The rules that the manual gives the user, without its password.
         private static func rules(of name: String) throws -> [String] {
-            let path = try Environment.repository + "/deploy/docs/acl.md"
+            let path = Repository.root + "/deploy/docs/acl.md"
             let page = try String(contentsOfFile: path, encoding: .utf8).replacing("\\\n", with: "")
             let line = try #require(
                 page.split(separator: "\n").first { $0.contains("setuser \(name) on") })

@@ -1,5 +1,6 @@
 import Foundation
 import Glibc
+import TestKit
 import Testing
 
 extension RealProcesses {
@@ -26,7 +27,7 @@ extension RealProcesses {
                             return lines.contains { $0.hasPrefix(line) }
                         })
                 }
-                #expect(try await node.waitForEnd(within: timeout) == .exited(0))
+                #expect(try await node.waitForEnd(within: testTimeout) == .exited(0))
                 #expect(lines.count { $0 == "READY=1" } == 1)
             }
         }

@@ -1,6 +1,5 @@
 import Foundation
-import RedisTools
-import TestCertificates
+import TestKit
 import Testing
 
 extension RealProcesses {

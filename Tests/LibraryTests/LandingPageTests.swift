@@ -2,6 +2,7 @@
 // of `Examples`, so it is compiled and run. It uses only public API, as a user of the library must.
 
 import Foundation
+import TestKit
 import Testing
 
 /// Runs examples, and keeps what they print.
@@ -30,8 +31,8 @@ final class Example {
 
     private func expectPage(in directory: String, run: (Example) throws -> Void) throws {
         let module = URL(filePath: directory).lastPathComponent
-        let page = try read("\(directory)/\(module).docc/\(module).md")
-        let source = try read("Tests/LibraryTests/Examples/\(module)Example.swift")
+        let page = try Repository.text(of: "\(directory)/\(module).docc/\(module).md")
+        let source = try Repository.text(of: "Tests/LibraryTests/Examples/\(module)Example.swift")
         #expect(!source.contains("@testable") && !source.contains("@_spi"))
         #expect(block("swift", of: page) == script(of: source))
 
@@ -52,10 +53,5 @@ final class Example {
     private func block(_ language: String, of page: String) -> String? {
         page.components(separatedBy: "```\(language)\n").dropFirst().first?
             .components(separatedBy: "```").first
-    }
-
-    private func read(_ path: String) throws -> String {
-        let root = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../..")
-        return try String(contentsOf: root.appending(path: path), encoding: .utf8)
     }
 }

@@ -1,12 +1,13 @@
 import Foundation
+import TestKit
 import Testing
 
 /// The rules over the repository itself.
 @Suite struct RepositoryTests {
-    private let repository: Repository
+    private let repository: WorkingTree
 
     init() throws {
-        repository = try Repository.current.get()
+        repository = try WorkingTree.current.get()
     }
 
     /// One issue per finding, so that each stands on a line of its own.
@@ -113,19 +114,21 @@ import Testing
 
     @Test func `Package.swift keeps the direction of imports`() throws {
         // A scratch folder of its own: the usual one is locked by whoever runs the tests.
-        let scratch =
-            NSTemporaryDirectory() + "ember-tidy-\(ProcessInfo.processInfo.processIdentifier)"
-        defer { try? FileManager.default.removeItem(atPath: scratch) }
-        let output = try Repository.run(
-            ["swift", "package", "--scratch-path", scratch, "dump-package"], in: repository.root)
+        let scratch = try TemporaryDirectory()
+        defer { withExtendedLifetime(scratch) {} }
+        let output = try Tool(
+            ["swift", "package", "--scratch-path", scratch.path, "dump-package"],
+            in: Repository.root
+        ).finish()
         try #require(output.status == 0, "swift package dump-package: \(output.text)")
         expectNone(ImportRules.manifest(try Manifest(dump: output.text).dependencies))
     }
 
     @Test func `swift format has nothing to say`() throws {
         let paths = repository.files.filter(\.isSwift).map(\.path)
-        let output = try Repository.run(
-            ["swift", "format", "lint", "--strict", "--parallel"] + paths, in: repository.root)
+        let output = try Tool(
+            ["swift", "format", "lint", "--strict", "--parallel"] + paths, in: Repository.root
+        ).finish()
         #expect(
             output.status == 0,
             """

@@ -1,14 +1,15 @@
 import Foundation
+import TestKit
 import Testing
 
 /// Every transcript is played and compared with itself. `EMBER_REWRITE=1` writes down what happens
 /// instead: commit only a difference that you can explain.
 @Suite struct ScenarioTests {
-    private static let directory = URL(fileURLWithPath: #filePath)
-        .deletingLastPathComponent().appendingPathComponent("Transcripts")
+    private static let directory = "Tests/Control/ScenarioTests/Transcripts"
 
     static let names: [String] = {
-        let names = try? FileManager.default.contentsOfDirectory(atPath: directory.path)
+        let names = try? FileManager.default.contentsOfDirectory(
+            atPath: Repository.url(directory).path)
         return (names ?? []).filter { $0.hasSuffix(".txt") }.sorted()
     }()
 
@@ -18,25 +19,11 @@ import Testing
 
     @Test(arguments: names)
     func `a transcript matches what happens`(name: String) throws {
-        let file = Self.directory.appendingPathComponent(name)
-        let text = try String(contentsOf: file, encoding: .utf8)
-        let transcript = Transcript(text)
+        let path = "\(Self.directory)/\(name)"
+        let transcript = Transcript(try Repository.text(of: path))
         #expect(transcript.hasTitle, "\(name) does not begin with the fact that it states")
         let played = transcript.played(on: Stage())
         #expect(!played.contains("\nerror: "), "\(name) asks for what cannot be done")
-        if ProcessInfo.processInfo.environment["EMBER_REWRITE"] == "1" {
-            try played.write(to: file, atomically: true, encoding: .utf8)
-        } else {
-            expect(played, is: text, in: name)
-        }
-    }
-
-    private func expect(_ played: String, is text: String, in name: String) {
-        let (happened, expected) = (played.split(separator: "\n"), text.split(separator: "\n"))
-        for (number, pair) in zip(happened, expected).enumerated() where pair.0 != pair.1 {
-            Issue.record("\(name), line \(number + 1) without empty ones: \(pair.0), not \(pair.1)")
-            return
-        }
-        #expect(happened.count == expected.count, "\(name) ends earlier or later")
+        try Repository.requireCurrent(path, is: played)
     }
 }

@@ -4,7 +4,7 @@
 
 import CommandGrammar
 import Foundation
-import RedisTools
+import TestKit
 
 @main struct DifferentialRun {
     static func main() {

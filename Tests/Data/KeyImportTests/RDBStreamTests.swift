@@ -1,7 +1,7 @@
 import EmberCluster
 import KeyImport
 import Keyspace
-import RedisTools
+import TestKit
 import Testing
 
 @Suite struct RDBStreamTests {

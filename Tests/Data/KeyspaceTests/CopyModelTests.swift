@@ -2,6 +2,7 @@ import CommandGrammar
 import EmberCluster
 import Keyspace
 import RESPCodec
+import TestKit
 import Testing
 
 /// The model test of DESIGN D19: whatever clients do meanwhile, a copy ends equal to its source.

@@ -3,7 +3,7 @@ import EmberCluster
 import Foundation
 import Keyspace
 import RESPCodec
-import RedisTools
+import TestKit
 import Testing
 
 /// Random requests get the replies of `redis-server`, and leave the same data.

@@ -1,4 +1,6 @@
 @testable import Keyspace
+import EmberCluster
+import TestKit
 import Testing
 
 @Suite struct ElementTableTests {
@@ -15,7 +17,7 @@ import Testing
     }
 
     @Test func `a table and its copies behave as dictionaries do`() {
-        var generator = TestGenerator(seed: 1)
+        var generator = SplitMix64(seed: 1)
         var (table, model) = (filled(0), Model())
         var copies: [(ElementTable, Model)] = []
         // The table grows beyond one page, shrinks to almost nothing, and grows again.
@@ -62,7 +64,7 @@ import Testing
 
     @Test func `removing in the order of a scan leaves no huge bucket`() {
         var table = filled(6_000)
-        var generator = TestGenerator(seed: 1)
+        var generator = SplitMix64(seed: 1)
         let names = scanned(table)
         for name in names.dropLast(150) { table[name] = nil }
         var cursor: UInt64 = 0
@@ -80,7 +82,7 @@ import Testing
     @Test func `random elements are nearly uniform`() {
         // Half of the buckets are split, so the others hold twice as many elements.
         let table = filled(96)
-        var generator = TestGenerator(seed: 1)
+        var generator = SplitMix64(seed: 1)
         var counts: [UnsafeRawPointer?: Int] = [:]
         for _ in 0..<96 * 200 {
             counts[table.random(using: &generator).name.baseAddress, default: 0] += 1

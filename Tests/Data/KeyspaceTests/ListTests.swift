@@ -1,4 +1,5 @@
 import EmberCluster
+import TestKit
 @testable import Keyspace
 import Testing
 
@@ -23,7 +24,7 @@ import Testing
 
     /// Makes one random change to both.
     private func change(
-        _ list: inout ChunkedList, _ model: inout [[UInt8]], _ random: inout TestGenerator
+        _ list: inout ChunkedList, _ model: inout [[UInt8]], _ random: inout SplitMix64
     ) {
         let length = [0, 1, 16, 127, 128, 700, 700, 2_100, 5_000][random.below(9)]
         let item = [UInt8](repeating: UInt8(random.below(3)), count: length)
@@ -52,7 +53,7 @@ import Testing
 
     @Test(arguments: [1, 4, -1, -2])
     func `a list equals an array, and its copies stay as they were`(size: Int) {
-        var random = TestGenerator(seed: 29)
+        var random = SplitMix64(seed: 29)
         var (list, model) = (makeList(size: size), [[UInt8]]())
         var copy = (list, model)
         for step in 0..<1_200 {

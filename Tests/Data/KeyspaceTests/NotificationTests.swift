@@ -2,7 +2,7 @@ import CommandGrammar
 import EmberCluster
 import Keyspace
 import RESPCodec
-import RedisTools
+import TestKit
 import Testing
 
 /// The notifications of a store as `event key`. One thread uses it (hence unchecked).

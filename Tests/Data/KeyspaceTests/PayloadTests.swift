@@ -1,5 +1,6 @@
+import EmberCluster
 import Keyspace
-import RedisTools
+import TestKit
 import Testing
 
 @Suite struct PayloadTests {
@@ -175,7 +176,7 @@ import Testing
     @Test func `random strings go to redis-server and come back`() throws {
         let redis = try RedisServer(isCluster: false)
         let store = StoreHarness()
-        var generator = TestGenerator(seed: 0xD09)
+        var generator = SplitMix64(seed: 0xD09)
         for _ in 0..<300 {
             let value = randomValue(&generator)
             let key = Array("k".utf8)
@@ -193,7 +194,7 @@ import Testing
     }
 
     /// Digits, bytes of all kinds, and repetitions, which Redis compresses.
-    private func randomValue(_ generator: inout TestGenerator) -> [UInt8] {
+    private func randomValue(_ generator: inout SplitMix64) -> [UInt8] {
         switch generator.below(3) {
         case 0:
             return Array(

@@ -1,7 +1,7 @@
 import EmberCluster
 import RDBSpecimens
 import RESPCodec
-import RedisTools
+import TestKit
 import Testing
 
 @testable import Keyspace

@@ -1,6 +1,6 @@
 import EmberCluster
 import Keyspace
-import RedisTools
+import TestKit
 import Testing
 
 @Suite struct RDBFileTests {

@@ -2,6 +2,7 @@ import CommandGrammar
 import EmberCluster
 import Keyspace
 import RESPCodec
+import TestKit
 
 /// Sends random commands of the grammar, some of them in units, and lets time pass.
 struct RandomWriter {

@@ -1,4 +1,5 @@
 import EmberCluster
+import TestKit
 import Testing
 
 @testable import Keyspace
@@ -26,7 +27,7 @@ import Testing
     @Test func `a slot of many keys grows and shrinks in steps and loses none`() {
         let store = StoreHarness()
         var present: Set<Int> = []
-        var generator = TestGenerator(seed: 5)
+        var generator = SplitMix64(seed: 5)
         var sawRehash = false
         for step in 0..<30_000 {
             let index = generator.below(6_000)
@@ -201,7 +202,7 @@ import Testing
 
     @Test func `expiries stay in order through changes and removals`() {
         var queue = ExpiryQueue()
-        var generator = TestGenerator(seed: 9)
+        var generator = SplitMix64(seed: 9)
         var model: [Int: Int64] = [:]
         let entries = (0..<300).map { _ in
             Entry.make(

@@ -1,4 +1,6 @@
+import EmberCluster
 import Keyspace
+import TestKit
 import Testing
 
 /// What a store should do, said as simply as it can be: a dictionary and a clock.
@@ -33,12 +35,12 @@ private func bulk(_ value: String?) -> String {
 
 /// Draws commands and foretells their replies.
 private struct Script {
-    var generator: TestGenerator
+    var generator: SplitMix64
     var model: Model
     private(set) var command: [String] = []
 
     init(seed: UInt64, now: Int64) {
-        generator = TestGenerator(seed: seed)
+        generator = SplitMix64(seed: seed)
         model = Model(now: now)
     }
 

@@ -1,6 +1,6 @@
 import Foundation
 import RESPCodec
-import RedisTools
+import TestKit
 import Testing
 
 /// The same scripts run here and in redis-server.
@@ -22,9 +22,8 @@ import Testing
 
     @Test(arguments: [RESPVersion.two, .three])
     func `the listed scripts get the replies of redis-server`(version: RESPVersion) throws {
-        let file = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-            .appendingPathComponent("scripts.txt")
-        let scripts = try String(contentsOf: file, encoding: .utf8).split(separator: "\n")
+        let scripts = try Repository.text(of: "Tests/Data/LuaSandboxTests/scripts.txt")
+            .split(separator: "\n")
             .filter { !$0.hasPrefix("--") }.map(String.init)
         #expect(scripts.count > 100)
         try expectEqualReplies(to: scripts, version: version)

@@ -1,3 +1,5 @@
+import EmberCluster
+import TestKit
 import Testing
 
 @testable import ShardReplication
@@ -13,7 +15,7 @@ import Testing
 
     @Test func `it keeps at least its limit, and not much more`() {
         var backlog = Backlog(byteLimit: 1_000_000)
-        var generator = TestGenerator(state: 1)
+        var generator = SplitMix64(seed: 1)
         for _ in 0..<300 {
             append(generator.below(50_000), to: &backlog)
             #expect(backlog.end < 1_000_000 || backlog.end - backlog.start >= 1_000_000)

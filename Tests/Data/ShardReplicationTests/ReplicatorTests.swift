@@ -1,5 +1,6 @@
 import EmberCluster
 import Keyspace
+import TestKit
 import Testing
 
 @testable import ShardReplication
@@ -330,7 +331,7 @@ import Testing
 
     @Test func `damaged messages end the link and nothing else`() {
         let world = shard()
-        var generator = TestGenerator(state: 3)
+        var generator = SplitMix64(seed: 3)
         for _ in 0..<100 {
             world.nodes[0].send("SET", "key1", "value")
             let replicator = world.nodes[generator.below(2)].replicator

@@ -6,21 +6,6 @@ import RESPCodec
 
 typealias TestReplicator = Replicator<UnguardedPartitions, UnguardedBacklog>
 
-/// SplitMix64, so that a seed means the same for ever.
-struct TestGenerator: RandomNumberGenerator {
-    var state: UInt64
-
-    mutating func next() -> UInt64 {
-        state &+= 0x9E37_79B9_7F4A_7C15
-        var word = state
-        word = (word ^ (word >> 30)) &* 0xBF58_476D_1CE4_E5B9
-        word = (word ^ (word >> 27)) &* 0x94D0_49BB_1331_11EB
-        return word ^ (word >> 31)
-    }
-
-    mutating func below(_ bound: Int) -> Int { Int(next() % UInt64(bound)) }
-}
-
 /// One process with its store.
 struct TestNode {
     let replicator: TestReplicator
@@ -83,7 +68,7 @@ final class ShardWorld {
     private(set) var nodes: [TestNode]
     private(set) var wires: [Wire] = []
     private(set) var now = Instant(nanoseconds: 1_000_000_000)
-    var generator: TestGenerator
+    var generator: SplitMix64
     let backlog: Int
     private var boots: UInt64 = 1
     private var nextHeartbeat = Instant.zero
@@ -99,7 +84,7 @@ final class ShardWorld {
     init(nodes count: Int, backlog: Int = 1 << 20, seed: UInt64 = 1) {
         self.backlog = backlog
         nodes = (0..<count).map { TestNode($0, boot: 1, backlog: backlog) }
-        generator = TestGenerator(state: seed)
+        generator = SplitMix64(seed: seed)
     }
 
     /// Announces the primary to the nodes.

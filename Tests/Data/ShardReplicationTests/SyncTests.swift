@@ -1,6 +1,7 @@
 import EmberCluster
 import Keyspace
 import NodeDriver
+import TestKit
 import Testing
 import WireCodec
 

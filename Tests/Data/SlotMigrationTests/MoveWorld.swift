@@ -2,25 +2,11 @@ import EmberCluster
 @testable import Keyspace
 import RESPCodec
 import ShardReplication
+import TestKit
 
 @testable import SlotMigration
 
 typealias TestMover = SlotMover<UnguardedPartitions, UnguardedBacklog>
-
-/// SplitMix64, so that a seed means the same for ever.
-struct TestGenerator: RandomNumberGenerator {
-    var state: UInt64
-
-    mutating func next() -> UInt64 {
-        state &+= 0x9E37_79B9_7F4A_7C15
-        var word = state
-        word = (word ^ (word >> 30)) &* 0xBF58_476D_1CE4_E5B9
-        word = (word ^ (word >> 27)) &* 0x94D0_49BB_1331_11EB
-        return word ^ (word >> 31)
-    }
-
-    mutating func below(_ bound: Int) -> Int { Int(next() % UInt64(bound)) }
-}
 
 /// Two shards of one node each, the log, and clients that know what every key should be.
 final class MoveWorld {
@@ -38,7 +24,7 @@ final class MoveWorld {
     private var wires: [Wire] = []
     private var topologies: UInt64 = 0
     private var jobs: UInt64 = 0
-    var generator: TestGenerator
+    var generator: SplitMix64
     /// The answer to one of so many proposals does not come.
     var lostAnswers = 0
     /// Whether replicas and disks take what comes.
@@ -52,7 +38,7 @@ final class MoveWorld {
     init(seed: UInt64, lightSlotLimit: Int = MigrationSettings().lightSlotLimit) {
         var settings = MigrationSettings()
         settings.lightSlotLimit = lightSlotLimit
-        generator = TestGenerator(state: seed)
+        generator = SplitMix64(seed: seed)
         movers = (0..<2).map { number in
             let partitions = UnguardedPartitions(
                 partitionCount: 2, seed: HashSeed(low: UInt64(number), high: seed))

@@ -1,6 +1,7 @@
 import EmberCluster
 import Keyspace
 import ShardReplication
+import TestKit
 import Testing
 
 @testable import SlotMigration

@@ -1,4 +1,5 @@
 import Foundation
+import TestKit
 
 /// A file of `Tests/Tools/Transcripts`: shell commands, each with the output that it must have.
 ///

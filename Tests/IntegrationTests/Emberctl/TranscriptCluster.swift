@@ -1,5 +1,5 @@
 import Foundation
-import TestCertificates
+import TestKit
 
 /// The nodes that transcripts run against.
 final class TranscriptCluster {
@@ -62,7 +62,7 @@ final class TranscriptCluster {
         let manifest = Cluster.manifest(clients).dropLast() + #","replicas_per_shard":1}"#
         let reply = try await clients[0].send(
             "POST", "/v1/cluster/bootstrap?wait=60s", String(manifest))
-        guard reply.status == 200 else { throw Loopback.Failure(description: reply.text) }
+        guard reply.status == 200 else { throw TestFailure(reply.text) }
         try await Cluster.waitUntilHealthy(clients)
     }
 
@@ -74,12 +74,12 @@ final class TranscriptCluster {
     func outputs(of transcript: Transcript) async throws -> [[String]] {
         try await withFolder { folder in
             let programs = URL(fileURLWithPath: try Environment.node).deletingLastPathComponent()
-            let tools = try Environment.repository + "/Tests/Tools/bin"
+            let tools = Repository.root + "/Tests/Tools/bin"
             var environment = variables
             environment["PATH"] =
                 "\(programs.path):\(tools):\(Environment.forChildren["PATH"] ?? "/bin")"
             environment["HOME"] = folder
-            environment["REPOSITORY"] = try Environment.repository
+            environment["REPOSITORY"] = Repository.root
             for name in ["XDG_CONFIG_HOME", "XDG_STATE_HOME", "NO_COLOR"] { environment[name] = "" }
             let output = try await run(
                 ["bash", "-c", transcript.script], in: folder, environment: environment,

@@ -1,4 +1,5 @@
 import Foundation
+import TestKit
 import Testing
 
 /// Runs the files of `Tests/Tools/Transcripts` against real nodes; ``Transcript`` has their format.
@@ -6,7 +7,7 @@ import Testing
 /// `EMBER_TRANSCRIPTS=a,b` runs only these. `EMBER_REWRITE=1` writes the outputs into the files.
 @Suite struct TranscriptTests {
     private static let variables = ProcessInfo.processInfo.environment
-    private static let folder = ((try? Environment.repository) ?? "") + "/Tests/Tools/Transcripts"
+    private static let folder = Repository.root + "/Tests/Tools/Transcripts"
 
     private static func transcript(_ name: String) throws -> Transcript {
         Transcript(try String(contentsOfFile: "\(folder)/\(name).txt", encoding: .utf8))
@@ -64,7 +65,7 @@ import Testing
         let transcript = try Self.transcript(name)
         let outputs = try await cluster.outputs(of: transcript)
         try #require(outputs.count == transcript.steps.count, "\(name) ended early: \(outputs)")
-        guard Self.variables["EMBER_REWRITE"] != "1" else {
+        guard !Repository.isRewriting else {
             return try transcript.rewritten(with: outputs)
                 .write(toFile: "\(Self.folder)/\(name).txt", atomically: true, encoding: .utf8)
         }

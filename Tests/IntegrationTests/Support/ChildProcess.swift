@@ -1,5 +1,6 @@
 import Foundation
 import Glibc
+import TestKit
 
 /// How a process ended.
 enum Ending: Equatable, CustomStringConvertible {
@@ -29,8 +30,8 @@ final class ChildProcess {
         input: FileHandle? = nil, output: FileHandle, errors: FileHandle
     ) throws {
         let name = command[0]
-        guard let program = name.contains("/") ? name : Environment.tool(name) else {
-            throw Environment.Missing(description: "no \(name) in PATH; run deploy/test")
+        guard let program = name.contains("/") ? name : Tool.installed(name) else {
+            throw TestFailure("no \(name) in PATH; run deploy/test")
         }
         var actions = posix_spawn_file_actions_t()
         posix_spawn_file_actions_init(&actions)
@@ -64,8 +65,7 @@ final class ChildProcess {
         var pid: pid_t = 0
         let status = posix_spawn(&pid, program, &actions, &attributes, arguments, settings)
         guard status == 0 else {
-            throw Environment.Missing(
-                description: "\(program) does not start: \(String(cString: strerror(status)))")
+            throw TestFailure("\(program) does not start: \(String(cString: strerror(status)))")
         }
         self.pid = pid
     }
@@ -125,7 +125,7 @@ private enum GNU {
     private static func symbol<Function>(_ name: String, as type: Function.Type) throws -> Function
     {
         guard let address = dlsym(nil, name) else {
-            throw Environment.Missing(description: "no \(name); glibc 2.34 or later is needed")
+            throw TestFailure("no \(name); glibc 2.34 or later is needed")
         }
         return unsafeBitCast(address, to: type)
     }
@@ -157,8 +157,8 @@ func run(
     do {
         ending = try await child.waitForEnd(within: limit)
     } catch {
-        throw Environment.Missing(
-            description: "`\(command.joined(separator: " "))` did not end within \(limit); "
+        throw TestFailure(
+            "`\(command.joined(separator: " "))` did not end within \(limit); "
                 + "it wrote: \(files[1].text)\(files[2].text)")
     }
     return Output(ending: ending, text: files[1].text, errors: files[2].text)
@@ -172,8 +172,7 @@ private final class TemporaryFile {
         var template = Array((NSTemporaryDirectory() + "/ember-XXXXXX").utf8CString)
         let descriptor = mkstemp(&template)
         guard descriptor >= 0 else {
-            throw Environment.Missing(
-                description: "no temporary file: \(String(cString: strerror(errno)))")
+            throw TestFailure("no temporary file: \(String(cString: strerror(errno)))")
         }
         unlink(template)
         handle = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)

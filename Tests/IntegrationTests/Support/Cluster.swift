@@ -1,3 +1,5 @@
+import TestKit
+
 /// What several tests ask of a cluster.
 enum Cluster {
     static func manifest(_ clients: [NodeClient]) -> String {
@@ -11,7 +13,7 @@ enum Cluster {
             "POST", "/v1/cluster/bootstrap?wait=30s", manifest(clients))
         let state = try reply.json["state"].string
         guard reply.status == 200 || reply.status == 202 else {
-            throw Loopback.Failure(description: "bootstrap: \(reply.status) \(reply.text)")
+            throw TestFailure("bootstrap: \(reply.status) \(reply.text)")
         }
         if state != "succeeded" {
             let id = try reply.json["id"].string ?? ""
@@ -33,7 +35,7 @@ enum Cluster {
                 holds: {
                     let cluster = try await client.get("/v1/cluster").json
                     guard cluster["health"].string == "healthy" else {
-                        throw Loopback.Failure(description: "\(cluster["conditions"])")
+                        throw TestFailure("\(cluster["conditions"])")
                     }
                     return true
                 })
@@ -74,7 +76,7 @@ enum Cluster {
     static func shard(of id: String, seenFrom client: NodeClient) async throws -> String {
         let node = try await client.get("/v1/nodes/\(id)").json
         guard let shard = node["shard_id"].string else {
-            throw Loopback.Failure(description: "node \(id) has no shard: \(node)")
+            throw TestFailure("node \(id) has no shard: \(node)")
         }
         return shard
     }

@@ -1,6 +1,7 @@
 import Foundation
 import Glibc
 import Synchronization
+import TestKit
 import Testing
 
 /// A client that follows redirects and repeats nothing. It writes until it is stopped: one counter
@@ -54,28 +55,26 @@ final class ClusterWriter: Sendable {
 /// The connections of one client to all nodes, and what it knows about slots.
 final class ClusterConnections {
     private let ports: [Int]
-    private var descriptors: [Int: Int32] = [:]
+    private var sockets: [Int: RawSocket] = [:]
     private var owners: [String: Int] = [:]
     private(set) var redirects = 0
 
     init(_ ports: [Int]) { self.ports = ports }
-
-    deinit { for descriptor in descriptors.values { close(descriptor) } }
 
     /// The first line of the reply, or what went wrong. For a string, its value.
     func ask(_ words: [String], in tag: String) -> String {
         var port = owners[tag] ?? ports[0]
         var isAsking = false
         for _ in 0..<1_000 {
-            guard let descriptor = connection(to: port) else {
+            guard let socket = connection(to: port) else {
                 // The node is down. Another one knows who has its slots.
                 port = ports[(ports.firstIndex(of: port)! + 1) % ports.count]
                 usleep(2_000)
                 continue
             }
-            if isAsking { _ = exchange(["ASKING"], descriptor) }
-            guard let reply = exchange(words, descriptor) else {
-                drop(port)
+            if isAsking { _ = exchange(["ASKING"], socket) }
+            guard let reply = exchange(words, socket) else {
+                sockets[port] = nil
                 return "the connection ended before the reply to \(words)"
             }
             guard reply.hasPrefix("-MOVED ") || reply.hasPrefix("-ASK "),
@@ -92,44 +91,23 @@ final class ClusterConnections {
     }
 
     /// An idle connection that the node has closed is opened anew, as every client does.
-    private func connection(to port: Int) -> Int32? {
-        if let known = descriptors[port] {
-            var byte: UInt8 = 0
-            if recv(known, &byte, 1, Int32(MSG_PEEK) | Int32(MSG_DONTWAIT)) < 0 {
-                return known
-            }
-            drop(port)
-        }
-        let kind = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
-        let descriptor = socket(AF_INET, kind, 0)
-        var limit = timeval(tv_sec: 20, tv_usec: 0)
-        let size = socklen_t(MemoryLayout<timeval>.size)
-        setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &limit, size)
-        guard Ports.withAddress(port, { connect(descriptor, $0, $1) }) == 0 else {
-            close(descriptor)
-            return nil
-        }
-        descriptors[port] = descriptor
-        return descriptor
+    private func connection(to port: Int) -> RawSocket? {
+        if sockets[port]?.isIdle != true { sockets[port] = try? RawSocket(to: port) }
+        return sockets[port]
     }
 
-    private func drop(_ port: Int) {
-        if let descriptor = descriptors.removeValue(forKey: port) { close(descriptor) }
-    }
-
-    private func exchange(_ words: [String], _ descriptor: Int32) -> String? {
+    private func exchange(_ words: [String], _ socket: RawSocket) -> String? {
         let line = words.joined(separator: " ") + "\r\n"
-        guard send(descriptor, line, line.utf8.count, Int32(MSG_NOSIGNAL)) > 0,
-            let first = readLine(descriptor)
+        guard socket.send(line.utf8),
+            let first = readLine(socket)
         else { return nil }
-        return first.hasPrefix("$") && first != "$-1" ? readLine(descriptor) : first
+        return first.hasPrefix("$") && first != "$-1" ? readLine(socket) : first
     }
 
     /// Byte by byte: replies are short.
-    private func readLine(_ descriptor: Int32) -> String? {
+    private func readLine(_ socket: RawSocket) -> String? {
         var bytes: [UInt8] = []
-        var byte: UInt8 = 0
-        while recv(descriptor, &byte, 1, 0) == 1 {
+        while let byte = try? socket.receive(atMost: 1).first {
             if byte == UInt8(ascii: "\n") {
                 return String(decoding: bytes.dropLast(), as: UTF8.self)
             }

@@ -1,5 +1,6 @@
 import Foundation
 import Glibc
+import TestKit
 import Testing
 
 /// Hosts of their own on this machine: network namespaces whose links to one switch can be cut.
@@ -61,7 +62,7 @@ func withHosts<T>(
 private func shell(_ lines: String) async throws -> Output {
     let output = try await run(
         ["bash", "-c", "PATH=$PATH:/usr/sbin:/sbin\n" + lines], within: .seconds(20))
-    guard output.succeeded else { throw Environment.Missing(description: "\(lines): \(output)") }
+    guard output.succeeded else { throw TestFailure("\(lines): \(output)") }
     return output
 }
 
@@ -132,7 +133,7 @@ final class HostedNode {
     /// Sends SIGKILL and waits until the process has ended.
     func kill() async throws {
         process?.send(SIGKILL)
-        _ = try await process?.waitForEnd(within: timeout)
+        _ = try await process?.waitForEnd(within: testTimeout)
     }
 
     fileprivate func destroy() { process?.destroy() }
@@ -165,7 +166,7 @@ final class HostedNode {
         var command = ["curl", "-sS", "-m", "40", "-X", method, "http://\(ip):8501\(target)"]
         if let body { command += ["-H", "Content-Type: application/json", "-d", body] }
         let output = try await run(command)
-        guard output.succeeded else { throw Loopback.Failure(description: "\(output)") }
+        guard output.succeeded else { throw TestFailure("\(output)") }
         return try JSON(Data(output.text.utf8))
     }
 }

@@ -1,4 +1,5 @@
 import Foundation
+import TestKit
 
 /// The position for a cluster of `emberctl dev`: a folder and ports of its own.
 struct LocalCluster {
@@ -12,7 +13,7 @@ struct LocalCluster {
         let output = try await run(
             [programs.path + "/emberctl", "dev", "down", "--clean"],
             environment: ["XDG_STATE_HOME": state, "XDG_CONFIG_HOME": state], within: .seconds(60))
-        guard output.succeeded else { throw Loopback.Failure(description: "\(output)") }
+        guard output.succeeded else { throw TestFailure("\(output)") }
     }
 }
 

@@ -1,12 +1,8 @@
 import Foundation
-import Glibc
+import TestKit
 
 /// Requests to a port on this machine, each on a connection of its own.
 enum Loopback {
-    struct Failure: Error, CustomStringConvertible {
-        var description: String
-    }
-
     struct Reply: Sendable {
         var status: Int
         /// Names in lower case.
@@ -20,7 +16,7 @@ enum Loopback {
     /// One HTTP request; `body` is JSON.
     static func http(
         _ method: String, _ target: String, port: Int, body: String? = nil,
-        fields: [String: String] = [:], within limit: Duration = timeout
+        fields: [String: String] = [:], within limit: Duration = testTimeout
     ) async throws -> Reply {
         var text = "\(method) \(target) HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n"
         for (name, value) in fields.sorted(by: { $0.key < $1.key }) {
@@ -40,7 +36,7 @@ enum Loopback {
         let newline = UInt8(ascii: "\n")
         let bytes = try await exchange(command + "\r\n", port, limit) { $0.contains(newline) }
         guard let end = bytes.firstIndex(of: newline) else {
-            throw Failure(description: "port \(port) closed the connection")
+            throw TestFailure("port \(port) closed the connection")
         }
         return String(decoding: bytes[..<end], as: UTF8.self)
             .trimmingCharacters(in: .whitespacesAndNewlines)
@@ -55,51 +51,17 @@ enum Loopback {
             DispatchQueue.global().async {
                 continuation.resume(
                     with: Result {
-                        let descriptor = try connected(to: port, limit)
-                        defer { close(descriptor) }
-                        _ = text.withCString {
-                            send(descriptor, $0, strlen($0), Int32(MSG_NOSIGNAL))
-                        }
-                        return try receive(from: descriptor, until: isComplete)
+                        let socket = try RawSocket(to: port, within: limit)
+                        socket.send(text.utf8)
+                        return try socket.receive(until: isComplete)
                     })
             }
         }
     }
 
-    private static func connected(to port: Int, _ limit: Duration) throws -> Int32 {
-        let kind = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
-        let descriptor = socket(AF_INET, kind, 0)
-        var pause = timeval(tv_sec: Int(limit.components.seconds), tv_usec: 0)
-        let size = socklen_t(MemoryLayout<timeval>.size)
-        setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &pause, size)
-        setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &pause, size)
-        guard Ports.withAddress(port, { connect(descriptor, $0, $1) }) == 0 else {
-            let reason = String(cString: strerror(errno))
-            close(descriptor)
-            throw Failure(description: "port \(port): \(reason)")
-        }
-        return descriptor
-    }
-
-    private static func receive(
-        from descriptor: Int32, until isComplete: ([UInt8]) -> Bool
-    ) throws -> [UInt8] {
-        var bytes: [UInt8] = []
-        var block = [UInt8](repeating: 0, count: 65_536)
-        while !isComplete(bytes) {
-            let count = recv(descriptor, &block, block.count, 0)
-            guard count >= 0 else {
-                throw Failure(description: "no reply: \(String(cString: strerror(errno)))")
-            }
-            if count == 0 { break }
-            bytes += block[..<count]
-        }
-        return bytes
-    }
-
     private static func parse(_ bytes: [UInt8]) throws -> Reply {
         guard let end = bytes.firstRange(of: Array("\r\n\r\n".utf8)) else {
-            throw Failure(description: "the reply has no end of its head")
+            throw TestFailure("the reply has no end of its head")
         }
         let lines = String(decoding: bytes[..<end.lowerBound], as: UTF8.self)
             .components(separatedBy: "\r\n")

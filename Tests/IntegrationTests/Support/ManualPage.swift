@@ -1,4 +1,5 @@
 import Foundation
+import TestKit
 
 /// A Markdown page of the documentation: the commands that it shows, and its links.
 ///

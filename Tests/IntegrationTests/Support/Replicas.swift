@@ -1,4 +1,5 @@
 import Foundation
+import TestKit
 import Testing
 
 /// Three shards of two: primaries first, then the replica of each.
@@ -74,7 +75,7 @@ func waitUntilReady(_ client: NodeClient) async throws {
         "node \(client.port) is ready",
         holds: {
             let reply = try await client.get("/readyz")
-            guard reply.status == 200 else { throw Loopback.Failure(description: reply.text) }
+            guard reply.status == 200 else { throw TestFailure(reply.text) }
             return true
         })
 }

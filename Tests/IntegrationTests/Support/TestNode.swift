@@ -1,5 +1,6 @@
 import Foundation
 import Glibc
+import TestKit
 
 /// The addresses of a node; a value, so that a task of its own may ask it.
 struct NodeClient: Sendable {
@@ -43,7 +44,7 @@ struct NodeClient: Sendable {
     var id: String {
         get async throws {
             let id = try await get("/v1/cluster").json["node_id"].string
-            guard let id else { throw Loopback.Failure(description: "no node_id") }
+            guard let id else { throw TestFailure("no node_id") }
             return id
         }
     }
@@ -84,7 +85,7 @@ final class TestNode {
             "node \(client.port) answers",
             holds: {
                 if let ending = process?.poll() {
-                    throw Loopback.Failure(description: "it \(ending): \(logText)")
+                    throw TestFailure("it \(ending): \(logText)")
                 }
                 return try await client.get("/livez").status == 200
             })
@@ -93,7 +94,7 @@ final class TestNode {
     /// Sends SIGKILL and waits until the process has ended.
     func kill() async throws {
         process?.send(SIGKILL)
-        _ = try await process?.waitForEnd(within: timeout)
+        _ = try await process?.waitForEnd(within: testTimeout)
     }
 
     var pid: pid_t? { process?.pid }
@@ -116,7 +117,7 @@ final class TestNode {
         return try await waitForEnd()
     }
 
-    func waitForEnd() async throws -> Ending? { try await process?.waitForEnd(within: timeout) }
+    func waitForEnd() async throws -> Ending? { try await process?.waitForEnd(within: testTimeout) }
 
     /// Nil while it runs.
     var ending: Ending? { process?.poll() }
@@ -126,15 +127,6 @@ final class TestNode {
     }
 
     var logText: String { (try? String(contentsOfFile: log, encoding: .utf8)) ?? "" }
-}
-
-/// Runs the body with a temporary folder, and removes it afterwards.
-func withFolder<T>(_ body: (String) async throws -> T) async throws -> T {
-    let folder = NSTemporaryDirectory() + "/ember-\(UUID().uuidString)"
-    try FileManager.default.createDirectory(
-        atPath: folder, withIntermediateDirectories: true)
-    defer { try? FileManager.default.removeItem(atPath: folder) }
-    return try await body(folder)
 }
 
 /// Nodes that lead themselves and know nothing of each other. They are gone afterwards, whatever

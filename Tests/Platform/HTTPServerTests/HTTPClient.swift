@@ -1,4 +1,5 @@
 import Glibc
+import TestKit
 import Testing
 
 /// One connection over which tests speak HTTP byte by byte.
@@ -18,49 +19,12 @@ final class HTTPClient: @unchecked Sendable {
         }
     }
 
-    struct Failure: Error, CustomStringConvertible {
-        let description: String
-        var isTimeout = false
-    }
-
-    private let descriptor: Int32
+    private let socket: RawSocket
     private var pending: [UInt8] = []
 
     /// Connects over loopback, IPv4 by default.
     init(port: UInt16, isIPv6: Bool = false) throws {
-        descriptor = socket(isIPv6 ? AF_INET6 : AF_INET, Int32(SOCK_STREAM.rawValue), 0)
-        var limit = timeval(tv_sec: 10, tv_usec: 0)
-        setsockopt(
-            descriptor, SOL_SOCKET, SO_RCVTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
-        let status = isIPv6 ? connectIPv6(port) : connectIPv4(port)
-        // `deinit` closes the socket here too: every property is set.
-        guard status == 0 else { throw Failure(description: String(cString: strerror(errno))) }
-    }
-
-    deinit { Glibc.close(descriptor) }
-
-    private func connectIPv4(_ port: UInt16) -> Int32 {
-        var address = sockaddr_in()
-        address.sin_family = sa_family_t(AF_INET)
-        address.sin_port = port.bigEndian
-        address.sin_addr.s_addr = UInt32(0x7F00_0001).bigEndian
-        return connectTo(&address)
-    }
-
-    private func connectIPv6(_ port: UInt16) -> Int32 {
-        var address = sockaddr_in6()
-        address.sin6_family = sa_family_t(AF_INET6)
-        address.sin6_port = port.bigEndian
-        address.sin6_addr = in6addr_loopback
-        return connectTo(&address)
-    }
-
-    private func connectTo<Address>(_ address: inout Address) -> Int32 {
-        withUnsafeBytes(of: &address) { bytes in
-            connect(
-                descriptor, bytes.baseAddress!.assumingMemoryBound(to: sockaddr.self),
-                socklen_t(bytes.count))
-        }
+        socket = try RawSocket(to: port, isIPv6: isIPv6, within: .seconds(10))
     }
 
     // MARK: Requests
@@ -88,16 +52,7 @@ final class HTTPClient: @unchecked Sendable {
         return try await reply()
     }
 
-    func send(_ text: String) {
-        var rest = Array(text.utf8)[...]
-        while !rest.isEmpty {
-            let count = rest.withUnsafeBytes {
-                Glibc.send(descriptor, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
-            }
-            guard count > 0 else { return }
-            rest = rest.dropFirst(count)
-        }
-    }
+    func send(_ text: String) { socket.send(text.utf8) }
 
     // MARK: Replies
 
@@ -119,7 +74,7 @@ final class HTTPClient: @unchecked Sendable {
         try await offPool { client in
             let size = try client.take(through: "\r\n")
             guard let count = Int(size, radix: 16) else {
-                throw Failure(description: "no chunk: \(size)")
+                throw TestFailure("no chunk: \(size)")
             }
             while client.pending.count < count + 2 { try client.fill() }
             defer { client.pending.removeFirst(count + 2) }
@@ -141,12 +96,9 @@ final class HTTPClient: @unchecked Sendable {
     func isClosed() async throws -> Bool {
         try await offPool { client in
             guard client.pending.isEmpty else { return false }
-            do {
-                try client.fill()
-                return false
-            } catch let failure as Failure {
-                return !failure.isTimeout
-            }
+            guard let bytes = try? client.socket.receive() else { return false }
+            client.pending += bytes
+            return bytes.isEmpty
         }
     }
 
@@ -176,14 +128,9 @@ final class HTTPClient: @unchecked Sendable {
     }
 
     private func fill() throws {
-        var bytes = [UInt8](repeating: 0, count: 65_536)
-        let count = recv(descriptor, &bytes, bytes.count, 0)
-        guard count > 0 else {
-            let code = count == 0 ? 0 : errno
-            let reason = count == 0 ? "closed" : String(cString: strerror(code))
-            throw Failure(description: "no reply: \(reason)", isTimeout: code == EAGAIN)
-        }
-        pending += bytes.prefix(count)
+        let bytes = try socket.receive()
+        guard !bytes.isEmpty else { throw TestFailure("no reply: closed") }
+        pending += bytes
     }
 
     private func offPool<R: Sendable>(

@@ -1,7 +1,7 @@
 import HTTPAdapter
 import HTTPServer
 import Synchronization
-import TestCertificates
+import TestKit
 import Testing
 import TransportSecurity
 
@@ -73,11 +73,6 @@ private final class ObservingApplication: HTTPApplication {
         return status == 0 ? text : nil
     }
 
-    private func wait(until isSo: () -> Bool) async throws {
-        for _ in 0..<3_000 where !isSo() { try await Task.sleep(for: .milliseconds(10)) }
-        try #require(isSo())
-    }
-
     @Test func `a port with TLS speaks versions 1_2 and 1_3, and nothing else`() async throws {
         try await withServer(authority.nodeSettings()) { server, _ in
             #expect(server.tlsPort == server.port)
@@ -89,7 +84,7 @@ private final class ObservingApplication: HTTPApplication {
                 #expect((client.status == 0) == isSpoken, "\(client.text)")
             }
             let plain = try HTTPClient(port: server.port)
-            await #expect(throws: HTTPClient.Failure.self) { try await plain.get("/livez") }
+            await #expect(throws: TestFailure.self) { try await plain.get("/livez") }
         }
     }
 
@@ -119,7 +114,7 @@ private final class ObservingApplication: HTTPApplication {
                 try authority.issue("server", purposes: "serverAuth"),
             ]
             for pair in refused { #expect(try get(server, "/name", as: pair, version) == nil) }
-            try await wait { context.status.handshakeFailures == refused.count }
+            try await eventually { context.status.handshakeFailures == refused.count }
         }
     }
 
@@ -157,7 +152,7 @@ private final class ObservingApplication: HTTPApplication {
         let (old, new) = (try authority.issue("old"), try next.issue("new"))
         try await withServer(authority.nodeSettings(clients: .required)) { server, context in
             let waiting = try start(server, "/never", as: old)
-            try await wait { server.requestsSuspended == 1 }
+            try await eventually { server.requestsSuspended == 1 }
             #expect(try get(server, "/name", as: new) == nil)
             try authority.write("ca.crt", from: authority.file, next.file)
             #expect(context.reload() == .replaced(closed: 0))
@@ -191,7 +186,7 @@ private final class ObservingApplication: HTTPApplication {
             )
             for _ in 0..<4 { client.send(header + "\u{1}\u{7F}\u{0}\u{0}" + filling) }
             #expect(try await client.isClosed())
-            try await wait { context.status.handshakeFailures == 1 }
+            try await eventually { context.status.handshakeFailures == 1 }
         }
     }
 }

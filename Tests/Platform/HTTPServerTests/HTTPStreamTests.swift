@@ -2,6 +2,7 @@ import HTTPAdapter
 import HTTPServer
 import HostSystem
 import Synchronization
+import TestKit
 import Testing
 
 /// What the producers of a server do.
@@ -82,15 +83,7 @@ private final class Producers: Sendable {
         }
         await server.stop(draining: .seconds(5))
         #expect(server.openStreams == 0 && server.requestsInFlight == 0)
-        try await wait { producers.runningCount == 0 }
-    }
-
-    private func wait(_ isTrue: () -> Bool) async throws {
-        let end = ContinuousClock.now + .seconds(60)
-        while !isTrue() {
-            try #require(ContinuousClock.now < end, "it does not come true")
-            try await Task.sleep(for: .milliseconds(5))
-        }
+        try await eventually { producers.runningCount == 0 }
     }
 
     @Test func `a stream arrives whole, and the connection stays open`() async throws {
@@ -144,7 +137,7 @@ private final class Producers: Sendable {
             #expect(try await client?.chunk() == "hello\n")
             #expect(producers.runningCount == 1 && server.openStreams == 1)
             client = nil
-            try await wait { producers.runningCount == 0 && server.openStreams == 0 }
+            try await eventually { producers.runningCount == 0 && server.openStreams == 0 }
         }
     }
 
@@ -152,8 +145,8 @@ private final class Producers: Sendable {
         try await withServer({ $0.idleTimeout = 2 }) { server, producers in
             let client = try HTTPClient(port: server.port)
             client.send(HTTPClient.request("GET", "/flood"))
-            try await wait { producers.runningCount == 1 }
-            try await wait { producers.runningCount == 0 && server.openStreams == 0 }
+            try await eventually { producers.runningCount == 1 }
+            try await eventually { producers.runningCount == 0 && server.openStreams == 0 }
             // The rest is what the kernel takes for both ends of the connection.
             #expect(producers.writtenCount < 32 << 20, "\(producers.writtenCount)")
             withExtendedLifetime(client) {}
@@ -194,7 +187,7 @@ private final class Producers: Sendable {
         #expect(try await quiet.chunk() == "hello\n")
         let flood = try HTTPClient(port: server.port)
         flood.send(HTTPClient.request("GET", "/flood"))
-        try await wait { producers.runningCount == 2 }
+        try await eventually { producers.runningCount == 2 }
 
         async let stopped: Void = server.stop(draining: .milliseconds(200))
         // The regular end: the last chunk, which is empty.
@@ -202,7 +195,7 @@ private final class Producers: Sendable {
         #expect(try await quiet.isClosed())
         await stopped
         #expect(server.openStreams == 0)
-        try await wait { producers.runningCount == 0 }
+        try await eventually { producers.runningCount == 0 }
         withExtendedLifetime(flood) {}
     }
 }

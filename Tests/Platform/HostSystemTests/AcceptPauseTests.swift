@@ -1,6 +1,7 @@
 import HostSystem
 import NIOCore
 import NIOPosix
+import TestKit
 import Testing
 
 @Suite struct AcceptPauseTests {
@@ -17,11 +18,7 @@ import Testing
             return try listener.syncOptions?.getOption(.autoRead)
         }.get()
         #expect(isAccepting == false)
-        let deadline = ContinuousClock.now + .seconds(10)
-        while try await !listener.getOption(.autoRead).get(), ContinuousClock.now < deadline {
-            try await Task.sleep(for: .milliseconds(5))
-        }
-        #expect(try await listener.getOption(.autoRead).get())
+        try await eventually("it accepts again") { try await listener.getOption(.autoRead).get() }
         try await listener.close().get()
     }
 }

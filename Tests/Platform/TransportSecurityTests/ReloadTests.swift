@@ -1,5 +1,5 @@
 import Foundation
-import TestCertificates
+import TestKit
 import Testing
 import TransportSecurity
 

@@ -5,6 +5,7 @@ import EmberCluster
 import HTTPServer
 import SecretHashing
 import Synchronization
+import TestKit
 import Testing
 
 extension Request {
@@ -22,12 +23,10 @@ extension RunningAPI {
 
     /// Returns when the metrics have these lines.
     fileprivate func waitForMetrics(_ lines: String...) async throws {
-        for _ in 0..<2_000 {
+        try await eventually("the metrics have \(lines)") {
             let page = try await send(.get("/metrics").with(token: "bootstrap")).text
-            if lines.allSatisfy({ page.contains("\n\($0)\n") }) { return }
-            try await Task.sleep(for: .milliseconds(5))
+            return lines.allSatisfy { page.contains("\n\($0)\n") }
         }
-        Issue.record("the metrics never had \(lines)")
     }
 }
 

@@ -1,10 +1,10 @@
 import Foundation
+import TestKit
 import Testing
 
 /// Refuses changes of the contract that break clients of `/v1`.
 struct CompatibilityTests {
-    private static let file = Contract.repository.appending(path: "openapi/v1-baseline.txt")
-    private static let isRewriting = ProcessInfo.processInfo.environment["EMBER_REWRITE"] == "1"
+    private static let file = Repository.url("openapi/v1-baseline.txt")
 
     @Test func `the contract keeps every promise of the baseline`() throws {
         let present = Baseline(try Contract.load())
@@ -12,7 +12,7 @@ struct CompatibilityTests {
         let breaks = baseline.breaks(in: present)
         try #require(breaks == [], "this breaks /v1; see Compatibility in openapi/README.md")
         // Only additions come this far, so rewriting cannot hide a break.
-        if Self.isRewriting {
+        if Repository.isRewriting {
             try present.text.write(to: Self.file, atomically: true, encoding: .utf8)
         }
     }

@@ -1,4 +1,5 @@
 import Foundation
+import TestKit
 import Testing
 
 /// The dashboards of `deploy/grafana` and the alert rules agree with the reference of the metrics.
@@ -44,7 +45,7 @@ struct DashboardTests {
         var labels: [String: Set<String>] = [
             "up": [], "ALERTS": ["alertname", "alertstate", "severity"],
         ]
-        let reference = try ReferencePage.source("deploy/docs/reference/metrics.md")
+        let reference = try Repository.text(of: "deploy/docs/reference/metrics.md")
         for row in reference.split(separator: "\n") where row.hasPrefix("| `") {
             let cells = row.components(separatedBy: " | ")
             let (name, own) = (Self.words(in: cells[0]).joined(), Set(Self.words(in: cells[2])))
@@ -56,7 +57,7 @@ struct DashboardTests {
             }
         }
         self.labels = labels.mapValues { $0.union(["job", "instance"]) }
-        let folder = Contract.repository.appending(path: "deploy/grafana")
+        let folder = Repository.url("deploy/grafana")
         dashboards = try FileManager.default.contentsOfDirectory(atPath: folder.path)
             .filter { $0.hasSuffix(".json") }
             .map { try Data(contentsOf: folder.appending(path: $0)) }
@@ -97,7 +98,7 @@ struct DashboardTests {
     }
 
     @Test func `alert rules name only metrics and labels that exist`() throws {
-        let rules = try ReferencePage.source("deploy/prometheus/alerts.yml")
+        let rules = try Repository.text(of: "deploy/prometheus/alerts.yml")
             .components(separatedBy: "- alert: ").dropFirst()
         #expect(rules.count > 20)
         for rule in rules {

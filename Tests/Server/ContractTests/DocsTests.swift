@@ -1,4 +1,5 @@
 import Foundation
+import TestKit
 import Testing
 
 /// The files of `/docs` and of the console. The scripts in `Tests/Browser` try them in a browser.
@@ -8,12 +9,12 @@ import Testing
         path: String, folder: String
     ) async throws {
         let names = try FileManager.default.contentsOfDirectory(
-            atPath: Contract.repository.appending(path: folder).path)
+            atPath: Repository.url(folder).path)
         #expect(names.contains("index.html"))
         try await RunningAPI.run { api in
             for name in names {
                 let reply = try await api.send(.get("\(path)/\(name)"))
-                let source = try ReferencePage.source("\(folder)/\(name)")
+                let source = try Repository.text(of: "\(folder)/\(name)")
                 #expect(reply.text == source, "\(name) needs a row in static_files.c")
                 let policy = reply.fields["content-security-policy"] ?? ""
                 #expect(policy.hasPrefix("default-src 'none'; script-src 'self';"))

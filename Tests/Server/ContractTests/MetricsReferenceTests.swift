@@ -1,4 +1,5 @@
 import Foundation
+import TestKit
 import Testing
 
 /// Makes `metrics.md` from the calls of `MetricsText` in the sources. A scrape would not do: it
@@ -17,9 +18,9 @@ struct MetricsReferenceTests {
 
     private static let sources = Result {
         try FileManager.default.subpathsOfDirectory(
-            atPath: Contract.repository.appending(path: "Sources/Server").path
+            atPath: Repository.url("Sources/Server").path
         ).filter { $0.hasSuffix(".swift") }
-            .map { try ReferencePage.source("Sources/Server/\($0)") }
+            .map { try Repository.text(of: "Sources/Server/\($0)") }
             .filter { $0.contains("MetricsText") }
     }
 

@@ -4,6 +4,7 @@ import Foundation
 import HTTPServer
 import HostSystem
 import JSONCoding
+import TestKit
 import Testing
 
 @Suite(.serialized) struct MetricsTests {
@@ -27,20 +28,10 @@ import Testing
         let page = try await Self.page(after: [.get("/v1/cluster"), .get("/nothing")])
         #expect(page.hasSuffix("\n"))
         guard FileManager.default.isExecutableFile(atPath: promtool) else { return }
-        let process = Process()
-        let (input, output) = (Pipe(), Pipe())
-        process.executableURL = URL(filePath: promtool)
-        process.arguments = ["check", "metrics"]
-        (process.standardInput, process.standardOutput) = (input, output)
-        process.standardError = output
-        try process.run()
-        input.fileHandleForWriting.write(Data(page.utf8))
-        try input.fileHandleForWriting.close()
-        let complaints = String(
-            decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
-        process.waitUntilExit()
-        #expect(complaints == "")
-        #expect(process.terminationStatus == 0)
+        let directory = try TemporaryDirectory()
+        try directory.write(Array(page.utf8), to: "page")
+        let result = try Tool([promtool, "check", "metrics"], input: directory("page")).finish()
+        #expect(result == (0, ""))
     }
 
     @Test func `requests are counted by route, method and code`() async throws {

@@ -3,6 +3,7 @@ import ClusterService
 import EmberCluster
 @testable import HTTPAdapter
 import RESPAdapter
+import TestKit
 import Testing
 
 /// Makes `problems.md` from the codes, their docstrings, and the error tables of HTTP and RESP.
@@ -15,7 +16,7 @@ struct ProblemReferenceTests {
     private static func docstrings(in path: String) throws -> [String: String] {
         var found: [String: String] = [:]
         var lines: [Substring] = []
-        let source = try ReferencePage.source(path)
+        let source = try Repository.text(of: path)
         for line in source.split(separator: "\n") {
             if let comment = line.wholeMatch(of: /\s+\/\/\/ (.*)/) {
                 lines.append(comment.1)

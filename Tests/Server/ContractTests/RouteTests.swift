@@ -4,6 +4,7 @@ import Foundation
 import HTTPServer
 import HostSystem
 import JSONCoding
+import TestKit
 import Testing
 
 struct RouteTests {
@@ -29,7 +30,7 @@ struct RouteTests {
     }
 
     @Test func `an operationId is the name of the function that handles it`() throws {
-        let directory = Contract.repository.appending(path: "Sources/Server/HTTPAdapter/Handlers")
+        let directory = Repository.url("Sources/Server/HTTPAdapter/Handlers")
         let files = try FileManager.default.contentsOfDirectory(
             at: directory, includingPropertiesForKeys: nil
         ).filter { $0.pathExtension == "swift" }

@@ -6,6 +6,7 @@ import GossipProtocol
 import Logging
 import NIOCore
 import NIOPosix
+import TestKit
 import Testing
 import WireCodec
 
@@ -175,7 +176,8 @@ import WireCodec
         await node.isReady()
         let counters = node.runtime.busCounters
         let limit = 256
-        let silent = (0..<limit + 3).map { _ in RawSocket(.stream, to: node.address.busPort) }
+        let silent = try (0..<limit + 3).map { _ in try RawSocket(.stream, to: node.address.busPort)
+        }
         await node.sees("those beyond the limit are refused") { _ in counters.refused.value >= 3 }
         for stream in silent[limit...] { #expect(stream.isClosedByPeer) }
         #expect(silent[0].isClosedByPeer)

@@ -5,6 +5,7 @@ import Foundation
 @testable import NodeRuntime
 import NodeDriver
 import RaftConsensus
+import TestKit
 import Testing
 
 @Suite struct DataDirectoryTests {

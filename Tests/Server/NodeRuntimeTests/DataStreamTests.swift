@@ -9,6 +9,7 @@ import RESPAdapter
 import RESPCodec
 import ShardReplication
 import SlotMigration
+import TestKit
 import Testing
 import WireCodec
 

@@ -6,6 +6,7 @@ import Logging
 @testable import NodeRuntime
 import NodeDriver
 import RaftConsensus
+import TestKit
 import Testing
 
 /// A data directory belongs to one process, whatever is done to its path meanwhile.

@@ -4,6 +4,7 @@ import EmberCluster
 import GossipProtocol
 import NodeRuntime
 import RaftConsensus
+import TestKit
 import Testing
 import WireCodec
 
@@ -42,7 +43,7 @@ import WireCodec
         try await withNode { node in
             var random = SplitMix64(seed: Self.seed)
             for _ in 0..<20 {
-                let outsider = RawSocket(.stream, to: node.address.busPort)
+                let outsider = try RawSocket(.stream, to: node.address.busPort)
                 let count = Int.random(in: BusFrame.headerByteCount...5_000, using: &random)
                 outsider.send((0..<count).map { _ in UInt8(truncatingIfNeeded: random.next()) })
                 #expect(outsider.isClosedByPeer, "seed \(Self.seed)")
@@ -55,7 +56,7 @@ import WireCodec
     @Test func `random datagrams are refused`() async throws {
         try await withNode { node in
             var random = SplitMix64(seed: Self.seed)
-            let outsider = RawSocket(.datagram, to: node.address.busPort)
+            let outsider = try RawSocket(.datagram, to: node.address.busPort)
             for _ in 0..<50 {
                 let count = Int.random(in: 1...1_400, using: &random)
                 outsider.send((0..<count).map { _ in UInt8(truncatingIfNeeded: random.next()) })
@@ -86,7 +87,7 @@ import WireCodec
                 damaged,
             ]
             for bytes in cases {
-                let outsider = RawSocket(.stream, to: node.address.busPort)
+                let outsider = try RawSocket(.stream, to: node.address.busPort)
                 outsider.send(bytes)
                 #expect(outsider.isClosedByPeer)
             }
@@ -100,7 +101,7 @@ import WireCodec
             let peer = PeerIdentity(
                 node: NodeID(high: 9, middle: 9, low: 9), cluster: cluster, boot: 1,
                 address: NodeAddress(host: "127.0.0.1", respPort: 1, httpPort: 2, busPort: 3))
-            let stream = RawSocket(.stream, to: node.address.busPort)
+            let stream = try RawSocket(.stream, to: node.address.busPort)
             stream.send(peer.greeting)
             // An unknown message, an unknown request, and one that is known.
             for payload in [[200], [3, 1, 200], BusMessage.streamPing(1).wireBytes] as [[UInt8]] {
@@ -120,7 +121,7 @@ import WireCodec
             let peer = PeerIdentity(
                 node: NodeID(high: 9, middle: 9, low: 9), cluster: foreign, boot: 1,
                 address: NodeAddress(host: "127.0.0.1", respPort: 1, httpPort: 2, busPort: 3))
-            let outsider = RawSocket(.stream, to: node.address.busPort)
+            let outsider = try RawSocket(.stream, to: node.address.busPort)
             let standing = NodeStanding(
                 leader: RaftID(9), term: Term(1 << 40), applied: LogIndex(1 << 40), hint: .none)
             // A frame that may cross clusters, with messages in it that mean nothing between them.

@@ -10,6 +10,7 @@ import RESPAdapter
 import RESPCodec
 import ShardReplication
 import Synchronization
+import TestKit
 import Testing
 import WireCodec
 
@@ -70,8 +71,8 @@ import WireCodec
             let assignment = ReplicationAssignment(
                 .primary(isFollowed: false), of: shard, since: boot.epoch, as: boot)
             replication.send(.follow(MemberAssignment(assignment)))
-            try await KeyLogThreadTests.wait(
-                "the store serves", until: { send("GET", "a").first != "-" })
+            try await eventually(
+                "the store serves", holds: { send("GET", "a").first != "-" })
         }
 
         @discardableResult
@@ -83,14 +84,6 @@ import WireCodec
                     KeyspaceCall(id, frame, slot: keySlot(words[1]), now: 0), into: &reply)
             }
             return String(decoding: reply.bytes, as: UTF8.self)
-        }
-    }
-
-    private static func wait(_ what: String, until isSo: () -> Bool) async throws {
-        let end = ContinuousClock.now.advanced(by: .seconds(60))
-        while !isSo() {
-            try #require(ContinuousClock.now < end, "\(what)")
-            try await Task.sleep(for: .milliseconds(5))
         }
     }
 
@@ -106,14 +99,14 @@ import WireCodec
         store.progress.noteWaiting(1)
         let request = QuiesceRequest(shard: ShardID(high: 1, middle: 2, low: 3), primarySince: 1)
         store.replication.send(.pause(PauseRequest(request, as: DataPauseID(rawValue: 1))))
-        try await Self.wait("replies need no lease") { store.progress.marks.handedOver > 0 }
+        try await eventually("replies need no lease") { store.progress.marks.handedOver > 0 }
         #expect(reports.withLock { $0.isEmpty })
         store.progress.noteWaiting(-1)
-        try await Self.wait("it reports its offset") { reports.withLock { !$0.isEmpty } }
+        try await eventually("it reports its offset") { reports.withLock { !$0.isEmpty } }
         let offset = reports.withLock { $0.first?.position?.offset }
         #expect(offset == store.progress.writtenOffset)
         store.replication.send(.resume)
-        try await Self.wait("replies need a lease again") { store.progress.marks.handedOver == 0 }
+        try await eventually("replies need a lease again") { store.progress.marks.handedOver == 0 }
         await store.replication.stop()
     }
 
@@ -133,7 +126,7 @@ import WireCodec
         // A base includes the writes that arrive meanwhile, so it may stay up to this size.
         let limit = 4 * store.keyspace.copyByteCount + Self.segmentByteLimit
         try #require(limit < 10_000_000)
-        try await Self.wait("a base has replaced the old files") {
+        try await eventually("a base has replaced the old files") {
             let status = store.keyDisk.status
             return status.byteCount < limit && !status.isBaseUnderWay
         }
@@ -155,7 +148,7 @@ import WireCodec
         store.keyDisk.commit()
         try #require(store.keyDisk.status.byteCount > 100_000)
         try store.keyDisk.requestBase()
-        try await Self.wait("a base has replaced the old files") {
+        try await eventually("a base has replaced the old files") {
             let status = store.keyDisk.status
             return status.byteCount < 20_000 && !status.isBaseUnderWay
         }
@@ -172,7 +165,7 @@ import WireCodec
             store.keyDisk.commit()
             #expect(store.progress.safeOffset < store.progress.writtenOffset)
         }
-        try await Self.wait("the disk has it") {
+        try await eventually("the disk has it") {
             store.progress.safeOffset >= store.progress.writtenOffset
         }
         await store.replication.stop()
@@ -188,7 +181,7 @@ import WireCodec
         try await store.lead(as: Boot(epoch: 1, nonce: 1))
         store.send("SET", "a", "1")
         store.keyDisk.commit()
-        try await Self.wait("everything is kept") {
+        try await eventually("everything is kept") {
             store.kept == store.replication.backlog.journaled
         }
         let before = store.kept
@@ -207,7 +200,7 @@ import WireCodec
             }
             #expect(isAsExpected, "clients wait for a flush with always only")
         }
-        try await Self.wait("everything is kept, and nobody waits") {
+        try await eventually("everything is kept, and nobody waits") {
             store.kept == store.replication.backlog.journaled
                 && store.replication.writingSince == nil
         }
@@ -225,14 +218,14 @@ import WireCodec
         for round in 0..<400 { store.send("SET", "key\(round % 200)", "\(round)\(value)") }
         #expect(store.keyDisk.commit())
         let count = disk.checkCount.load(ordering: .relaxed)
-        try await Self.wait("it measures again") {
+        try await eventually("it measures again") {
             disk.checkCount.load(ordering: .relaxed) >= count + 2
         }
         #expect(store.progress.refusesWrites)
         #expect(!store.keyDisk.status.isBaseUnderWay)
         #expect(store.keyDisk.status.byteCount > 400_000)
         disk.leave(nil)
-        try await Self.wait("a base has replaced the old files") {
+        try await eventually("a base has replaced the old files") {
             store.keyDisk.status.byteCount < 300_000 && !store.progress.refusesWrites
         }
         #expect(await store.replication.stop() == 0)

@@ -7,6 +7,7 @@ import Keyspace
 import RESPAdapter
 import ShardReplication
 import Synchronization
+import TestKit
 import Testing
 
 @testable import NodeRuntime

@@ -6,6 +6,7 @@ import Glibc
 import NodeDriver
 import RaftConsensus
 import Synchronization
+import TestKit
 import Testing
 import WireCodec
 

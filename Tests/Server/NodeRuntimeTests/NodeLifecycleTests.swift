@@ -8,6 +8,7 @@ import NodeRuntime
 import RaftConsensus
 import SlotMigration
 import Synchronization
+import TestKit
 import Testing
 import WireCodec
 

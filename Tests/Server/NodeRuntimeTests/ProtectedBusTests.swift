@@ -4,6 +4,7 @@ import ClusterService
 import EmberCluster
 import GossipProtocol
 import NodeRuntime
+import TestKit
 import Testing
 import WireCodec
 
@@ -84,7 +85,7 @@ import WireCodec
 
     @Test func `a datagram in clear, and one that is repeated, are refused`() async throws {
         let node = try await start("a", 7_001, BusProtection(ring: try ring(first)))
-        let outsider = RawSocket(.datagram, to: node.address.busPort)
+        let outsider = try RawSocket(.datagram, to: node.address.busPort)
         let cluster = node.service.view.state.id
         outsider.send([UInt8]("EMBG in clear".utf8))
         var sealer = DatagramSealer(ring: try ring(first))
@@ -105,7 +106,7 @@ import WireCodec
 
     @Test func `a stream in clear is closed`() async throws {
         let node = try await start("a", 7_001, BusProtection(ring: try ring(first)))
-        let outsider = RawSocket(.stream, to: node.address.busPort)
+        let outsider = try RawSocket(.stream, to: node.address.busPort)
         outsider.send([UInt8](repeating: 0x45, count: 100))
         let counters = node.runtime.busCounters
         await node.sees("a refusal") { _ in counters.refused.value == 1 }
@@ -179,7 +180,7 @@ import WireCodec
         one.runtime.published.access.configure(hasClusterSecret: true)
         try await one.service.changeUser(named: "ann") { $0.isEnabled = true }
         await other.sees("the user") { $0.state.users["ann"] != nil }
-        let outsider = RawSocket(.datagram, to: other.address.busPort)
+        let outsider = try RawSocket(.datagram, to: other.address.busPort)
         outsider.send([UInt8]("EMBG in clear".utf8))
         let counters = other.runtime.busCounters
         await other.sees("a refusal") { _ in counters.disbelieved.value == 1 }

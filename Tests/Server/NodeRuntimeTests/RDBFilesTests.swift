@@ -4,6 +4,7 @@ import Keyspace
 import RESPAdapter
 import RESPCodec
 import Synchronization
+import TestKit
 import Testing
 
 @testable import NodeRuntime

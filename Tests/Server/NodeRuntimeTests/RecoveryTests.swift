@@ -6,6 +6,7 @@ import RESPAdapter
 import RESPCodec
 import ShardReplication
 import Synchronization
+import TestKit
 import Testing
 
 @testable import Keyspace

@@ -1,6 +1,7 @@
 import DurableLog
 import Foundation
 import KeyStorage
+import TestKit
 import Testing
 
 @testable import NodeRuntime

@@ -1,6 +1,7 @@
 import DurableLog
 import Glibc
 import KeyImport
+import TestKit
 import Testing
 
 @testable import NodeRuntime

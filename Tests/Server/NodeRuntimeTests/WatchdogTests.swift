@@ -7,6 +7,7 @@ import Keyspace
 import NIOCore
 import RESPAdapter
 import Synchronization
+import TestKit
 import Testing
 
 @testable import NodeRuntime

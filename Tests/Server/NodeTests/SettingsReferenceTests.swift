@@ -1,6 +1,7 @@
 import APIDocuments
 import EmberCluster
 import Foundation
+import TestKit
 import Testing
 
 @testable import HTTPAdapter
@@ -10,22 +11,20 @@ import Testing
 /// from the defaults of `ClusterSettings`. `EMBER_REWRITE=1` writes it instead of comparing it.
 @Suite struct SettingsReferenceTests {
     private static let path = "deploy/docs/reference/settings.md"
-    private let root = (0..<4).reduce(URL(fileURLWithPath: #filePath)) { url, _ in
-        url.deletingLastPathComponent()
-    }
 
     @Test func `the reference of the settings is current`() throws {
         let nodeTables = Setting.groups.map { nodeTable($0.title, $0.rows) }
         let parts = [Self.head] + nodeTables + [Self.clusterHead, try clusterTable()]
-        try expectCurrent(Self.path, parts.joined(separator: "\n\n") + "\n")
+        try Repository.requireCurrent(Self.path, is: parts.joined(separator: "\n\n") + "\n")
     }
 
     @Test func `the configuration file and the manual page of the package are current`() throws {
-        try expectCurrent(PackagedSettings.configurationPath, PackagedSettings.configuration)
+        try Repository.requireCurrent(
+            PackagedSettings.configurationPath, is: PackagedSettings.configuration)
         let page = try String(
-            contentsOf: root.appendingPathComponent(PackagedSettings.manualPath), encoding: .utf8)
+            contentsOf: Repository.url(PackagedSettings.manualPath), encoding: .utf8)
         let current = try #require(PackagedSettings.manual(page))
-        try expectCurrent(PackagedSettings.manualPath, current)
+        try Repository.requireCurrent(PackagedSettings.manualPath, is: current)
     }
 
     @Test func `the configuration file sets nothing, and its defaults can be uncommented`() throws {
@@ -46,16 +45,6 @@ import Testing
         // A setting such as cluster-secret-phase may be given only beside another one.
         let problems = SettingsReader(uncommented).problems
         #expect(problems.filter { !$0.contains(": needs --") } == [])
-    }
-
-    private func expectCurrent(_ path: String, _ text: String) throws {
-        let file = root.appendingPathComponent(path)
-        if ProcessInfo.processInfo.environment["EMBER_REWRITE"] == "1" {
-            try text.write(to: file, atomically: true, encoding: .utf8)
-        }
-        let isCurrent = try String(contentsOf: file, encoding: .utf8) == text
-        #expect(
-            isCurrent, "\(path): run EMBER_REWRITE=1 swift test --filter SettingsReferenceTests")
     }
 
     private static let head = """
@@ -103,7 +92,7 @@ import Testing
     }
 
     private func clusterTable() throws -> String {
-        let data = try Data(contentsOf: root.appendingPathComponent("openapi/openapi.json"))
+        let data = try Data(contentsOf: Repository.url("openapi/openapi.json"))
         let contract: Any? = try JSONSerialization.jsonObject(with: data)
         let found = ["components", "schemas", "ClusterConfigChange", "properties"]
             .reduce(contract) { ($0 as? [String: Any])?[$1] }

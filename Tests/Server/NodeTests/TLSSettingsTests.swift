@@ -1,5 +1,5 @@
 import ClusterService
-import TestCertificates
+import TestKit
 import Testing
 import TransportSecurity
 

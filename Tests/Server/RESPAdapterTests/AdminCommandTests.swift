@@ -2,7 +2,7 @@ import EmberCluster
 import HostSystem
 import Keyspace
 import NIOCore
-import RedisTools
+import TestKit
 import Synchronization
 import Testing
 

@@ -1,4 +1,5 @@
 import Foundation
+import TestKit
 import Testing
 
 @testable import Keyspace
@@ -7,8 +8,7 @@ import Testing
 /// The table at the end of `deploy/docs/reference/commands.md` is made from the table of commands.
 /// Only its last column is written by hand, and a rewrite keeps it.
 @Suite struct CommandReferenceTests {
-    private static let page = URL(filePath: #filePath)
-        .appending(path: "../../../../deploy/docs/reference/commands.md").standardized
+    private static let page = "deploy/docs/reference/commands.md"
     private static let head = """
         | Command | Arity | Keys | Categories | In `MULTI` | Differences from Redis |
         |---|---|---|---|---|---|
@@ -16,7 +16,7 @@ import Testing
         """
 
     @Test func `the reference has every command, each with its differences from Redis`() throws {
-        let text = try String(contentsOf: Self.page, encoding: .utf8)
+        let text = try Repository.text(of: Self.page)
         let start = try #require(text.firstRange(of: Self.head)).upperBound
         var differences: [String: String] = [:]
         for line in text[start...].split(separator: "\n") {
@@ -30,12 +30,7 @@ import Testing
             .map { $0 + [differences[$0[0]] ?? ""] }
         let lines = rows.map { "| \($0.joined(separator: " | ")) |\n" }
         let current = String(text[..<start]) + lines.joined()
-        if ProcessInfo.processInfo.environment["EMBER_REWRITE"] == "1" {
-            try current.write(to: Self.page, atomically: true, encoding: .utf8)
-        } else {
-            let isCurrent = text == current
-            #expect(isCurrent, "commands.md is outdated: run this test with EMBER_REWRITE=1")
-        }
+        try Repository.requireCurrent(Self.page, is: current)
         let undescribed = rows.filter { $0[5].isEmpty }.map { $0[0] }
         #expect(undescribed == [], "write their differences into commands.md, or `None.`")
     }

@@ -1,7 +1,7 @@
 import EmberCluster
 import Keyspace
 import RESPCodec
-import RedisTools
+import TestKit
 import Testing
 
 @testable import RESPAdapter

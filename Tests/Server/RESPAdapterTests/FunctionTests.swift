@@ -3,7 +3,7 @@ import ClusterService
 import DataPath
 import EmberCluster
 import Keyspace
-import RedisTools
+import TestKit
 import Testing
 
 @Suite struct FunctionTests {

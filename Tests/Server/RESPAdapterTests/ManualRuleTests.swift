@@ -1,6 +1,7 @@
 import AccessControl
 import EmberCluster
 import Foundation
+import TestKit
 import Testing
 
 /// Each set of rules that the manual or the contract recommends is read from there, and tried.
@@ -49,13 +50,9 @@ import Testing
             allowed: handshake + ["SET k v", "EVAL return 0"], refused: harmful + clusterChanges),
     ]
 
-    private static let root = (0..<4).reduce(URL(fileURLWithPath: #filePath)) { url, _ in
-        url.deletingLastPathComponent()
-    }
-
     /// The rules without passwords, by the keys of ``promises``.
     private static func recipes() throws -> [String: String] {
-        let docs = root.appendingPathComponent("deploy/docs")
+        let docs = Repository.url("deploy/docs")
         let pages = try FileManager.default.subpathsOfDirectory(atPath: docs.path)
         var recipes: [String: String] = [:]
         for page in pages where page.hasSuffix(".md") {
@@ -69,7 +66,7 @@ import Testing
             }
         }
         let contract = try String(
-            contentsOf: root.appendingPathComponent("openapi/openapi.json"), encoding: .utf8)
+            contentsOf: Repository.url("openapi/openapi.json"), encoding: .utf8)
         for found in contract.matches(of: #/"rules": \[("~(\w+):[^\]]*)\]/#) {
             recipes["openapi.json \(found.2)"] = found.1.filter { $0 != "\"" && $0 != "," }
         }

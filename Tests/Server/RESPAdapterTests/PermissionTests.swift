@@ -2,7 +2,7 @@ import AccessControl
 import ClusterService
 import EmberCluster
 import Keyspace
-import RedisTools
+import TestKit
 import Synchronization
 import Testing
 

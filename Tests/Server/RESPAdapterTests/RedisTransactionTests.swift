@@ -1,6 +1,6 @@
 import EmberCluster
 import HostSystem
-import RedisTools
+import TestKit
 import Testing
 
 /// The other side of the property is `redis-server --cluster-enabled yes`.
@@ -80,10 +80,8 @@ import Testing
     private func serveAllSlots(_ redis: RedisServer) async throws {
         let client = try await RESPClient.connect(port: redis.port)
         try await client.expect("CLUSTER", "ADDSLOTSRANGE", "0", "16383", is: "+OK\r\n")
-        let end = NodeClock.now().advanced(by: .seconds(30))
-        while try await !client.ask("CLUSTER", "INFO").contains("cluster_state:ok") {
-            try #require(NodeClock.now() < end, "redis-server does not serve")
-            try await Task.sleep(for: .milliseconds(20))
+        try await eventually("redis-server serves") {
+            try await client.ask("CLUSTER", "INFO").contains("cluster_state:ok")
         }
         try await client.close()
     }

@@ -4,7 +4,7 @@ import DataPath
 import EmberCluster
 import HostSystem
 import Keyspace
-import RedisTools
+import TestKit
 import Testing
 
 @testable import RESPAdapter

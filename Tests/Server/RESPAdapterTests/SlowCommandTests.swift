@@ -1,4 +1,4 @@
-import RedisTools
+import TestKit
 import Testing
 
 @testable import RESPAdapter

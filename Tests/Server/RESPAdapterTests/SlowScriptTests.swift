@@ -6,7 +6,7 @@ import Keyspace
 import LuaSandbox
 import NIOCore
 import Synchronization
-import TestCertificates
+import TestKit
 import Testing
 import TransportSecurity
 

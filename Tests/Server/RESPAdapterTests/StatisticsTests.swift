@@ -1,7 +1,7 @@
 import EmberCluster
 import HostSystem
 import Keyspace
-import RedisTools
+import TestKit
 import Testing
 
 @testable import RESPAdapter

@@ -3,7 +3,7 @@ import Foundation
 import NIOCore
 import RESPAdapter
 import Synchronization
-import TestCertificates
+import TestKit
 import Testing
 import TransportSecurity
 

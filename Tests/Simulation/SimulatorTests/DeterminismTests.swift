@@ -1,4 +1,5 @@
 import EmberCluster
+import TestKit
 import Testing
 
 @testable import Simulator
@@ -7,10 +8,10 @@ import Testing
     @Test(arguments: ["raft-3", "lost-disk"])
     func `two processes make the same of one seed`(scenario: String) throws {
         let arguments = ["run", "--scenario", scenario, "--seed", "7"]
-        let first = try Repository.simulate(arguments)
-        let second = try Repository.simulate(arguments)
-        #expect(first.output == second.output)
-        #expect(first.output.contains("trace "), "\(first.output)")
+        let first = try Tool([Tool.built("ember-sim")] + arguments).finish()
+        let second = try Tool([Tool.built("ember-sim")] + arguments).finish()
+        #expect(first.text == second.text)
+        #expect(first.text.contains("trace "), "\(first.text)")
     }
 
     @Test func `other seeds make other runs`() throws {

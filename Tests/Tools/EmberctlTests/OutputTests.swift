@@ -1,5 +1,6 @@
 import APIDocuments
 import Foundation
+import TestKit
 import Testing
 
 @testable import emberctl
@@ -54,10 +55,7 @@ import Testing
     }
 
     @Test func `the manual lists every exit code`() throws {
-        var root = URL(fileURLWithPath: #filePath)
-        for _ in 1...4 { root.deleteLastPathComponent() }
-        let page = try String(
-            contentsOf: root.appending(path: "deploy/docs/emberctl.md"), encoding: .utf8)
+        let page = try Repository.text(of: "deploy/docs/emberctl.md")
         for status in ExitStatus.allCases {
             #expect(page.contains("| \(status.rawValue) | \(status.meaning) |"))
         }

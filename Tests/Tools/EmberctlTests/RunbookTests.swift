@@ -1,5 +1,6 @@
 import ArgumentParser
 import Foundation
+import TestKit
 import Testing
 
 @testable import emberctl
@@ -7,12 +8,6 @@ import Testing
 /// The runbooks are in step with the alert rules, and with the commands of `emberctl`.
 @Suite struct RunbookTests {
     private static let path = "deploy/docs/runbooks.md"
-
-    private func text(of path: String) throws -> String {
-        var root = URL(fileURLWithPath: #filePath)
-        for _ in 1...4 { root.deleteLastPathComponent() }
-        return try String(contentsOf: root.appending(path: path), encoding: .utf8)
-    }
 
     /// The parts of the text that begin with the mark, each with the rest of that line as its name.
     private func sections(of text: String, after mark: String) -> [(name: String, body: String)] {
@@ -22,8 +17,9 @@ import Testing
     }
 
     @Test func `each alert links to a whole runbook, and each runbook has an alert`() throws {
-        let alerts = sections(of: try text(of: "deploy/prometheus/alerts.yml"), after: "- alert: ")
-        let runbooks = sections(of: try text(of: Self.path), after: "\n### ")
+        let alerts = sections(
+            of: try Repository.text(of: "deploy/prometheus/alerts.yml"), after: "- alert: ")
+        let runbooks = sections(of: try Repository.text(of: Self.path), after: "\n### ")
         #expect(alerts.count > 20)
         #expect(alerts.map(\.name).sorted() == runbooks.map(\.name).sorted())
         for (name, body) in alerts {
@@ -36,7 +32,9 @@ import Testing
     }
 
     @Test func `emberctl takes every command line of the runbooks`() throws {
-        let lines = try text(of: Self.path).matches(of: /`emberctl\s([^`]+)`/).map { String($0.1) }
+        let lines = try Repository.text(of: Self.path).matches(of: /`emberctl\s([^`]+)`/).map {
+            String($0.1)
+        }
         #expect(lines.count > 40)
         for line in Set(lines).sorted() {
             let arguments = line.split(whereSeparator: \.isWhitespace).map { String($0) }

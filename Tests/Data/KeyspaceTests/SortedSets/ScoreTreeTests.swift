@@ -1,3 +1,5 @@
+import EmberCluster
+import TestKit
 import Testing
 
 @testable import Keyspace
@@ -59,7 +61,7 @@ private struct TreeModel {
 
     @Test(arguments: [1, 7, 1 << 50])
     func `the tree and its snapshots agree with a sorted array`(scoreCount: Int) {
-        var random = TestGenerator(seed: UInt64(scoreCount))
+        var random = SplitMix64(seed: UInt64(scoreCount))
         var model = TreeModel()
         var snapshots: [TreeModel] = []
         var height = 0

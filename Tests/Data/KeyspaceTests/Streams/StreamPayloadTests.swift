@@ -1,6 +1,7 @@
 import EmberCluster
 import Keyspace
 import RESPCodec
+import TestKit
 import Testing
 
 /// A stream as a payload, as commands and as a digest.
@@ -118,7 +119,7 @@ import Testing
     @Test func `a damaged payload is refused, or is a stream that works and travels`() throws {
         let store = StoreHarness()
         let valid = bytes(Self.version5)
-        var (random, acceptedCount) = (TestGenerator(seed: 3), 0)
+        var (random, acceptedCount) = (SplitMix64(seed: 3), 0)
         for index in valid.indices {
             #expect(restore(Array(valid[..<index]), as: .stream5, into: store) == refusal)
             var damaged = valid

@@ -2,14 +2,14 @@ import CommandGrammar
 import EmberCluster
 import Keyspace
 import RESPCodec
-import RedisTools
+import TestKit
 import Testing
 
 /// Streams that are larger than those of ``DifferentialTests``, and what Redis cannot show.
 @Suite struct StreamTests {
     @Test func `long lists of chunks and pending entries answer as in Redis`() throws {
         let pair = try ServerPair()
-        var random = TestGenerator(seed: 1)
+        var random = SplitMix64(seed: 1)
         func ids(_ count: Int) -> String {
             (0..<count).map { _ in "\(1 + random.below(900))" }.joined(separator: " ")
         }
@@ -30,7 +30,7 @@ import Testing
 
     @Test func `approximate trimming stops at the borders of Redis' nodes`() throws {
         let pair = try ServerPair()
-        var random = TestGenerator(seed: 2)
+        var random = SplitMix64(seed: 2)
         try pair.send(
             (1...400).map { number in
                 let text = String(

@@ -1,7 +1,7 @@
 import EmberCluster
 import Keyspace
 import RESPCodec
-import RedisTools
+import TestKit
 import Testing
 
 @Suite struct HyperLogLogTests {
@@ -75,7 +75,7 @@ import Testing
     }
 
     @Test func `a corrupt value is refused or changed, but never half changed`() {
-        var random = TestGenerator(seed: 3)
+        var random = SplitMix64(seed: 3)
         let store = StoreHarness()
         // With a sink, the store checks that exactly the changes are propagated.
         store.keyspace.setSink(EffectTape())

@@ -1,7 +1,7 @@
 import EmberCluster
 import Keyspace
 import RESPCodec
-import RedisTools
+import TestKit
 import Testing
 
 /// What the random requests of the grammar do not reach.
@@ -19,7 +19,7 @@ import Testing
     }
 
     @Test func `LCS finds the subsequence of Redis, whichever string is longer`() throws {
-        var random = TestGenerator(seed: 1)
+        var random = SplitMix64(seed: 1)
         var requests: [[String]] = []
         for round in 0..<40 {
             for key in ["a", "b"] {
@@ -33,7 +33,7 @@ import Testing
     }
 
     @Test func `bits are found and counted across words`() throws {
-        var random = TestGenerator(seed: 2)
+        var random = SplitMix64(seed: 2)
         var requests = [["SETBIT", "0", "700", "0"]]
         for _ in 0..<60 {
             requests += [

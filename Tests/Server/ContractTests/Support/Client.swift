@@ -1,4 +1,5 @@
 import Glibc
+import TestKit
 
 struct Reply: Sendable {
     var status = 0
@@ -66,10 +67,6 @@ extension [String: String] {
 /// One request on a connection of its own. It blocks a thread of its own, never one of those that
 /// the server's tasks need.
 enum Client {
-    struct Failure: Error {
-        let reason: String
-    }
-
     static func send(_ request: Request, to port: UInt16) async throws -> Reply {
         let text = request.text
         return try await withCheckedThrowingContinuation { continuation in
@@ -78,44 +75,15 @@ enum Client {
     }
 
     private static func exchange(_ text: String, _ port: UInt16) throws -> Reply {
-        let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
-        defer { close(descriptor) }
-        var limit = timeval(tv_sec: 20, tv_usec: 0)
-        setsockopt(
-            descriptor, SOL_SOCKET, SO_RCVTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
-        var address = sockaddr_in()
-        address.sin_family = sa_family_t(AF_INET)
-        address.sin_port = port.bigEndian
-        address.sin_addr.s_addr = UInt32(0x7F00_0001).bigEndian
-        let status = withUnsafeBytes(of: &address) {
-            connect(
-                descriptor, $0.baseAddress!.assumingMemoryBound(to: sockaddr.self),
-                socklen_t($0.count))
-        }
-        guard status == 0 else { throw Failure(reason: String(cString: strerror(errno))) }
-        _ = text.utf8.withContiguousStorageIfAvailable {
-            Glibc.send(descriptor, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
-        }
-        return try parse(readToEnd(descriptor))
-    }
-
-    private static func readToEnd(_ descriptor: Int32) throws -> [UInt8] {
-        var bytes: [UInt8] = []
-        var block = [UInt8](repeating: 0, count: 65_536)
-        while true {
-            let count = recv(descriptor, &block, block.count, 0)
-            // A server that refuses a body unread resets the connection behind its reply.
-            guard count > 0 else {
-                if bytes.isEmpty { throw Failure(reason: "no reply: errno \(errno)") }
-                return bytes
-            }
-            bytes += block[..<count]
-        }
+        let socket = try RawSocket(to: port)
+        socket.send(text.utf8)
+        // A server that refuses a body unread resets the connection behind its reply.
+        return try parse(socket.receive { _ in false })
     }
 
     private static func parse(_ bytes: [UInt8]) throws -> Reply {
         guard let end = bytes.firstRange(of: Array("\r\n\r\n".utf8)) else {
-            throw Failure(reason: "no end of header")
+            throw TestFailure("no end of header")
         }
         let lines = String(decoding: bytes[..<end.lowerBound], as: UTF8.self)
             .split(separator: "\r\n")
@@ -142,7 +110,7 @@ enum Client {
             body += rest[end.upperBound...].prefix(count)
             rest = rest[end.upperBound...].dropFirst(count + 2)
         }
-        throw Failure(reason: "a streamed body without its end")
+        throw TestFailure("a streamed body without its end")
     }
 }
 

@@ -1,4 +1,5 @@
 import Foundation
+import TestKit
 
 /// `openapi/openapi.json`, read from the repository.
 struct Contract: Sendable {
@@ -16,10 +17,6 @@ struct Contract: Sendable {
         }
     }
 
-    static let repository = URL(filePath: #filePath).resolvingSymlinksInPath()
-        .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-        .deletingLastPathComponent().deletingLastPathComponent()
-
     /// Read once: it is long, and the tests are many.
     private static let shared = Result { try Contract(reading: "openapi/openapi.json") }
 
@@ -31,7 +28,7 @@ struct Contract: Sendable {
     let operations: [Operation]
 
     private init(reading path: String) throws {
-        try self.init(bytes: [UInt8](Data(contentsOf: Self.repository.appending(path: path))))
+        try self.init(bytes: [UInt8](Data(contentsOf: Repository.url(path))))
     }
 
     init(bytes: [UInt8]) throws {

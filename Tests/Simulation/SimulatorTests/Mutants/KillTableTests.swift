@@ -1,5 +1,6 @@
 @_spi(Mutants) import EmberCluster
 import Foundation
+import TestKit
 import Testing
 
 @testable import Simulator
@@ -7,9 +8,8 @@ import Testing
 /// The committed table, as `Tests/Mutants/run` printed it.
 @Suite struct KillTableTests {
     private func table() throws -> KillTable {
-        let file = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-            .deletingLastPathComponent().appendingPathComponent("kill-table.txt")
-        return try #require(KillTable(text: String(contentsOf: file, encoding: .utf8)))
+        let text = try Repository.text(of: "Tests/Simulation/SimulatorTests/kill-table.txt")
+        return try #require(KillTable(text: text))
     }
 
     @Test func `every planted bug was caught within a thousand seeds`() throws {

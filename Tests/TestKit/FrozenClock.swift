@@ -5,8 +5,7 @@ import Foundation
 /// A process that runs with ``environment`` loads a small library. That library answers the calls
 /// for the time from a file that it maps. Monotonic clocks run as ever.
 package final class FrozenClock {
-    private let directory = FileManager.default.temporaryDirectory
-        .appendingPathComponent("ember-clock-\(UUID().uuidString)")
+    private let directory: TemporaryDirectory
     private let file: FileHandle
 
     package var environment: [String: String] {
@@ -17,27 +16,17 @@ package final class FrozenClock {
 
     /// - Parameter milliseconds: The Unix time at which it stands.
     package init(milliseconds: Int64) throws {
-        try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
-        let time = directory.appendingPathComponent("time")
-        try Data(count: 8).write(to: time)
-        try Data(Self.source.utf8).write(to: directory.appendingPathComponent("clock.c"))
-        file = try FileHandle(forWritingTo: time)
-        let compiler = Process()
-        compiler.executableURL = URL(fileURLWithPath: "/usr/bin/env")
-        compiler.currentDirectoryURL = directory
-        compiler.arguments = [
-            "clang", "-shared", "-fPIC", "-DTIME_FILE=\"\(time.path)\"", "-o", "clock.so",
-            "clock.c",
-        ]
-        try compiler.run()
-        compiler.waitUntilExit()
-        guard compiler.terminationStatus == 0 else {
-            throw RedisServer.Failure(description: "clang cannot build the frozen clock")
-        }
+        directory = try TemporaryDirectory()
+        try directory.write([UInt8](repeating: 0, count: 8), to: "time")
+        try directory.write(Array(Self.source.utf8), to: "clock.c")
+        file = try FileHandle(forWritingTo: URL(filePath: directory("time")))
+        let compile = ["clang", "-shared", "-fPIC", "-o", "clock.so", "clock.c"]
+        let (status, text) = try Tool(
+            compile + ["-DTIME_FILE=\"\(directory("time"))\""], in: directory.path
+        ).finish()
+        guard status == 0 else { throw TestFailure("clang cannot build the clock: \(text)") }
         try set(milliseconds: milliseconds)
     }
-
-    deinit { try? FileManager.default.removeItem(at: directory) }
 
     package func set(milliseconds: Int64) throws {
         try file.seek(toOffset: 0)

@@ -1,22 +1,12 @@
-/// A condition that did not come true in time.
-struct TimedOut: Error, CustomStringConvertible {
-    var what: String
-    var limit: Duration
-    var lastError: (any Error)?
-
-    var description: String {
-        "\(what): not within \(limit)" + (lastError.map { "; last: \($0)" } ?? "")
-    }
-}
-
 /// Limits are for a debug build on a loaded machine, not for what is expected.
-let timeout = Duration.seconds(60)
+package let testTimeout = Duration.seconds(60)
 
 /// Polls until there is an answer. It retries after an error, and reports the last one at the
 /// limit.
 @discardableResult
-func eventually<T>(
-    _ what: @autoclosure () -> String, within limit: Duration = timeout,
+package func eventually<T>(
+    _ what: @autoclosure () -> String, within limit: Duration = testTimeout,
+    isolation: isolated (any Actor)? = #isolation,
     _ probe: () async throws -> T?
 ) async throws -> T {
     let deadline = ContinuousClock.now + limit
@@ -29,7 +19,8 @@ func eventually<T>(
             lastError = error
         }
         guard ContinuousClock.now < deadline else {
-            throw TimedOut(what: what(), limit: limit, lastError: lastError)
+            let cause = lastError.map { "; last: \($0)" } ?? ""
+            throw TestFailure("\(what()): not within \(limit)\(cause)")
         }
         // This is the polling interval, not a wait for the condition.
         try await Task.sleep(for: .milliseconds(20))
@@ -37,15 +28,16 @@ func eventually<T>(
 }
 
 /// Asks until the answer is yes.
-func eventually(
-    _ what: @autoclosure () -> String, within limit: Duration = timeout,
+package func eventually(
+    _ what: @autoclosure () -> String = "a condition", within limit: Duration = testTimeout,
+    isolation: isolated (any Actor)? = #isolation,
     holds condition: () async throws -> Bool
 ) async throws {
     try await eventually(what(), within: limit) { try await condition() ? true : nil }
 }
 
 /// How long something took.
-func measured<T>(_ work: () async throws -> T) async rethrows -> (T, Duration) {
+package func measured<T>(_ work: () async throws -> T) async rethrows -> (T, Duration) {
     let start = ContinuousClock.now
     let result = try await work()
     return (result, ContinuousClock.now - start)

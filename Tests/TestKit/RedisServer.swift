@@ -3,13 +3,9 @@ import Glibc
 
 /// A `redis-server` on a free port of the loopback, for one test.
 package final class RedisServer {
-    package struct Failure: Error, CustomStringConvertible {
-        package let description: String
-    }
-
     private let process = Process()
-    private let directory: URL
-    private let socket: Int32
+    private let directory: TemporaryDirectory
+    private let socket: RawSocket
     /// On the loopback.
     package let port: UInt16
 
@@ -25,22 +21,18 @@ package final class RedisServer {
         isCluster: Bool = true, snapshot: [UInt8]? = nil, options: [String] = [],
         program other: String? = nil, clock: FrozenClock? = nil
     ) throws {
-        guard let program = other.map({ URL(fileURLWithPath: $0) }) ?? Self.program else {
-            throw Failure(
-                description: "redis-server is not installed: this test compares with it. "
+        guard let program = other ?? Tool.installed("redis-server") else {
+            throw TestFailure(
+                "redis-server is not installed: this test compares with it. "
                     + "Run deploy/test, which installs it, or apt-get install redis-server")
         }
-        directory = FileManager.default.temporaryDirectory
-            .appendingPathComponent("ember-redis-\(UUID().uuidString)")
-        try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
-        if let snapshot {
-            try Data(snapshot).write(to: directory.appendingPathComponent("dump.rdb"))
-        }
-        let busPort = try Self.freePort()
-        port = try Self.freePort()
+        directory = try TemporaryDirectory()
+        if let snapshot { try directory.write(snapshot, to: "dump.rdb") }
+        let busPort = try RawSocket.freePort()
+        port = try RawSocket.freePort()
         let output = Pipe()
-        process.executableURL = program
-        process.currentDirectoryURL = directory
+        process.executableURL = URL(filePath: program)
+        process.currentDirectoryURL = URL(filePath: directory.path)
         if let clock { process.environment = clock.environment }
         process.arguments = [
             "--bind", "127.0.0.1", "--port", "\(port)", "--save", "", "--appendonly", "no",
@@ -56,20 +48,17 @@ package final class RedisServer {
         do {
             try process.run()
             try Self.waitUntilReady(output)
-            socket = try Self.connect(port)
+            socket = try RawSocket(to: port)
         } catch {
-            Self.end(process, directory)
+            Self.end(process)
             throw error
         }
     }
 
-    deinit {
-        _ = close(socket)
-        Self.end(process, directory)
-    }
+    deinit { Self.end(process) }
 
     /// Ends the server as a crash does.
-    package func crash() { Self.end(process, directory) }
+    package func crash() { Self.end(process) }
 
     /// The servers that `EMBER_TEST_SERVERS` names, separated by colons.
     package static var otherPrograms: [String] {
@@ -87,7 +76,7 @@ package final class RedisServer {
         try send(request)
         return try lines(keys.count).map { line in
             guard line.hasPrefix(":"), let slot = Int(line.dropFirst()) else {
-                throw Failure(description: "redis-server answered \(line)")
+                throw TestFailure("redis-server answered \(line)")
             }
             return slot
         }
@@ -112,12 +101,7 @@ package final class RedisServer {
     // MARK: Bytes
 
     private func send(_ bytes: [UInt8]) throws {
-        var rest = bytes[...]
-        while !rest.isEmpty {
-            let count = rest.withUnsafeBytes { Glibc.send(socket, $0.baseAddress, $0.count, 0) }
-            guard count > 0 else { throw Failure(description: "cannot write to redis-server") }
-            rest = rest.dropFirst(count)
-        }
+        guard socket.send(bytes) else { throw TestFailure("cannot write to redis-server") }
     }
 
     private func lines(_ count: Int) throws -> [Substring] {
@@ -128,23 +112,13 @@ package final class RedisServer {
         return text.split(separator: "\r\n")
     }
 
-    private func receive() throws -> ArraySlice<UInt8> {
-        var chunk = [UInt8](repeating: 0, count: 65_536)
-        let received = recv(socket, &chunk, chunk.count, 0)
-        guard received > 0 else {
-            throw Failure(description: "redis-server closed the connection, or fell silent")
-        }
-        return chunk[..<received]
+    private func receive() throws -> [UInt8] {
+        let bytes = try socket.receive()
+        guard !bytes.isEmpty else { throw TestFailure("redis-server closed the connection") }
+        return bytes
     }
 
     // MARK: Starting and ending
-
-    private static var program: URL? {
-        let path = ProcessInfo.processInfo.environment["PATH"] ?? "/usr/bin:/bin"
-        return path.split(separator: ":")
-            .map { URL(fileURLWithPath: "\($0)/redis-server") }
-            .first { FileManager.default.isExecutableFile(atPath: $0.path) }
-    }
 
     /// Reads what the server says until it says that it is ready, for ten seconds at most.
     private static func waitUntilReady(_ output: Pipe) throws {
@@ -155,68 +129,21 @@ package final class RedisServer {
         while !said.contains("Ready to accept connections") {
             var wanted = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
             guard ContinuousClock.now < deadline, poll(&wanted, 1, 1_000) >= 0 else {
-                throw Failure(description: "redis-server was not ready in time: \(said)")
+                throw TestFailure("redis-server was not ready in time: \(said)")
             }
             guard wanted.revents != 0 else { continue }
             let count = read(descriptor, &chunk, chunk.count)
             guard count > 0 else {
-                throw Failure(description: "redis-server did not start: \(said)")
+                throw TestFailure("redis-server did not start: \(said)")
             }
             said += String(decoding: chunk[..<count], as: UTF8.self)
         }
     }
 
-    private static func end(_ process: Process, _ directory: URL) {
-        if process.isRunning {
-            // Nothing in it is worth a clean end.
-            kill(process.processIdentifier, SIGKILL)
-            process.waitUntilExit()
-        }
-        try? FileManager.default.removeItem(at: directory)
-    }
-
-    /// A port that nobody had a moment ago.
-    private static func freePort() throws -> UInt16 {
-        let descriptor = tcpSocket()
-        defer { _ = close(descriptor) }
-        var name = loopback(0)
-        var length = socklen_t(MemoryLayout<sockaddr_in>.size)
-        let result = withUnsafeMutablePointer(to: &name) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                bind(descriptor, $0, length) == 0 ? getsockname(descriptor, $0, &length) : -1
-            }
-        }
-        guard result == 0 else { throw Failure(description: "no free port on 127.0.0.1") }
-        return UInt16(bigEndian: name.sin_port)
-    }
-
-    private static func connect(_ port: UInt16) throws -> Int32 {
-        let descriptor = tcpSocket()
-        var limit = timeval(tv_sec: 10, tv_usec: 0)
-        setsockopt(
-            descriptor, SOL_SOCKET, SO_RCVTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
-        var name = loopback(port)
-        let result = withUnsafePointer(to: &name) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                Glibc.connect(descriptor, $0, socklen_t(MemoryLayout<sockaddr_in>.size))
-            }
-        }
-        guard result == 0 else {
-            _ = close(descriptor)
-            throw Failure(description: "cannot connect to redis-server at port \(port)")
-        }
-        return descriptor
-    }
-
-    private static func tcpSocket() -> Int32 {
-        Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-    }
-
-    private static func loopback(_ port: UInt16) -> sockaddr_in {
-        var name = sockaddr_in()
-        name.sin_family = sa_family_t(AF_INET)
-        name.sin_port = port.bigEndian
-        name.sin_addr.s_addr = inet_addr("127.0.0.1")
-        return name
+    private static func end(_ process: Process) {
+        guard process.isRunning else { return }
+        // Nothing in it is worth a clean end.
+        kill(process.processIdentifier, SIGKILL)
+        process.waitUntilExit()
     }
 }

@@ -8,26 +8,19 @@ package final class CertificateAuthority: Sendable {
         package let key: String
     }
 
-    package struct Failure: Error, CustomStringConvertible {
-        package let description: String
-    }
-
-    package let folder: String
+    private let directory: TemporaryDirectory
+    package var folder: String { directory.path }
     package let root: Pair
     /// The path of the certificate that peers must trust.
     package var file: String { root.certificate }
 
     /// - Parameter parent: Makes this an intermediate authority.
     package init(below parent: CertificateAuthority? = nil) throws {
-        let name = UUID().uuidString
-        folder = NSTemporaryDirectory() + "/ember-ca-\(name)"
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+        directory = try TemporaryDirectory()
         root = try Self.make(
-            name, in: folder, by: parent?.root, days: 365,
+            UUID().uuidString, in: directory.path, by: parent?.root, days: 365,
             ["basicConstraints=critical,CA:TRUE", "keyUsage=critical,keyCertSign"])
     }
-
-    deinit { try? FileManager.default.removeItem(atPath: folder) }
 
     /// - Parameters:
     ///   - name: The common name.
@@ -73,29 +66,6 @@ package final class CertificateAuthority: Sendable {
 
     private static func openssl(_ arguments: [String]) throws {
         let (status, text) = try Tool(["openssl"] + arguments).finish()
-        guard status == 0 else { throw Failure(description: "openssl \(arguments[0]): \(text)") }
-    }
-}
-
-/// A running program that speaks TLS with another library than ours.
-package final class Tool {
-    private let process = Process()
-    private let output = Pipe()
-
-    /// It is ended after a minute.
-    package init(_ command: [String]) throws {
-        process.executableURL = URL(fileURLWithPath: "/usr/bin/timeout")
-        process.arguments = ["60"] + command
-        process.standardInput = FileHandle.nullDevice
-        process.standardOutput = output
-        process.standardError = output
-        try process.run()
-    }
-
-    /// Blocks until it has ended.
-    package func finish() -> (status: Int32, text: String) {
-        let bytes = output.fileHandleForReading.readDataToEndOfFile()
-        process.waitUntilExit()
-        return (process.terminationStatus, String(decoding: bytes, as: UTF8.self))
+        guard status == 0 else { throw TestFailure("openssl \(arguments[0]): \(text)") }
     }
 }
