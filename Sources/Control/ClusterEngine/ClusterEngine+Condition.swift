@@ -48,17 +48,14 @@ extension ClusterEngine {
     ///
     /// - Parameter deadline: Until when the data path may serve.
     mutating func watchLease(until deadline: Instant, at now: Instant) {
-        guard let duration = holder.stoppedServing(with: deadline, at: now) else { return }
-        // The worst delays end in a failover, and no grant measures them.
-        if let sent = holder.unansweredSince {
-            delays.waitedForGrant(since: sent, at: now, lease: leaseLength)
-        }
+        guard let duration = holder.stoppedServing(with: deadline, lease: leaseLength, at: now)
+        else { return }
         outbox.log(.leaseEnded(after: duration, why: reasonOfLeaseEnd(at: now)))
     }
 
     private func reasonOfLeaseEnd(at now: Instant) -> String {
         if state.seal != nil { return "the node is joining another cluster" }
-        if readmission.isPending { return "the node waits to be readmitted" }
+        if local.awaitsReadmission { return "the node waits to be readmitted" }
         if follower.dispute != nil { return "the node's topology was wrong" }
         if disk.holdsClients { return "the disk hangs" }
         if let thread = dataPath.stuck { return "\(thread.rawValue) is stuck" }
@@ -92,7 +89,7 @@ extension ClusterEngine {
         condition.knowsPast = recovery.isComplete
         condition.secondLeader = splitBrain.secondLeader
         condition.timingConflict = timingConflict
-        condition.leaseRisk = delays.risk(to: leaseLength)
+        condition.leaseRisk = holder.delays.risk(to: leaseLength)
         return condition
     }
 }

@@ -42,7 +42,7 @@ extension ClusterEngine {
     mutating func post(_ envelope: RaftEnvelope<ClusterCommand>, at now: Instant) {
         precondition(!local.isAdopting, "a message of the old cluster for \(envelope.to)")
         let member = envelope.to
-        guard !readmission.isPending, maySendRaft(to: addresses.node(of: member), at: now)
+        guard !local.awaitsReadmission, maySendRaft(to: addresses.node(of: member), at: now)
         else { return }
         outbox.send(
             .raft(from: local.raftID, to: member, envelope.message), to: address(of: member))
@@ -62,23 +62,19 @@ extension ClusterEngine {
     // MARK: Applying
 
     private mutating func apply(_ entry: RaftEntry<ClusterCommand>, at now: Instant) {
-        precondition(entry.index == applied.next, "applying \(entry.index) after \(applied)")
-        applied = entry.index
-        granter.applied(through: applied)
+        granter.applied(through: entry.index)
         // An entry without a time may be old, unless this node has caught up since its start.
-        var time = recovery.isComplete ? clock.wallTime(at: now) : nil
+        let time = recovery.isComplete ? clock.wallTime(at: now) : nil
         switch entry.payload {
         case .noOp:
+            stateMachine.advance(to: entry, time: time)
             // A new leader knows the whole log now. Shards without a primary wait for it.
             if raft.isLeader { clock.wake(at: now) }
         case .configuration(let configuration):
+            stateMachine.advance(to: entry, time: time)
             if !recovery.isReplayed(entry.index) { outbox.log(event(for: configuration)) }
-        case .command(let command):
-            time = command.stamp?.time ?? time
-            apply(command, of: entry, at: now)
-            snapshots.applied(byteCount: entry.byteCount)
+        case .command(let command): apply(command, of: entry, time: time, at: now)
         }
-        history?.record(state, at: LogPosition(index: entry.index, term: entry.term), time: time)
         if local.isAdopting { return }
         recordLevel()
         resolveDisputeIfDue(at: now)
@@ -86,13 +82,17 @@ extension ClusterEngine {
     }
 
     private mutating func apply(
-        _ command: ClusterCommand, of entry: RaftEntry<ClusterCommand>, at now: Instant
+        _ command: ClusterCommand, of entry: RaftEntry<ClusterCommand>, time: Int64?,
+        at now: Instant
     ) {
-        if case .form = command.action, state.nodes.isEmpty { return leave(over: .unnamed) }
+        if case .form = command.action, state.nodes.isEmpty {
+            stateMachine.advance(to: entry, time: time)
+            return leave(over: .unnamed)
+        }
         // A node that was removed and is back replays its former membership, which is not its own.
         let wasMember = state.nodes[local.id]?.raftID == local.raftID.rawValue
         let (paused, open) = (state.pausedSlots, state.openSlots)
-        let outcome = state.apply(command, at: entry.index.rawValue)
+        let outcome = stateMachine.apply(command, of: entry, time: time)
         let isReplayed = recovery.isReplayed(entry.index)
         for slot in open where !isReplayed && state.openSlots[slot.id] == nil {
             evidence.closed(slot, by: applied.rawValue, at: now)
@@ -145,8 +145,8 @@ extension ClusterEngine {
     /// Gossip probes whom the log lists, and carries the revision that this node stands at.
     mutating func shareMembership(at now: Instant) {
         gossip.setMembers(state.nodes.map { ($0.id, $0.address) }, at: now)
-        topologyHint = TopologyHint(revision: state.revision, hash: state.topologyHash64)
-        gossip.setTopologyHint(topologyHint, at: now)
+        stateMachine.endBatch()
+        gossip.setTopologyHint(stateMachine.topologyHint, at: now)
         addresses.list(state.nodes)
         timings.keep(state.nodes, at: now)
         endDecidedPause(at: now)
@@ -160,8 +160,7 @@ extension ClusterEngine {
         switch change {
         case .becameLeader(let term):
             recovery.metLeader()
-            controllers = LeaderControllers(settings: settings)
-            levels.restartDelay()
+            controllers.restart(with: settings)
             beganToGrant(at: now)
             outbox.log(.becameLeader(term: term.rawValue))
             foundIfNew(at: now)
@@ -189,14 +188,13 @@ extension ClusterEngine {
 
     private mutating func install(_ snapshot: SnapshotToInstall, at now: Instant) {
         let wasMember = state.nodes[local.id]?.raftID == local.raftID.rawValue
+        let end = LogPosition(index: snapshot.point.index, term: snapshot.point.term)
         do {
-            state = try ClusterState(wireBytes: snapshot.bytes)
+            stateMachine.install(try ClusterState(wireBytes: snapshot.bytes), at: end)
         } catch {
             // It was read once before Raft was given the last piece of it.
             preconditionFailure("snapshot at \(snapshot.point.index) is unreadable: \(error)")
         }
-        applied = snapshot.point.index
-        history?.restart(with: state, at: LogPosition(index: applied, term: snapshot.point.term))
         granter.applied(through: applied)
         shareMembership(at: now)
         followLease(at: now)
@@ -205,7 +203,6 @@ extension ClusterEngine {
             removalHeard(at: tombstone.revision)
         }
         adoptMembership(wasMember: wasMember)
-        snapshots.trust()
         if follower.dispute != nil { disputeResolved() }
     }
 
@@ -229,16 +226,18 @@ extension ClusterEngine {
     }
 
     /// Few entries can fill memory and disk if they have function libraries.
-    private var isLogLarge: Bool { snapshots.newByteCount >= settings.snapshotByteThreshold }
+    private var isLogLarge: Bool {
+        stateMachine.snapshots.newByteCount >= settings.snapshotByteThreshold
+    }
 
     mutating func saveSnapshot() {
         // A snapshot that was received is ahead of the state until it is durable.
-        guard !snapshots.isSaving, raft.snapshotPoint.index <= applied,
+        guard !stateMachine.snapshots.isSaving, raft.snapshotPoint.index <= applied,
             let point = raft.snapshotPoint(at: applied)
         else { return }
         let tail = isLogLarge ? 0 : min(settings.snapshotTail, entriesSinceSnapshot)
         let dropThrough = LogIndex(applied.rawValue - tail)
-        snapshots.beginSaving()
+        stateMachine.snapshots.beginSaving()
         outbox.add(
             .saveSnapshot(
                 SnapshotToInstall(point: point, bytes: state.wireBytes), dropThrough: dropThrough))
@@ -249,9 +248,9 @@ extension ClusterEngine {
         _ point: SnapshotPoint, dropThrough: LogIndex, at now: Instant
     ) {
         guard !local.isAdopting else { return }
-        snapshots.saved()
+        stateMachine.snapshots.saved()
         raft.compacted(to: point, dropThrough: dropThrough)
-        if snapshots.isWrong { saveSnapshot() }
+        if stateMachine.snapshots.isWrong { saveSnapshot() }
         clock.markDirty(at: now)
     }
 

@@ -34,10 +34,10 @@ extension ClusterEngine {
         case .hello: break
         case .raft(let from, let to, let body):
             addresses.heard(from, at: peer.address)
-            guard to == local.raftID, !readmission.isPending, isReadable(body, from: peer)
+            guard to == local.raftID, !local.awaitsReadmission, isReadable(body, from: peer)
             else { return }
             if isForcedSoleVoter, body.isOfLeader { return secondLeaderFound(peer, at: now) }
-            if body.asksForVote, voteVeto.deniesVote(to: peer.node, at: now) { return }
+            if body.asksForVote, follower.voteVeto.deniesVote(to: peer.node, at: now) { return }
             if case .append(let request) = body.body {
                 recovery.noteCommitted(through: request.commit)
             }
@@ -49,7 +49,7 @@ extension ClusterEngine {
             leaseGranted(request: id, for: length, at: now)
             standingHeard(standing, from: peer, at: now)
         case .reply(let id, .standing(let standing)):
-            surveyAnswered(id, by: peer, at: now)
+            gathered(.level(peer), to: id, from: peer.node, at: now)
             standingHeard(standing, from: peer, at: now)
         case .reply(let id, .topology(let reply)):
             topologyCame(reply, to: id, from: peer, at: now)
@@ -57,10 +57,11 @@ extension ClusterEngine {
             cloneAnswered(answer, to: id, from: peer, at: now)
         case .reply(let id, .quiesced(let member)):
             memberQuiesced(member, to: id, of: peer.node, peer.boot, at: now)
-        case .reply(let id, .queried(let answer)): primaryAnswered(id, by: peer.node, with: answer)
+        case .reply(let id, .queried(let answer)):
+            gathered(.primary(answer), to: id, from: peer.node, at: now)
         case .reply(let id, .introduced(let introduction)):
             introduced(introduction.withLevel(by: peer), answering: id, at: now)
-        case .reply(let id, .caughtUp): applyWatch.answered(id, by: peer.node)
+        case .reply(let id, .caughtUp): gathered(.confirmation, to: id, from: peer.node, at: now)
         case .reply(let id, .forwarded(let reply)):
             endForward(id, of: peer, with: .success(.forwarded(.answered(reply))))
         case .reply(let id, .refused(let error)):

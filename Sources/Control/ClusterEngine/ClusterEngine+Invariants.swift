@@ -14,11 +14,10 @@ extension ClusterEngine {
         holder.checkInvariants()
         granter.checkInvariants(applied: applied)
         controllers.failovers.checkInvariants()
-        queries.checkInvariants()
+        gather.checkInvariants()
         outbox.checkInvariants(
             waiting: calls.servicedCalls.count + transfers.servicedCallers.count
-                + meetings.servicedCount + levels.callers.count + queries.count + applyWatch.count
-                + forwards.count + reports.callerCount)
+                + meetings.servicedCount + gather.callerCount() + forwards.count)
         guard !local.isAdopting else { return }
         addresses.checkInvariants(against: state.nodes)
         checkState()
@@ -41,7 +40,7 @@ extension ClusterEngine {
         guard leaseDeadline != .zero else { return }
         precondition(!participant.isPaused, "a node serves while its data is paused")
         precondition(state.processes[local.id]?.boot == local.boot, "the process is not named")
-        precondition(!readmission.isPending, "a node serves although it waits to be readmitted")
+        precondition(!local.awaitsReadmission, "a node serves although it waits to be readmitted")
         precondition(follower.dispute == nil, "a node serves from a wrong topology")
         let own = state.nodes[local.id]
         precondition(

@@ -13,46 +13,26 @@ package import WireCodec
 /// Invariants (`checkInvariants()`): `applied` is the index that `state` stands at; every call gets
 /// one answer; nothing is sent for a cluster other than `local.cluster`, except to join it.
 package struct ClusterEngine: Sendable {
-    /// As this process was given them.
-    let givenSettings: EngineSettings
-    /// Those in force: their timings follow ``timedLease``.
-    package internal(set) var settings: EngineSettings
-    /// Nil only during the initializer.
-    var timedLease: Duration?
+    var timedSettings: TimedSettings
     var local: LocalNode
     var clock: EngineClock
     var random: SplitMix64
     var outbox = Outbox()
 
-    // MARK: What the log has decided
-
-    /// The result of all entries up to `applied`.
-    package internal(set) var state: ClusterState
-    /// Index of the last applied entry. It is zero again when the node takes a new identity.
-    package internal(set) var applied = LogIndex.zero
-    /// Revision and hash of the topology, for other nodes. Both change together, after a batch of
-    /// entries has been applied.
-    var topologyHint = TopologyHint.none
-    /// Nil unless ``EngineSettings/keepsEvents`` is set.
-    var history: EventHistory?
-
     // MARK: The log
 
     var raft: RaftCore<ClusterCommand>
+    var stateMachine: StateMachine
     var recovery = LogRecovery()
     var follower = LogFollower()
-    var voteVeto = VoteVeto()
     var guide = LeaderGuide()
-    var snapshots = SnapshotShelf()
 
     // MARK: Calls
 
     var calls: CallBook
-    var reports = ReportBook()
     var meetings = MeetingBook()
     var transfers: LeadershipTransfers
-    var queries = QueryBook()
-    var applyWatch = ApplyWatch()
+    var gather = Gather()
     var forwards = ForwardBook()
 
     // MARK: Membership
@@ -62,17 +42,12 @@ package struct ClusterEngine: Sendable {
     var timings: PeerTimings
     var joiner = Joiner()
     var founders: FounderPoll
-    /// The host keeps this up to date.
-    package var posture = AccessPosture.open
-    var readmission = Readmission()
     var clones = CloneWatch()
     var splitBrain: SplitBrainGuard
-    var levels: LevelWatch
 
     // MARK: This node's shard
 
     var holder: LeaseHolder
-    var delays = DelayWatch()
     var participant = FailoverParticipant()
     var dataPath = DataPathMonitor()
     var disk = DiskWatch()
@@ -99,18 +74,17 @@ package struct ClusterEngine: Sendable {
         isForced: Bool = false, snapshotBytes: [UInt8]?,
         settings: EngineSettings = EngineSettings(), seed: UInt64, now: Instant, wallClock: Int64
     ) throws(WireError) {
-        givenSettings = settings
-        self.settings = settings
+        timedSettings = TimedSettings(settings)
         random = SplitMix64(seed: seed)
         local = LocalNode(stored, at: place, address: address, using: &random)
         clock = EngineClock(now: now, wallClock: wallClock)
         splitBrain = SplitBrainGuard(isForced: isForced)
-        levels = LevelWatch(recorded: stored.level)
-        state = ClusterState(id: local.cluster)
-        if let snapshotBytes {
-            state = try ClusterState(wireBytes: snapshotBytes)
-            applied = recovered.snapshot.index
-        }
+        let whole = try snapshotBytes.map(ClusterState.init(wireBytes:))
+        let end = LogPosition(index: recovered.snapshot.index, term: recovered.snapshot.term)
+        stateMachine = StateMachine(
+            whole ?? ClusterState(id: local.cluster),
+            at: whole == nil || end.index == .zero ? .start : end, keepsEvents: settings.keepsEvents
+        )
         raft = RaftCore(
             id: local.raftID, recovered: recovered, settings: settings.raft, at: now,
             using: &random)
@@ -124,10 +98,6 @@ package struct ClusterEngine: Sendable {
         controllers = LeaderControllers(settings: settings)
         timings = PeerTimings(settings: settings)
         founders = FounderPoll(settings.forming, at: address)
-        if settings.keepsEvents {
-            let term = applied == .zero ? Term.zero : recovered.snapshot.term
-            history = EventHistory(of: state, at: LogPosition(index: applied, term: term))
-        }
         shareMembership(at: now)
         previewLog(recovered.entries)
         followLease(at: now)
@@ -140,7 +110,23 @@ package struct ClusterEngine: Sendable {
         if recovered.entries.isEmpty { delayElection(at: now) }
     }
 
+    /// Those in force: their timings follow the cluster's lease.
+    package var settings: EngineSettings {
+        _read { yield timedSettings.inForce }
+    }
+
+    /// The result of all entries up to `applied`.
+    package var state: ClusterState {
+        _read { yield stateMachine.state }
+    }
+
+    /// Index of the last applied entry. It is zero again when the node takes a new identity.
+    package var applied: LogIndex { stateMachine.applied }
+
     // MARK: Inputs
+
+    /// The host says who may log in at this node.
+    package mutating func setPosture(_ posture: AccessPosture) { local.posture = posture }
 
     /// Time has passed; to be called at ``nextDeadline`` or soon after.
     package mutating func tick(at now: Instant, wallClock milliseconds: Int64) {
@@ -314,10 +300,10 @@ package struct ClusterEngine: Sendable {
         watchDisk(at: now)
         watchThreads(at: now)
         watchLease(until: leaseDeadline, at: now)
-        delays.forget(at: now)
+        holder.delays.forget(at: now)
         // 2) Requests that are due, or that are still without an answer.
         retryCalls(at: now)
-        snapshots.forget(isSending: raft.isSendingSnapshot, at: now)
+        stateMachine.snapshots.forget(isSending: raft.isSendingSnapshot, at: now)
         guide.forget(isFed: isFed(at: now), after: leaderTimeout, at: now)
         renewLease(at: now)
         continueJoin(at: now)
@@ -342,9 +328,7 @@ package struct ClusterEngine: Sendable {
     }
 
     private mutating func endLateWaits(at now: Instant) {
-        endReportRounds(at: now)
-        if levels.deadline <= now { endSurvey(at: now) }
-        endQueries(lateAt: now)
+        endRounds(at: now)
         endForwards(lateAt: now)
         if let job = importAccess?.job, state.jobs[job]?.status != .running { importAccess = nil }
         if participant.deadline <= now { resumeData(at: now) }

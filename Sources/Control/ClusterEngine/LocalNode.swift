@@ -3,12 +3,21 @@ import RaftConsensus
 
 /// The node and the process that this engine speaks for. It numbers their requests.
 ///
-///     member ──beginAdoption──▶ adopting ──adopted──▶ member, under the new identity
+///     member ───────────────beginAdoption──────────────▶ adopting ──adopted──▶ member, under
+///        └─beginReadmission─▶ awaiting readmission ──────────▲                 the new identity
 struct LocalNode: Sendable {
     private(set) var identity: NodeIdentity
     private(set) var boot: Boot
     let place: BootPlace
     let address: NodeAddress
+    /// The feature level in the identity file.
+    private(set) var level: FeatureLevel?
+    /// What this node says of itself to others, as its host and its service layer have last set it.
+    var posture = AccessPosture.open
+    var report = NodeReport()
+    /// Set while the disk cannot be trusted; see `ClusterEngine+Readmission`. The nonce recognises
+    /// the entry that readmits this node. The boot is its latest process that others have seen.
+    private(set) var readmission: (nonce: UInt64, lastBoot: Boot)?
     /// Set from the decision to take another identity until the disk has recorded it.
     private(set) var isAdopting = false
     /// This process is about to end, and serves nothing any more.
@@ -24,7 +33,9 @@ struct LocalNode: Sendable {
         _ stored: StoredIdentity, at place: BootPlace, address: NodeAddress,
         using random: inout SplitMix64
     ) {
-        (identity, boot) = (stored.identity, stored.boot)
+        identity = stored.identity
+        boot = stored.boot
+        level = stored.level
         self.place = place
         self.address = address
         // Short enough to be sent in seven bytes, and counted up from for ever.
@@ -35,14 +46,23 @@ struct LocalNode: Sendable {
     var id: NodeID { identity.node }
     var cluster: ClusterID { identity.cluster }
     var raftID: RaftID { identity.raftID }
+    var awaitsReadmission: Bool { readmission != nil }
 
     var proposalClient: ProposalClient {
         ProposalClient(member: raftID.rawValue, process: processNumber)
     }
 
     /// The content of the identity file, with this process recorded in it.
-    func stored(at level: FeatureLevel?) -> StoredIdentity {
+    var stored: StoredIdentity {
         StoredIdentity(identity: identity, boot: boot, place: place, level: level)
+    }
+
+    mutating func record(_ level: FeatureLevel) { self.level = level }
+
+    /// - Parameter boot: A process of this node that others may know.
+    mutating func beginReadmission(after boot: Boot, using random: inout SplitMix64) {
+        readmission =
+            readmission.map { ($0.nonce, max($0.lastBoot, boot)) } ?? (random.next(), boot)
     }
 
     /// - Parameter boot: The new boot of this process; nil keeps the present one.
@@ -53,7 +73,11 @@ struct LocalNode: Sendable {
     }
 
     mutating func adopted(_ stored: StoredIdentity) {
-        (identity, boot, isAdopting) = (stored.identity, stored.boot, false)
+        identity = stored.identity
+        boot = stored.boot
+        level = stored.level
+        readmission = nil
+        isAdopting = false
     }
 
     mutating func leave() { hasLeft = true }

@@ -1,14 +1,41 @@
 @_spi(Mutants) import EmberCluster
 
+/// Spreads this node's topology hint, and picks those of other nodes that the owner must hear of.
+struct TopologyNews: Sendable {
+    private(set) var hint = TopologyHint.none
+    /// Packets that the hint has yet to ride on before it is no longer news.
+    private(set) var transmissionsLeft = 0
+    private var reported: (revision: Revision, at: Instant)?
+
+    /// - Returns: Whether the hint is newer than the last one.
+    mutating func set(_ new: TopologyHint) -> Bool {
+        defer { hint = new }
+        return new.revision > hint.revision
+    }
+
+    mutating func spread(on packetCount: Int) { transmissionsLeft = packetCount }
+
+    mutating func sent() { transmissionsLeft = max(0, transmissionsLeft - 1) }
+
+    mutating func stopSpreading() { transmissionsLeft = 0 }
+
+    /// - Returns: Whether the owner must hear of the hint now.
+    mutating func heard(_ other: TopologyHint, at now: Instant) -> Bool {
+        let isDifferent = other.revision == hint.revision && other.hash != hint.hash
+        guard other != .none, other.revision > hint.revision || isDifferent else { return false }
+        if let reported, other.revision <= reported.revision,
+            now < reported.at.advanced(by: .seconds(1))
+        {
+            return false
+        }
+        reported = (other.revision, now)
+        return true
+    }
+}
+
 /// How news travels (SWIM, 4.1): on every packet that goes out anyway, and in rounds of its own
 /// while there is any.
 extension GossipCore {
-    /// The topology last reported to the owner.
-    struct ReportedHint: Sendable {
-        let hint: TopologyHint
-        let at: Instant
-    }
-
     /// Queues news for the others, and starts a round at once if none has gone out just now.
     mutating func enqueue(_ rumor: GossipRumor, at now: Instant) {
         guard !members.isEmpty else { return }
@@ -28,7 +55,7 @@ extension GossipCore {
     }
 
     /// Rumors, or a topology that others may not have heard of.
-    var hasNews: Bool { !rumors.isEmpty || hintTransmissionsLeft > 0 }
+    var hasNews: Bool { !rumors.isEmpty || topology.transmissionsLeft > 0 }
 
     /// Sends one packet, filled with rumors. One to a suspect or dead member opens with what it is
     /// accused of, however often that was sent: it must learn of it to refute (Lifeguard, IV-C).
@@ -37,10 +64,10 @@ extension GossipCore {
     ) {
         let opening = owed ?? (settings.usesLifeguard ? accusation(of: receiver) : nil)
         var packet = GossipPacket(
-            sender: selfID, boot: boot, topologyHint: topologyHint, body: body,
+            sender: selfID, boot: boot, topologyHint: topology.hint, body: body,
             rumors: [])
         if opening != nil || !rumors.isEmpty { fill(&packet, behind: opening) }
-        if hintTransmissionsLeft > 0 { hintTransmissionsLeft -= 1 }
+        topology.sent()
         restIfDisseminated()
         counters.packetsSent += 1
         emit(.send(packet, to: receiver))
@@ -67,7 +94,7 @@ extension GossipCore {
         // No peer is left to gossip to. Push/pull updates those that come back.
         if peers.isEmpty {
             rumors.removeAll()
-            hintTransmissionsLeft = 0
+            topology.stopSpreading()
         }
         for peer in peers where hasNews { send(.gossip, to: members.id(at: peer)) }
         gossipedAt = now
@@ -76,16 +103,7 @@ extension GossipCore {
 
     /// Reports a newer topology at once, and again once a second while it stays news.
     mutating func noteTopologyHint(_ hint: TopologyHint, from sender: NodeID, at now: Instant) {
-        let isNewer = hint.revision > topologyHint.revision
-        let isOther = hint.revision == topologyHint.revision && hint.hash != topologyHint.hash
-        guard hint != .none, isNewer || isOther else { return }
-        if let reported = topologyHintReported, hint.revision <= reported.hint.revision,
-            now < reported.at.advanced(by: .seconds(1))
-        {
-            return
-        }
-        topologyHintReported = ReportedHint(hint: hint, at: now)
-        emit(.topologyHeard(hint, from: sender))
+        if topology.heard(hint, at: now) { emit(.topologyHeard(hint, from: sender)) }
     }
 
     /// Records that the sender was heard. Returns false if a later boot of it is known.

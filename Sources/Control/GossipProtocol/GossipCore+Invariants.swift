@@ -75,7 +75,7 @@ extension GossipCore {
         rumors.checkInvariants()
         precondition(
             (gossipAt == nil) == !hasNews,
-            "\(rumors.count) rumors, hint \(hintTransmissionsLeft), next round \(gossipAt as Any)")
+            "\(rumors.count) rumors, hint \(topology.transmissionsLeft), next \(gossipAt as Any)")
         for rumor in rumors.rumors {
             let position = members.position(of: rumor.subject)
             let standing = position.map { members[$0].standing } ?? ownRumor.standing

@@ -20,7 +20,7 @@ extension GossipCore {
         }
         presence = .leaving(deadline: now.advanced(by: settings.leaveTimeout), goneAt: nil)
         probing = .off
-        hintTransmissionsLeft = 0
+        topology.stopSpreading()
         firstSync = nil
         syncAt = nil
         reconnectAt = nil

@@ -40,7 +40,7 @@ extension GossipCore {
     private mutating func send(_ body: GossipSync.Body, to peer: NodeID) {
         counters.syncsSent += 1
         let sync = GossipSync(
-            sender: selfID, boot: boot, topologyHint: topologyHint, body: body)
+            sender: selfID, boot: boot, topologyHint: topology.hint, body: body)
         emit(.sync(sync, with: peer))
     }
 

@@ -39,10 +39,7 @@ public struct GossipCore: Sendable {
     var streamOnly = OrderedTable<StreamOnly>()
     var rumors: RumorQueue
     var presence = Presence.member
-    var topologyHint = TopologyHint.none
-    /// Packets that the latest hint has yet to ride on before it is no longer news.
-    var hintTransmissionsLeft = 0
-    var topologyHintReported: ReportedHint?
+    var topology = TopologyNews()
     var bootHeard: Boot
     var generator: SplitMix64
     private(set) var timing: GossipTiming
@@ -221,10 +218,8 @@ public struct GossipCore: Sendable {
     /// Sets the hint that every packet of this node carries. A newer one is gossiped at once, as
     /// news is.
     public mutating func setTopologyHint(_ hint: TopologyHint, at now: Instant) {
-        let isNewer = hint.revision > topologyHint.revision
-        topologyHint = hint
-        guard isNewer, !members.isEmpty, presence == .member else { return }
-        hintTransmissionsLeft = transmissionLimit
+        guard topology.set(hint), !members.isEmpty, presence == .member else { return }
+        topology.spread(on: transmissionLimit)
         scheduleGossip(at: now)
     }
 
@@ -304,7 +299,7 @@ public struct GossipCore: Sendable {
         probing = .off
         rumors.removeAll()
         relays.removeAll()
-        hintTransmissionsLeft = 0
+        topology.stopSpreading()
         gossipAt = nil
         firstSync = nil
         syncAt = nil

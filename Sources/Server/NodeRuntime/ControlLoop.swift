@@ -286,7 +286,7 @@ final class ControlLoop: BusReceiver {
         let generation = published.access.generation
         guard generation != accessGeneration else { return }
         accessGeneration = generation
-        engine.posture = published.access.posture
+        engine.setPosture(published.access.posture)
     }
 
     /// A node that takes the first user has checked only its own bus.

@@ -68,7 +68,7 @@ import WireCodec
         default: break
         }
         cluster.start(1)
-        if fault.hasSuffix("file") { cluster.nodes[1].engine?.posture = .closedByFile }
+        if fault.hasSuffix("file") { cluster.nodes[1].engine?.setPosture(.closedByFile) }
         cluster.run(for: .seconds(5))
         #expect(cluster.obstacle(0)?.contains("7002") == true)
         #expect(cluster.obstacle(0)?.contains(fault) == true, "\(cluster.trace)")
@@ -255,11 +255,11 @@ import WireCodec
 
     @Test func `a node without a token file does not join closed ones`() {
         let cluster = formed(1, replicas: 0)
-        cluster.nodes[0].engine?.posture = .closedByFile
+        cluster.nodes[0].engine?.setPosture(.closedByFile)
         let new = cluster.addNode()
         cluster.run(for: .seconds(5))
         #expect(cluster.obstacle(new)?.contains("--bootstrap-token-file") == true)
-        cluster.nodes[new].engine?.posture = .closedByFile
+        cluster.nodes[new].engine?.setPosture(.closedByFile)
         #expect(cluster.runUntilAssigned([new]))
     }
 

@@ -44,17 +44,6 @@ import WireCodec
         #expect(collect(cluster, from: [1, 2]).count == 2 && requests == 4)
     }
 
-    @Test func `the offset of a clock is as uncertain as the answer was slow`() {
-        var book = ReportBook()
-        book.begin(for: CallID(rawValue: 1), asking: [.none], as: [7], at: .zero)
-        var report = NodeReport()
-        report.wallTime = 15_000
-        let later = Instant.zero.advanced(by: .milliseconds(40))
-        let node = NodeID(high: 1, middle: 2, low: 3)
-        book.answered(7, by: node, with: report, wallTime: 10_000, at: later)
-        #expect(book.takeEnded(at: later).first?.answers[0]?.clockOffset == 5_000...5_040)
-    }
-
     @Test func `another cluster learns only the zone`() {
         let cluster = VirtualCluster(nodes: 2, seed: 3, zones: ["a", "b"])
         _ = cluster.run(for: .seconds(1))

@@ -82,12 +82,12 @@ import WireCodec
     @Test func `a node with a token file is not taken over by one without`() throws {
         let cluster = VirtualCluster(nodes: 3, seed: 6)
         cluster.run(for: .milliseconds(200))
-        cluster.nodes[0].engine?.posture = .closedByFile
-        cluster.nodes[2].engine?.posture = .closedByFile
+        cluster.nodes[0].engine?.setPosture(.closedByFile)
+        cluster.nodes[2].engine?.setPosture(.closedByFile)
         try add("evil", through: 1, of: cluster)
         // An outsider can close an open node.
         for posture in [AccessPosture.open, .closed] {
-            cluster.nodes[1].engine?.posture = posture
+            cluster.nodes[1].engine?.setPosture(posture)
             #expect(invite(0, at: 1, of: cluster) == .failure(.closedToMeeting))
             #expect(cluster.meet(1, 0) == .failure(.closedToMeeting))
         }
@@ -100,7 +100,7 @@ import WireCodec
         cluster.run(for: .milliseconds(200))
         for node in [0, 3] { try add("ann", through: node, of: cluster) }
         // Node 1 is open, and node 2 has been removed from a closed cluster.
-        for node in [0, 2, 3] { cluster.nodes[node].engine?.posture = .closed }
+        for node in [0, 2, 3] { cluster.nodes[node].engine?.setPosture(.closed) }
         for node in [1, 2] {
             #expect(cluster.meet(node, 0) == .failure(.closedToMeeting))
             #expect(invite(node, at: 0, of: cluster) == .success(.met(cluster.id(node))))

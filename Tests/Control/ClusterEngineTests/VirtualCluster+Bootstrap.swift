@@ -82,7 +82,7 @@ extension VirtualCluster {
 
     /// Whether all running nodes hold one topology.
     var isAgreed: Bool {
-        let hints = nodes.compactMap { $0.engine?.topologyHint }
+        let hints = nodes.compactMap { $0.engine?.stateMachine.topologyHint }
         return Set(hints).count == 1
     }
 

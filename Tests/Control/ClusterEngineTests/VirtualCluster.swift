@@ -176,7 +176,8 @@ final class VirtualCluster {
     func corrupt(_ index: Int, _ body: (inout ClusterState) -> Void) {
         guard var state = nodes[index].engine?.state else { return }
         body(&state)
-        nodes[index].engine?.state = state
+        nodes[index].engine?.stateMachine.repair(with: state)
+        nodes[index].engine?.stateMachine.snapshots.trust()
         nodes[index].engine?.shareMembership(at: now)
         carryOut(index)
     }

@@ -18,9 +18,10 @@ extension ClusterEngine {
             meet(target, intent, for: .service(caller), at: now)
         case .transferLeadership(let node): transfer(to: node, for: .service(caller), at: now)
         case .withdrawJoin: withdrawJoin(for: caller, at: now)
-        case .surveyLevels: if levels.add(caller) { beginSurvey(at: now) }
+        case .surveyLevels:
+            if !gather.join(caller, where: \.isOfLevels) { beginSurvey(for: [caller], at: now) }
         case .setReport(let report):
-            reports.own = report
+            local.report = report
             outbox.answer(caller, .success(.reports([])))
         case .collectReports(let addresses): collectReports(of: addresses, for: caller, at: now)
         case .shareImport(let access): shareImport(access, for: caller)
@@ -69,8 +70,9 @@ extension ClusterEngine {
     }
 
     var hasRoomForCalls: Bool {
-        calls.count + meetings.count + transfers.count + queries.count + applyWatch.count
-            + forwards.count
+        // Callers of reports and of surveys share their rounds.
+        let rounds = gather.callerCount { !$0.isOfReports && !$0.isOfLevels }
+        return calls.count + meetings.count + transfers.count + rounds + forwards.count
             < settings.pendingCallLimit
     }
 
@@ -88,7 +90,8 @@ extension ClusterEngine {
         for step in calls.readySteps(applied: applied) { carryOut(step, at: now) }
         for id in transfers.takeWoken() { attemptTransfer(id, at: now) }
         for meeting in meetings { checkMeeting(meeting) }
-        advanceApplyWatch(at: now)
+        endRounds(at: now)
+        confirmApplied(at: now)
     }
 
     /// Repeats what went unanswered, and gives up what has waited long enough.
@@ -127,7 +130,7 @@ extension ClusterEngine {
     }
 
     /// The cluster has this feature level, or a higher one that this node has not heard of.
-    private var knownLevel: FeatureLevel { max(state.featureLevel, levels.recorded ?? .oldest) }
+    private var knownLevel: FeatureLevel { max(state.featureLevel, local.level ?? .oldest) }
 
     /// Older members could not read the change: neither in the log nor in a request to the leader.
     private mutating func refuse(_ id: UInt64, needing level: FeatureLevel, at now: Instant) {

@@ -10,6 +10,7 @@ struct LeaderControllers: Sendable {
     var failovers: FailoverController
     var outages = OutageWatch()
     var replicas: ReplicaMigration
+    var upgrade = UpgradeController()
     /// Since when a migration has nothing left to move and is not ended yet.
     var migrationsDoneSince: Instant?
 
@@ -17,5 +18,13 @@ struct LeaderControllers: Sendable {
         jobs = JobController(settings: settings)
         failovers = FailoverController(restartWait: settings.restartWait)
         replicas = ReplicaMigration(settings: settings)
+    }
+
+    /// This node has become the leader. Elections do not make its surveys more frequent.
+    mutating func restart(with settings: EngineSettings) {
+        var upgrade = upgrade
+        upgrade.restartDelay()
+        self = LeaderControllers(settings: settings)
+        self.upgrade = upgrade
     }
 }

@@ -12,7 +12,7 @@ extension ClusterEngine {
     /// right.
     mutating func topologyDiffers(from node: NodeID, _ hint: TopologyHint, at now: Instant) {
         outbox.log(.topologyDiffers(node, hint))
-        voteVeto.report(node, at: now)
+        follower.voteVeto.report(node, at: now)
         if !raft.isLeader { outbox.ask(.standing, as: 0, to: leaderAddress) }
     }
 
@@ -20,8 +20,8 @@ extension ClusterEngine {
     mutating func compareTopology(
         with hint: TopologyHint, of peer: PeerIdentity, at now: Instant
     ) {
-        guard !raft.isLeader, hint.revision == topologyHint.revision,
-            hint.hash != topologyHint.hash, follower.dispute == nil
+        guard !raft.isLeader, hint.revision == stateMachine.topologyHint.revision,
+            hint.hash != stateMachine.topologyHint.hash, follower.dispute == nil
         else { return }
         outbox.log(.topologyDiffers(peer.node, hint))
         follower.beginDispute(at: now)
@@ -35,12 +35,9 @@ extension ClusterEngine {
     ) {
         guard index <= applied else { return follower.keepRemedy(whole, at: index) }
         guard let repaired = replay(on: whole, after: index) else { return }
-        state = repaired
-        history?.restart(with: state)
+        stateMachine.repair(with: repaired)
         shareMembership(at: now)
         disputeResolved()
-        // The wrong state must not come back from the disk.
-        snapshots.distrust()
         saveSnapshot()
     }
 

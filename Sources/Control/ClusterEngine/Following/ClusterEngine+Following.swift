@@ -29,7 +29,7 @@ extension ClusterEngine {
     var isPulling: Bool { follower.isPulling(committed: raft.commitIndex) }
 
     mutating func pullTopology(at now: Instant) {
-        if state.nodes[local.id] == nil, !local.identity.isFounder || readmission.isPending {
+        if state.nodes[local.id] == nil, !local.identity.isFounder || local.awaitsReadmission {
             // Its own admission is the least that a member must know.
             want(LogIndex(local.raftID.rawValue), from: local.identity.contact, at: now)
         }
@@ -145,7 +145,7 @@ extension ClusterEngine {
     private mutating func statePart(
         at position: StatePosition, at now: Instant
     ) -> SnapshotChunk? {
-        snapshots.asked(at: now)
+        stateMachine.snapshots.asked(at: now)
         let request = SnapshotRequest(
             peer: local.raftID, index: position.index == .zero ? nil : position.index,
             offset: position.offset, byteLimit: settings.raft.snapshotChunkByteLimit)
@@ -154,7 +154,7 @@ extension ClusterEngine {
 
     /// The state that is being sent, or the present one.
     mutating func outgoingState(for request: SnapshotRequest) -> SnapshotSource? {
-        if let source = snapshots.source(for: request, term: { raft.term(at: $0) }) {
+        if let source = stateMachine.snapshots.source(for: request, term: { raft.term(at: $0) }) {
             return source
         }
         let source = raft.snapshotPoint(at: applied).map {
@@ -162,7 +162,7 @@ extension ClusterEngine {
                 SnapshotToInstall(point: $0, bytes: state.wireBytes),
                 chunkByteLimit: request.byteLimit)
         }
-        snapshots.keep(source)
+        stateMachine.snapshots.keep(source)
         return source
     }
 }

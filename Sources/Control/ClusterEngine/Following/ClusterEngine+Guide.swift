@@ -12,7 +12,7 @@ import WireCodec
 extension ClusterEngine {
     /// Whether the leader itself keeps this node up to date.
     func isFed(at now: Instant) -> Bool {
-        guard !readmission.isPending else { return false }
+        guard !local.awaitsReadmission else { return false }
         if raft.isLeader { return true }
         guard let heard = raft.lastHeardLeader else { return false }
         return heard.advanced(by: settings.raft.electionTimeout) > now
@@ -51,7 +51,7 @@ extension ClusterEngine {
     // MARK: Standing
 
     func standing(applied shown: LogIndex? = nil, at now: Instant) -> NodeStanding {
-        var hint = topologyHint
+        var hint = stateMachine.topologyHint
         if Mutant.oldHashReported.isPlanted { hint.revision = state.revision }
         let leader = isFed(at: now) ? raft.leader : nil
         return NodeStanding(

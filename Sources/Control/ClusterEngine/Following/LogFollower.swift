@@ -36,6 +36,8 @@ struct LogFollower: Sendable {
     private var incoming: SnapshotToInstall?
     private var incomingChecksum = SnapshotChecksum()
     private(set) var dispute: Dispute?
+    /// The member that disputes this node's topology.
+    var voteVeto = VoteVeto()
 
     /// How long an answer may take before somebody else is asked.
     private static let timeout = Duration.milliseconds(300)

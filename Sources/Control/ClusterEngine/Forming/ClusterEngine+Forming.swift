@@ -52,7 +52,7 @@ extension ClusterEngine {
         status.founderCount = settings.forming.founders.count
         status.replicasPerShard = settings.forming.replicasPerShard
         status.isFounder = !founders.ownPositions(local.id, at: now).isEmpty
-        status.isClosedByFile = posture == .closedByFile
+        status.isClosedByFile = local.posture == .closedByFile
         status.hasLeader = state.nodes[local.id] != nil && !isLost(at: now)
         status.promise = state.formation.promise
         return status

@@ -51,7 +51,7 @@ extension ClusterEngine {
     mutating func noteTiming(of peer: PeerIdentity, at now: Instant) {
         if Mutant.peerLeaseLengthIgnored.isPlanted { return }
         timings.heard(peer, among: state.nodes, at: now)
-        guard raft.isLeader, levels.recorded ?? .oldest < .seventh else { return }
+        guard raft.isLeader, local.level ?? .oldest < .seventh else { return }
         granter.inherit(timings.longestLease(at: now))
     }
 

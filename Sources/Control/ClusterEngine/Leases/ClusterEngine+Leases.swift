@@ -11,7 +11,7 @@ extension ClusterEngine {
     package var leaseDeadline: Instant {
         var isSealed = state.seal != nil
         if Mutant.sealedServesOn.isPlanted { isSealed = false }
-        var isFit = !readmission.isPending && follower.dispute == nil
+        var isFit = !local.awaitsReadmission && follower.dispute == nil
         if Mutant.unfitServesOn.isPlanted { isFit = true }
         // Until the applied state names this process, it may lack older entries, too. So some slots
         // may be of other shards by now.
@@ -55,7 +55,7 @@ extension ClusterEngine {
     }
 
     mutating func renewLease(at now: Instant) {
-        guard !dataPath.isLoading, !readmission.isPending, !participant.isPaused,
+        guard !dataPath.isLoading, !local.awaitsReadmission, !participant.isPaused,
             let key = leaseKey, holder.isRequestDue(for: key, at: now),
             let leader, let shard = state.shards[key.shard]
         else { return }
@@ -83,10 +83,6 @@ extension ClusterEngine {
         if Mutant.ownLeaseLengthCounts.isPlanted { length = leaseLength }
         let key = leaseKey
         let wasHeld = holder.deadline(for: key) > now
-        // A first grant may have waited for the log, or for the end of another lease.
-        if holder.deadline(for: key) != .zero, let sent = holder.sendTime(of: id) {
-            delays.waitedForGrant(since: sent, at: now, lease: length)
-        }
         guard holder.granted(id, for: key, lasting: length, at: now) else { return }
         if !wasHeld, holder.deadline(for: key) > now {
             // The end of the former lease may not have been reported yet.

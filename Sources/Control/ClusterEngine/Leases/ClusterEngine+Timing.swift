@@ -5,6 +5,26 @@ import EmberCluster
 import GossipProtocol
 import RaftConsensus
 
+/// The settings of this process, with the timings for the cluster's lease.
+struct TimedSettings: Sendable {
+    private let given: EngineSettings
+    private var lease: Duration?
+    private(set) var inForce: EngineSettings
+
+    init(_ settings: EngineSettings) {
+        given = settings
+        inForce = settings
+    }
+
+    /// - Returns: Whether the length is new.
+    mutating func follow(_ length: Duration) -> Bool {
+        guard length != lease else { return false }
+        lease = length
+        inForce = given.following(lease: length)
+        return true
+    }
+}
+
 extension ClusterEngine {
     /// Gives the machines the timings for the cluster's lease, if that has changed.
     mutating func followLease(at now: Instant) {
@@ -12,9 +32,7 @@ extension ClusterEngine {
         let logged = (recovery.remembered ?? state).settings.leaseLength
         // Without a length in the log, peers may be older binaries, which expect the default pace.
         let lease = logged ?? min(settings.leaseLength, ClusterSettings.defaultLeaseLength)
-        guard lease != timedLease else { return }
-        timedLease = lease
-        settings = givenSettings.following(lease: lease)
+        guard timedSettings.follow(lease) else { return }
         raft.setTiming(
             heartbeatInterval: settings.raft.heartbeatInterval,
             electionTimeout: settings.raft.electionTimeout, at: now)
@@ -26,9 +44,9 @@ extension ClusterEngine {
 
     /// Call this at the end of each turn.
     mutating func measureStall(at now: Instant) {
-        delays.ran(at: now, lease: leaseLength)
+        holder.delays.ran(at: now, lease: leaseLength)
         // A node that starts is busy with its disk, and one that is alone has no failover to fear.
         let counts = recovery.isComplete && state.nodes.count > 1 && !isSilent && !local.isAdopting
-        if counts { delays.expectTurn(by: max(clock.deadline, now)) }
+        if counts { holder.delays.expectTurn(by: max(clock.deadline, now)) }
     }
 }

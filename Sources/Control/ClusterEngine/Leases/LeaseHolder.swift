@@ -27,6 +27,8 @@ struct LeaseHolder: Sendable {
     private(set) var nextRequest = Instant.zero
     /// When this node began to serve; nil after the event for the end.
     private var servesSince: Instant?
+    /// The stalls and round trips that put the lease at risk.
+    var delays = DelayWatch()
 
     private static let requestLimit = 16
     /// A timer may be this early by the wall clock, in milliseconds.
@@ -77,9 +79,6 @@ struct LeaseHolder: Sendable {
     /// When the oldest request without an answer was sent.
     var unansweredSince: Instant? { requests.first?.sentAt }
 
-    /// Nil if the request is answered or forgotten.
-    func sendTime(of id: UInt64) -> Instant? { requests.first { $0.id == id }?.sentAt }
-
     /// When the last request was sent. A running process sends several per lease length.
     func hasBeenSilent(for duration: Duration, at now: Instant) -> Bool {
         lastRequest.advanced(by: duration) <= now
@@ -99,6 +98,10 @@ struct LeaseHolder: Sendable {
         _ id: UInt64, for key: LeaseKey?, lasting length: Duration, at now: Instant
     ) -> Bool {
         guard let request = requests.first(where: { $0.id == id }) else { return false }
+        // A first grant may have waited for the log, or for the end of another lease.
+        if deadline(for: key) != .zero {
+            delays.waitedForGrant(since: request.sentAt, at: now, lease: length)
+        }
         requests.removeAll { $0.id <= id }
         guard request.key == key else {
             nextRequest = now
@@ -142,10 +145,16 @@ struct LeaseHolder: Sendable {
 
     /// How long this node has served, if it has stopped since the last call.
     ///
-    /// - Parameter deadline: Until when the data path may serve.
-    mutating func stoppedServing(with deadline: Instant, at now: Instant) -> Duration? {
+    /// - Parameters:
+    ///   - deadline: Until when the data path may serve.
+    ///   - length: Of leases in the cluster now.
+    mutating func stoppedServing(
+        with deadline: Instant, lease length: Duration, at now: Instant
+    ) -> Duration? {
         guard let since = servesSince, deadline <= now else { return nil }
         servesSince = nil
+        // The worst delays end in a failover, and no grant measures them.
+        if let sent = unansweredSince { delays.waitedForGrant(since: sent, at: now, lease: length) }
         return since.duration(to: now)
     }
 

@@ -10,6 +10,8 @@ import RaftConsensus
 import WireCodec
 
 extension ClusterEngine {
+    private static let surveyTimeout = Duration.seconds(1)
+
     /// Records the level when it has risen. To be called after each entry, and now and then for
     /// snapshots.
     mutating func recordLevel() {
@@ -19,13 +21,13 @@ extension ClusterEngine {
         guard level >= .oldest else {
             // Lower levels are harmless in the past of a cluster, where they only refused entries.
             let isMember = state.nodes[local.id]?.raftID == local.raftID.rawValue
-            if isMember, levels.recorded == nil { leave(over: level) }
+            if isMember, local.level == nil { leave(over: level) }
             return
         }
         // The first entry names the level.
-        guard !state.nodes.isEmpty, levels.recorded.map({ level > $0 }) ?? true else { return }
-        levels.record(level)
-        outbox.add(.record(local.stored(at: level)))
+        guard !state.nodes.isEmpty, local.level.map({ level > $0 }) ?? true else { return }
+        local.record(level)
+        outbox.add(.record(local.stored))
     }
 
     /// Ends the process, because its binary does not know the level.
@@ -39,37 +41,45 @@ extension ClusterEngine {
 
     /// The leader asks now and then, as long as its binary knows a higher level.
     mutating func watchLevels(at now: Instant) {
-        guard state.featureLevel < settings.highestLevel else { return }
-        if levels.isSurveyDue(delay: settings.levelDelay, at: now) { beginSurvey(at: now) }
+        guard state.featureLevel < settings.highestLevel, !gather.isSurveying,
+            controllers.upgrade.isSurveyDue(delay: settings.levelDelay, at: now)
+        else { return }
+        beginSurvey(for: [], at: now)
     }
 
-    mutating func beginSurvey(at now: Instant) {
+    /// - Parameter callers: Empty if the leader asks for itself.
+    mutating func beginSurvey(for callers: [CallID], at now: Instant) {
         let id = local.nextRequestID()
-        levels.begin(as: id, seen: applied.rawValue, at: now)
         for node in state.nodes where node.id != local.id {
             outbox.ask(.standing, as: id, to: node.address)
         }
-        clock.wake(by: levels.deadline)
-        surveyAnswered(id, by: peerIdentity, at: now)
+        gather.begin(
+            Gather.Round(
+                id: id, tally: .levels(seen: applied.rawValue),
+                awaited: Set(state.nodes.map { .member($0.id) } + [.member(local.id)]),
+                callers: callers, begunAt: now, timeout: Self.surveyTimeout,
+                isPeriodic: callers.isEmpty))
+        clock.wake(by: now.advanced(by: Self.surveyTimeout))
+        gathered(.level(peerIdentity), to: id, from: local.id, at: now)
     }
 
-    /// A member has answered a question about its standing, perhaps that of the survey.
-    mutating func surveyAnswered(_ id: UInt64, by peer: PeerIdentity, at now: Instant) {
-        if levels.answered(id, by: peer, among: state.nodes) { endSurvey(at: now) }
+    /// The answers of a survey, for those that are members now.
+    func survey(of levels: [NodeID: Int], seen: Revision, longestLease: Duration?) -> LevelSurvey {
+        let members = state.nodes.map { LevelSurvey.Member(node: $0.id, level: levels[$0.id]) }
+        var survey = LevelSurvey(members: members, levels: settings.featureLevels, seen: seen)
+        survey.longestLease = longestLease
+        return survey
     }
 
-    /// Answers the callers. After a survey of its own, the leader may raise the level.
-    mutating func endSurvey(mayRaise: Bool = true, at now: Instant) {
-        guard let ended = levels.end(among: state.nodes, known: settings.featureLevels) else {
+    /// The leader raises the level when its own surveys have allowed that for long enough.
+    mutating func raiseLevel(by survey: LevelSurvey, at now: Instant) {
+        guard raft.isLeader, !local.isAdopting, let level = survey.common,
+            level > state.featureLevel
+        else { return controllers.upgrade.restartDelay() }
+        guard controllers.upgrade.higherLevelFound(delay: settings.levelDelay, at: now) else {
             return
         }
-        for caller in ended.callers { outbox.answer(caller, .success(.levels(ended.result))) }
-        guard ended.isPeriodic, mayRaise else { return }
-        guard raft.isLeader, let level = ended.result.common, level > state.featureLevel else {
-            return levels.restartDelay()
-        }
-        guard levels.higherLevelFound(delay: settings.levelDelay, at: now) else { return }
-        proposeInternally(ended.result.command(raisingTo: level), at: now)
+        proposeInternally(survey.command(raisingTo: level), at: now)
     }
 
     // MARK: Joining

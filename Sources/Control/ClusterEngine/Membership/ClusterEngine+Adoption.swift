@@ -36,11 +36,8 @@ extension ClusterEngine {
 
     /// The new identity is on disk, with an empty log.
     package mutating func adopted(_ stored: StoredIdentity, at now: Instant) {
-        endSurvey(mayRaise: false, at: now)
-        endQueries(lateAt: .distantFuture)
-        endApplyWaits(at: .distantFuture)
+        for round in gather.takeRoundsOfMembers() { end(round, at: now) }
         endForwards(lateAt: .distantFuture)
-        levels = LevelWatch(recorded: stored.level)
         let new = stored.identity
         outbox.log(new.isFounder ? .removed(from: local.cluster) : .joined(new.cluster))
         local.adopted(stored)
@@ -55,19 +52,14 @@ extension ClusterEngine {
 
     /// Nothing that the machines know of the old cluster is true in the new one.
     private mutating func restartMachines(at now: Instant) {
-        state = ClusterState(id: local.cluster)
-        applied = .zero
-        history?.restart(with: state, at: LogPosition(index: .zero, term: .zero))
+        stateMachine.restart(in: local.cluster)
         recovery = LogRecovery()
-        snapshots = SnapshotShelf()
         addresses = AddressBook()
         timings = PeerTimings(settings: settings)
         follower = LogFollower()
-        applyWatch = ApplyWatch()
         guide = LeaderGuide()
-        readmission = Readmission()
         splitBrain = SplitBrainGuard(isForced: false)
-        clones.endSearch()
+        clones.restart()
         joiner = Joiner()
         founders = FounderPoll(settings.forming, at: local.address)
         holder = LeaseHolder(settings: settings)
@@ -81,7 +73,6 @@ extension ClusterEngine {
         gossip = GossipCore(
             selfID: local.id, boot: local.boot, address: local.address,
             settings: settings.gossip, counters: gossip.counters, using: &random)
-        delays = DelayWatch()
         followLease(at: now)
         endCalls()
     }

@@ -51,7 +51,7 @@ extension ClusterEngine {
             others: someOthers)
         introduction.credentials = state.credentialDigest
         introduction.functions = state.functions.digest
-        introduction.isClosedByFile = posture == .closedByFile
+        introduction.isClosedByFile = local.posture == .closedByFile
         introduction.hasAllTypes = true
         return introduction
     }
@@ -102,7 +102,7 @@ extension ClusterEngine {
         if isBusTooOpen(for: introduction) { return .joinNeedsProtectedBus }
         guard introduction.intent == .confirm else {
             let own = self.introduction(introduction.intent, at: now)
-            return posture.accepts(introduction, as: own) ? nil : .closedToMeeting
+            return local.posture.accepts(introduction, as: own) ? nil : .closedToMeeting
         }
         return obstacle(to: introduction.identity).map { .joinRefused($0) }
     }

@@ -90,8 +90,9 @@ extension ClusterEngine {
         _ address: NodeAddress, _ failure: ReachFailure, at now: Instant
     ) {
         for meeting in meetings {
+            let timeout = settings.refusalTimeout
             let error = meetings.update(meeting.id) {
-                $0.unreachable(address, failure, timeout: settings.refusalTimeout, at: now)
+                $0.unreachable(address, failure, timeout: timeout, at: now)
             }
             if let error = error ?? nil { endMeeting(meeting.id, .failure(error)) }
         }

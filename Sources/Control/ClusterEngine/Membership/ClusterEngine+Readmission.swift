@@ -17,14 +17,14 @@ import WireCodec
 extension ClusterEngine {
     /// Others have seen a later boot of this node than its disk remembers.
     mutating func superseded(by later: Boot, at now: Instant) {
-        if !readmission.isPending {
+        if !local.awaitsReadmission {
             outbox.log(.bootSuperseded(by: later))
             outbox.add(.distrustLog)
             // The other process may be the right one. Search for it first, so that the two do not
             // replace each other for ever.
             clones.begin(isSilent: false, at: now)
         }
-        readmission.begin(after: later, using: &random)
+        local.beginReadmission(after: later, using: &random)
         raft.abstain(at: now)
         outbox.invalidateView()
         clock.wake(at: now)
@@ -39,12 +39,12 @@ extension ClusterEngine {
         if Mutant.lostLogTrusted.isPlanted { return }
         outbox.add(.distrustLog)
         raft.abstain(at: now)
-        readmission.begin(after: local.boot, using: &random)
+        local.beginReadmission(after: local.boot, using: &random)
     }
 
     /// A founder without its log knows nobody. It can ask the first node that speaks to it.
     mutating func acquaint(with peer: PeerIdentity, at now: Instant) {
-        guard readmission.isPending, state.nodes.isEmpty, addresses.acquaintances.isEmpty else {
+        guard local.awaitsReadmission, state.nodes.isEmpty, addresses.acquaintances.isEmpty else {
             return
         }
         addresses.acquaint(with: peer.address)
@@ -75,11 +75,8 @@ extension ClusterEngine {
 
     /// A search for clones comes first, so that two processes do not replace each other for ever.
     mutating func requestReadmission(at now: Instant) {
-        guard let nonce = readmission.nonce else { return }
-        let named = state.processes[local.id]?.boot
-        if readmission.mustSearchAgain(named: named, isSearching: clones.search != nil) {
-            clones.begin(isSilent: false, at: now)
-        }
+        guard let nonce = local.readmission?.nonce else { return }
+        clones.searchAgain(ifChanged: state.processes[local.id]?.boot, at: now)
         guard clones.search == nil, state.nodes[local.id] != nil, !calls.hasEngineChange
         else { return }
         proposeInternally(.readmitNode(local.id, nonce: nonce), at: now)
@@ -91,13 +88,14 @@ extension ClusterEngine {
     /// - Parameter wasMember: Whether the node had its present Raft id before the last entry.
     mutating func adoptMembership(wasMember: Bool) {
         guard let node = state.nodes[local.id], node.raftID != local.raftID.rawValue,
-            readmission.nonce.map({ $0 == node.joinNonce }) ?? wasMember
+            local.readmission.map({ $0.nonce == node.joinNonce }) ?? wasMember
         else { return }
         adopt(
             NodeIdentity(
                 node: local.id, cluster: local.cluster, raftID: RaftID(node.raftID),
                 generation: local.identity.generation + 1,
                 contact: leaderAddress ?? anybody()),
-            as: readmission.nextBoot(of: local.boot))
+            // Later than any boot that other members know.
+            as: local.readmission?.lastBoot.next(nonce: local.boot.nonce))
     }
 }

@@ -22,7 +22,7 @@ extension ClusterEngine {
 
     /// Whether this node is the only voter because an operator has said so.
     var isForcedSoleVoter: Bool {
-        splitBrain.isForced && !readmission.isPending && !raft.configuration.isJoint
+        splitBrain.isForced && !local.awaitsReadmission && !raft.configuration.isJoint
             && raft.configuration.voters == [local.raftID]
     }
 

@@ -44,6 +44,8 @@ struct CloneWatch: Sendable {
     private static let questionLimit = 64
 
     private(set) var search: Search?
+    /// The process that the log named during the last search before a readmission.
+    private var searchedBoot: Boot?
     private var questions: [Question] = []
     /// The last process that this node refused as a second process with its identity.
     private var refused: Boot?
@@ -67,6 +69,21 @@ struct CloneWatch: Sendable {
     }
 
     mutating func endSearch() { search = nil }
+
+    /// Another process of this node says that it is alive only when the log names it. So the search
+    /// before a readmission is repeated when the log has admitted one since.
+    ///
+    /// - Parameter named: The process that the log names now.
+    mutating func searchAgain(ifChanged named: Boot?, at now: Instant) {
+        if search != nil { searchedBoot = named }
+        if searchedBoot != nil, searchedBoot != named { begin(isSilent: false, at: now) }
+    }
+
+    /// This node has taken another identity.
+    mutating func restart() {
+        search = nil
+        searchedBoot = nil
+    }
 
     /// Whether the search has found nobody, and has asked enough members for long enough.
     ///

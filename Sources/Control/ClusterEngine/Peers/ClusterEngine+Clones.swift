@@ -51,7 +51,7 @@ extension ClusterEngine {
     }
 
     private mutating func endCloneSearch(at now: Instant) {
-        if isSilent { outbox.add(.record(local.stored(at: levels.recorded))) }
+        if isSilent { outbox.add(.record(local.stored)) }
         clones.endSearch()
         clock.wake(at: now)
     }
@@ -105,7 +105,7 @@ extension ClusterEngine {
     ) {
         guard boot != local.boot else { return }
         // Only the process that the log names may stop others. Otherwise two could stop each other.
-        guard clones.search == nil, !readmission.isPending,
+        guard clones.search == nil, !local.awaitsReadmission,
             state.processes[local.id]?.boot == local.boot
         else { return outbox.reply(.clone(.unsure), as: request, to: peer) }
         if peer.node == local.id, clones.refuse(boot) {

@@ -31,7 +31,8 @@ extension ClusterEngine {
     /// Of the applied state, as of the last whole batch of entries.
     package var topologyVersion: TopologyVersion {
         TopologyVersion(
-            cluster: local.cluster, revision: topologyHint.revision, hash: topologyHint.hash)
+            cluster: local.cluster, revision: stateMachine.topologyHint.revision,
+            hash: stateMachine.topologyHint.hash)
     }
     package var leaderContact: Instant? { raft.lastHeardLeader }
     package var commitIndex: LogIndex { raft.commitIndex }

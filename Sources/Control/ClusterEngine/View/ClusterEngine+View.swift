@@ -11,13 +11,14 @@ extension ClusterEngine {
         outbox.viewWasMade()
         var view = ClusterView(
             selfID: local.id, selfAddress: local.address, boot: local.boot, state: state,
-            topologyHash: topologyHint.hash, members: OrderedTable(gossip.memberReports),
+            topologyHash: stateMachine.topologyHint.hash,
+            members: OrderedTable(gossip.memberReports),
             raft: raftView, gossip: gossip.counters, localHealthScore: gossip.healthScore,
             remembered: recovery.remembered)
         view.condition = condition
         view.wallMilliseconds = clock.lastWallTime
-        if showsApplied { applyWatch.viewWasMade(at: applied) }
-        view.history = history
+        if showsApplied { stateMachine.viewWasMade() }
+        view.history = stateMachine.history
         return view
     }
 

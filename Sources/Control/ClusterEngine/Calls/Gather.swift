@@ -1,0 +1,177 @@
+// The one way in which the engine asks several nodes: a round of requests, which ends when all have
+// answered or its time is over. A node that is silent leaves a hole in the result.
+
+@_spi(Mutants) package import EmberCluster
+import WireCodec
+
+/// The report of another node, and how its clock differs from this node's.
+package struct ReportAnswer: Hashable, Sendable {
+    package let node: NodeID
+    package let report: NodeReport
+    /// Its clock is ahead by a number of milliseconds in this range. The range is as wide as the
+    /// answer took.
+    package let clockOffset: ClosedRange<Int64>
+
+    package init(node: NodeID, report: NodeReport, clockOffset: ClosedRange<Int64>) {
+        self.node = node
+        self.report = report
+        self.clockOffset = clockOffset
+    }
+}
+
+/// The rounds that wait for other nodes, and the calls that wait for these rounds.
+///
+/// Invariant: between two turns, each round waits for somebody.
+struct Gather: Sendable {
+    /// What a round asks for, with the answers that have come.
+    enum Tally: Sendable {
+        /// Merged.
+        case primaries(PrimaryAnswer)
+        /// One answer for each address.
+        case reports(of: [NodeAddress], [ReportAnswer?])
+        /// Members confirm that they have applied an entry.
+        case confirmations
+        /// - Parameter seen: The applied index when the round began.
+        case levels(seen: Revision, [NodeID: Int] = [:], longestLease: Duration? = nil)
+    }
+
+    /// The answer of one node.
+    enum Reply: Sendable {
+        case primary(PrimaryAnswer)
+        /// - Parameter wallTime: This node's clock, in milliseconds since 1970.
+        case report(NodeReport, wallTime: Int64)
+        case confirmation
+        /// The stream of the answer says what the node's binary knows.
+        case level(PeerIdentity)
+    }
+
+    /// One that is asked.
+    enum Target: Hashable, Sendable {
+        case member(NodeID)
+        /// Whoever has the address at this position of the tally. The request's number says which.
+        case address(Int)
+    }
+
+    struct Round: Sendable {
+        /// Number of the request. Requests to addresses count up from it.
+        let id: UInt64
+        var tally: Tally
+        var awaited: Set<Target>
+        /// Members that gossip says are gone. They are asked, but nobody waits for them.
+        var absent: Set<Target> = []
+        /// Empty if the engine asks for itself.
+        var callers: [CallID]
+        let begunAt: Instant
+        let timeout: Duration
+        /// Whether the engine needs the result, also if callers have joined.
+        var isPeriodic = false
+    }
+
+    /// Reports are used again for so long, so their traffic does not grow with their callers.
+    private static let reuseTime = Duration.seconds(2)
+    /// Rounds of reports at a time. Each may open a stream to every one of its addresses.
+    private static let reportRoundLimit = 4
+
+    /// Oldest first.
+    private var rounds: [Round] = []
+    private var lastReports: (tally: Tally, endedAt: Instant)?
+
+    // MARK: Inputs
+
+    mutating func begin(_ round: Round) { rounds.append(round) }
+
+    /// Callers that ask the same at the same time share the answers.
+    ///
+    /// - Returns: False if no such round is under way.
+    mutating func join(_ caller: CallID, where asksSame: (Tally) -> Bool) -> Bool {
+        guard let index = rounds.firstIndex(where: { asksSame($0.tally) }) else { return false }
+        rounds[index].callers.append(caller)
+        return true
+    }
+
+    /// Ignores answers that are late, repeated, or to another question.
+    mutating func answered(_ id: UInt64, by node: NodeID, with reply: Reply, at now: Instant) {
+        for index in rounds.indices { rounds[index].add(reply, to: id, from: node, at: now) }
+    }
+
+    /// Removes the rounds that have all their answers, and those that are late.
+    mutating func takeEnded(at now: Instant) -> [Round] {
+        let ended = take { $0.awaited.isEmpty || $0.begunAt.advanced(by: $0.timeout) <= now }
+        if let round = ended.last(where: \.tally.isOfReports) { lastReports = (round.tally, now) }
+        return ended
+    }
+
+    /// This node changes its cluster. Only reports are asked of nodes that need not be members.
+    mutating func takeRoundsOfMembers() -> [Round] { take { !$0.tally.isOfReports } }
+
+    private mutating func take(where isOver: (Round) -> Bool) -> [Round] {
+        defer { rounds.removeAll(where: isOver) }
+        return rounds.filter(isOver)
+    }
+
+    // MARK: Queries
+
+    var isSurveying: Bool { rounds.contains(where: \.tally.isOfLevels) }
+
+    var hasRoomForReports: Bool { rounds.count(where: \.tally.isOfReports) < Self.reportRoundLimit }
+
+    /// The calls that wait for such rounds.
+    func callerCount(where isCounted: (Tally) -> Bool = { _ in true }) -> Int {
+        rounds.reduce(0) { $0 + (isCounted($1.tally) ? $1.callers.count : 0) }
+    }
+
+    /// The result of a round that has asked these addresses a moment ago.
+    func recentReports(of addresses: [NodeAddress], at now: Instant) -> [ReportAnswer?]? {
+        guard case (.reports(addresses, let answers), let endedAt)? = lastReports,
+            now < endedAt.advanced(by: Self.reuseTime)
+        else { return nil }
+        return answers
+    }
+
+    func checkInvariants() {
+        precondition(rounds.allSatisfy { !$0.awaited.isEmpty }, "a round waits for nobody")
+    }
+}
+
+extension Gather.Tally {
+    var isOfReports: Bool { if case .reports = self { true } else { false } }
+    var isOfLevels: Bool { if case .levels = self { true } else { false } }
+}
+
+extension Gather.Round {
+    /// The members that have not answered, ascending.
+    var silentMembers: [NodeID] {
+        var silent = awaited.union(absent)
+        if Mutant.absentNodeNotNamed.isPlanted { silent = awaited }
+        return silent.compactMap { if case .member(let node) = $0 { node } else { nil } }.sorted()
+    }
+
+    fileprivate mutating func add(
+        _ reply: Gather.Reply, to request: UInt64, from node: NodeID, at now: Instant
+    ) {
+        guard tally.isOfReports || request == id else { return }
+        let position = Int(clamping: request &- id)
+        let target: Gather.Target = tally.isOfReports ? .address(position) : .member(node)
+        guard awaited.contains(target) || absent.contains(target) else { return }
+        switch (tally, reply) {
+        case (.primaries(var merged), .primary(let answer)):
+            merged.merge(answer)
+            tally = .primaries(merged)
+        case (.reports(let addresses, var answers), .report(let report, let wallTime)):
+            // The node has read its clock between the request and now.
+            let least = report.wallTime - wallTime
+            let roundTrip = max(0, begunAt.duration(to: now).wholeMilliseconds)
+            answers[position] = ReportAnswer(
+                node: node, report: report, clockOffset: least...least + roundTrip)
+            tally = .reports(of: addresses, answers)
+        case (.confirmations, .confirmation): break
+        case (.levels(let seen, var levels, let longest), .level(let peer)):
+            levels[node] = peer.level
+            let lease = max(longest ?? .zero, peer.timing?.leaseLength ?? .zero)
+            tally = .levels(seen: seen, levels, longestLease: lease > .zero ? lease : nil)
+        case (.primaries, _), (.reports, _), (.confirmations, _), (.levels, _): return
+        }
+        awaited.remove(target)
+        absent.remove(target)
+    }
+}

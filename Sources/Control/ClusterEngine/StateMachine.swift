@@ -1,0 +1,115 @@
+@_spi(Mutants) import EmberCluster
+import GossipProtocol
+import RaftConsensus
+import WireCodec
+
+/// This node's copy of the replicated state (Raft thesis 2.1), and what must change together with
+/// it: its index, its events, its snapshots, and the nodes that wait for an index.
+///
+/// Invariant: ``state`` is the result of all entries up to ``applied``, and ``history`` ends there.
+struct StateMachine: Sendable {
+    /// The request of another node, until a view of this one shows the entry at `index`.
+    struct Waiter: Sendable {
+        let request: UInt64
+        let address: NodeAddress
+        let index: LogIndex
+        let deadline: Instant
+    }
+
+    /// Further requests get no answer, and their senders name this node as lagging.
+    private static let waiterLimit = 1_024
+
+    private(set) var state: ClusterState
+    private(set) var applied: LogIndex
+    /// Revision and hash of the topology, for other nodes, as of ``endBatch()``.
+    private(set) var topologyHint = TopologyHint.none
+    /// Nil unless ``EngineSettings/keepsEvents`` is set.
+    private(set) var history: EventHistory?
+    var snapshots = SnapshotShelf()
+    private var waiters: [Waiter] = []
+    /// The applied index in the latest view.
+    private var published = LogIndex.zero
+
+    /// - Parameter position: The last entry that the state includes.
+    init(_ state: ClusterState, at position: LogPosition = .start, keepsEvents: Bool) {
+        self.state = state
+        applied = position.index
+        if keepsEvents { history = EventHistory(of: state, at: position) }
+    }
+
+    // MARK: Entries
+
+    /// - Parameter time: Dates the events of a command without a time of its own, in milliseconds
+    ///   since 1970; nil if the entry may be old.
+    mutating func apply(
+        _ command: ClusterCommand, of entry: RaftEntry<ClusterCommand>, time: Int64?
+    ) -> ApplyOutcome {
+        let outcome = state.apply(command, at: entry.index.rawValue)
+        snapshots.applied(byteCount: entry.byteCount)
+        advance(to: entry, time: command.stamp?.time ?? time)
+        return outcome
+    }
+
+    /// Takes an entry that leaves the state as it is.
+    mutating func advance(to entry: RaftEntry<ClusterCommand>, time: Int64?) {
+        precondition(entry.index == applied.next, "applying \(entry.index) after \(applied)")
+        applied = entry.index
+        history?.record(state, at: LogPosition(index: entry.index, term: entry.term), time: time)
+    }
+
+    /// The hash is computed once for a batch of entries.
+    mutating func endBatch() {
+        topologyHint = TopologyHint(revision: state.revision, hash: state.topologyHash64)
+    }
+
+    // MARK: Whole states
+
+    /// Takes the state of a snapshot that was received.
+    mutating func install(_ whole: ClusterState, at position: LogPosition) {
+        state = whole
+        applied = position.index
+        history?.restart(with: whole, at: position)
+        snapshots.trust()
+    }
+
+    /// Replaces a wrong state with the leader's at the same index. The wrong one must not come back
+    /// from the disk.
+    mutating func repair(with whole: ClusterState) {
+        state = whole
+        history?.restart(with: whole)
+        snapshots.distrust()
+    }
+
+    /// This node begins another log.
+    mutating func restart(in cluster: ClusterID) {
+        install(ClusterState(id: cluster), at: .start)
+        snapshots = SnapshotShelf()
+        waiters = []
+        published = .zero
+    }
+
+    // MARK: Waiters
+
+    mutating func add(_ waiter: Waiter) {
+        if waiters.count < Self.waiterLimit { waiters.append(waiter) }
+    }
+
+    /// A view shows the present state.
+    mutating func viewWasMade() { published = applied }
+
+    /// Removes the waiters that the published view satisfies, and forgets the late ones.
+    mutating func takeSatisfied(at now: Instant) -> [Waiter] {
+        var published = published
+        if Mutant.unappliedChangeConfirmed.isPlanted { published = LogIndex(.max) }
+        defer { waiters.removeAll { $0.index <= published || $0.deadline <= now } }
+        return waiters.filter { $0.index <= published }
+    }
+
+    /// Whether somebody waits only for the next view.
+    var needsView: Bool { waiters.contains { $0.index <= applied } }
+}
+
+extension LogPosition {
+    /// Before the first entry.
+    static let start = LogPosition(index: .zero, term: .zero)
+}
