@@ -1,6 +1,6 @@
 /// Writes a stream in the order of an RDB file: entries, counters, and then each group with its
 /// pending entries and its consumers. `StreamRDB.swift` has that layout, and
-/// `StorePartition+StreamState.swift` the commands.
+/// `PartitionView+StreamState.swift` the commands.
 ///
 /// The digest hashes single entries and batches of a fixed size, so borders of chunks and pages do
 /// not change it.
