@@ -20,7 +20,7 @@ struct Waiters {
     /// The time of the client's write that is being executed; nil outside of one.
     fileprivate var writeTime: Int64?
     /// While a waiter is served: the position of the ready key in its request.
-    fileprivate var readyPosition: Int?
+    fileprivate(set) var readyPosition: Int?
     /// Units that have begun and not ended.
     fileprivate var unitDepth = 0
 }
@@ -62,19 +62,12 @@ extension StorePartition {
 
     /// For tests: the number of clients that are in the queues.
     package var waiterCount: Int { waiters.count }
+    @inline(__always) var hasWaiters: Bool { waiters.count > 0 }
 
-    // MARK: For handlers
-
-    /// Makes the client wait for the keys at these positions, and writes no reply. A client that
-    /// cannot wait, as within `EXEC`, gets the reply of a timeout.
-    ///
-    /// The handler runs again when one of the keys has a value of this type. For a stream it runs
-    /// after every change of the key, also after its removal.
-    ///
-    /// - Parameter rewritten: The request to run again, with its keys at the same positions.
+    /// See ``PartitionView/block(_:on:for:until:retrying:into:)``.
     mutating func block(
         _ call: KeyspaceCall, on keys: Range<Int>, for type: ValueType, until deadline: Int64,
-        retrying rewritten: [[UInt8]]? = nil, into reply: inout ReplyWriter
+        retrying rewritten: [[UInt8]]?, into reply: inout ReplyWriter
     ) {
         guard let waiter = call.waiter?.takeUnretainedValue() else { return reply.nullArray() }
         if waiter.request == nil {
@@ -94,12 +87,6 @@ extension StorePartition {
             enqueue(waiter)
         }
         waiter.state = .waiting
-    }
-
-    /// The positions of the keys that a blocking pop looks at. A waiter that is being served looks
-    /// only at the key whose turn it has, so that it overtakes nobody at another key.
-    func readyKeys(among keys: Range<Int>) -> Range<Int> {
-        waiters.readyPosition.map { $0..<$0 + 1 } ?? keys
     }
 
     // MARK: Queues
@@ -123,7 +110,6 @@ extension StorePartition {
             }
         }
         waiters.count += 1
-        hasWaiters = true
     }
 
     mutating func dequeue(_ waiter: Waiter) {
@@ -142,7 +128,6 @@ extension StorePartition {
         }
         if waiters.queues[tableIndex].isEmpty { waiters.queues[tableIndex] = [:] }
         waiters.count -= 1
-        hasWaiters = waiters.count > 0
     }
 
     // MARK: Changes

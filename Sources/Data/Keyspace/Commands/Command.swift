@@ -3,7 +3,7 @@ import RESPCodec
 /// One row of a family: a command that the keyspace executes.
 struct Command: Sendable {
     /// Executes a command on keys of one slot, under the lock of its partition.
-    typealias OnKeys = @Sendable (inout StorePartition, KeyspaceCall, inout ReplyWriter) -> Void
+    typealias OnKeys = @Sendable (inout PartitionView, KeyspaceCall, inout ReplyWriter) -> Void
     /// Executes a command that visits the partitions one after the other.
     typealias OnKeyspace =
         @Sendable (EmbeddedKeyspace<AnyPartitions>, KeyspaceCall, inout ReplyWriter) -> Void

@@ -71,11 +71,11 @@ extension KeyspaceUnit {
     func removeAll() { keyspace.removeAll() }
 
     /// Whether all partitions take writes. The unit must hold all of them.
-    var takesWrites: Bool { held.allSatisfy { $0.partition!.pointee.takesWrites } }
+    var takesWrites: Bool { held.allSatisfy { $0.partition!.pointee.authority.takesWrites } }
 
     /// Whether a write needs a replica in sync and there is none.
     package var lacksReplicas: Bool {
-        held.contains { $0.partition?.pointee.lacksReplicas == true }
+        held.contains { $0.partition?.pointee.authority.lacksReplicas == true }
     }
 
     /// All partitions at once, so that a command over several of them finds one role.

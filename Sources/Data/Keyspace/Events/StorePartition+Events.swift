@@ -6,6 +6,10 @@ import RESPCodec
 /// Owner: the partition, or all partitions together during a unit of all slots.
 final class KeyEventOutput {
     private let sink: any KeyEventSink
+    /// The notifications that are published.
+    fileprivate let classes: NotificationClasses
+    /// Whether clients cache keys, so that they must hear of changes.
+    fileprivate let tracksKeys: Bool
     var pending = KeyEvents()
     /// Units that have begun and not ended.
     private var depth = 0
@@ -14,7 +18,13 @@ final class KeyEventOutput {
     /// Set while keys arrive from another store or from the disk. They have not changed.
     var isMuted = false
 
-    fileprivate init(_ sink: any KeyEventSink) { self.sink = sink }
+    /// Nil if there is nothing to report.
+    fileprivate init?(_ sink: any KeyEventSink, classes: NotificationClasses, tracksKeys: Bool) {
+        guard tracksKeys || !classes.isEmpty else { return nil }
+        self.sink = sink
+        self.classes = classes
+        self.tracksKeys = tracksKeys
+    }
 
     @inline(never)
     func add(_ event: KeyEvent, _ key: UnsafeRawBufferPointer = .init(start: nil, count: 0)) {
@@ -42,31 +52,8 @@ extension StorePartition {
     /// Records a keyspace notification, if its class is switched on.
     @inline(__always)
     func notify(_ kind: NotificationClasses, _ name: StaticString, _ key: UnsafeRawBufferPointer) {
-        if notifiedClasses.rawValue & kind.rawValue != 0 { events?.add(.notification(name), key) }
-    }
-
-    /// Looks up a key that a command only reads, even if the command writes another key.
-    mutating func findSource(_ call: KeyspaceCall, _ position: Int) -> Lookup {
-        let lookup = find(call, position)
-        notifyMiss(ofSource: lookup, call, position)
-        return lookup
-    }
-
-    /// The same for a key that must be missing or hold a value of this type.
-    @inline(__always)
-    mutating func findSource(
-        _ call: KeyspaceCall, _ position: Int, as type: ValueType, into reply: inout ReplyWriter
-    ) -> Lookup? {
-        let lookup = find(call, position, as: type, into: &reply)
-        if let lookup { notifyMiss(ofSource: lookup, call, position) }
-        return lookup
-    }
-
-    /// The lookup itself reports a miss only for a command that writes nothing.
-    @inline(__always)
-    func notifyMiss(ofSource lookup: Lookup, _ call: KeyspaceCall, _ position: Int) {
-        guard lookup.location == nil, call.command.isKeyspaceWrite else { return }
-        notify(.keyMiss, "keymiss", call.arguments[position])
+        guard (events?.classes.rawValue ?? 0) & kind.rawValue != 0 else { return }
+        events?.add(.notification(name), key)
     }
 
     /// Removes a key for which ``isExpired(_:now:)`` holds, and propagates a `DEL`.
@@ -86,6 +73,8 @@ extension StorePartition {
     }
 
     // MARK: Tracking
+
+    @inline(__always) var tracksKeys: Bool { events?.tracksKeys == true }
 
     /// Records the keys of a read whose client may cache them.
     func trackReads(of call: KeyspaceCall) {
@@ -169,9 +158,7 @@ extension EmbeddedKeyspace {
         to sink: any KeyEventSink, notifying classes: NotificationClasses, tracksKeys: Bool
     ) {
         forEachPartition {
-            $0.notifiedClasses = classes.published
-            $0.tracksKeys = tracksKeys
-            $0.events = tracksKeys || !classes.published.isEmpty ? KeyEventOutput(sink) : nil
+            $0.events = KeyEventOutput(sink, classes: classes.published, tracksKeys: tracksKeys)
         }
     }
 }

@@ -42,7 +42,7 @@ extension StorePartition {
     /// Whether this store may remove keys by its own decision.
     var mayEvict: Bool {
         if Mutant.replicaEvicts.isPlanted, role == .replica { return true }
-        return takesWrites && !isExpiryPaused
+        return authority.mayWriteUnasked
     }
 
     /// Calls `body` with each served slot that has keys to evict, and with the number of different

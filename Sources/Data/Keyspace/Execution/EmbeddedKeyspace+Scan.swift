@@ -231,7 +231,7 @@ extension StorePartition {
                 reply.bulk(entry.key)
                 return true
             }
-            guard role == .primary, !isExpiryPaused else { continue }
+            guard authority.removesExpiredKeys else { continue }
             let slot = HashSlot(Int(entry.slot))!
             removeExpired(entry, now: now)
             endCommand(in: slot)

@@ -46,7 +46,7 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
     @usableFromInline
     func executeSpanning(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard partitions.withPartition(0, { $0.role.isReadable }) else {
-            return StorePartition.refuseWhileLoading(into: &reply)
+            return reply.refuseWhileLoading()
         }
         let keyspace = EmbeddedKeyspace<AnyPartitions>(AnyPartitions(base: partitions))
         CommandTable.standard.handler(of: call.command)(keyspace, call, &reply)
@@ -137,7 +137,7 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
 
     /// Refuses writes with `-NOREPLICAS` from now on, or takes them again.
     package func setLacksReplicas(_ lacksReplicas: Bool) {
-        forEachPartition { $0.lacksReplicas = lacksReplicas }
+        forEachPartition { $0.authority.lacksReplicas = lacksReplicas }
     }
 
     /// Executes a read on a replica.
@@ -181,7 +181,7 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
 
     /// While expiry is paused, expired keys are hidden, and only writes remove them.
     package func setExpiryPaused(_ isPaused: Bool) {
-        forEachPartition { $0.isExpiryPaused = isPaused }
+        forEachPartition { $0.authority.isExpiryPaused = isPaused }
     }
 
     /// When the next key expires, in Unix milliseconds: until then the active step has nothing to
@@ -332,7 +332,7 @@ extension EmbeddedKeyspace {
         // The keys are freed here, when the partitions serve others again.
         let removed = withUnit(.allSlots) { $0.takesWrites ? $0.detachAll() : nil }
         guard removed != nil else {
-            return partitions.withPartition(0) { $0.refuseWrite(into: &reply) }
+            return partitions.withPartition(0) { $0.authority.refuseWrite(into: &reply) }
         }
         reply.ok()
     }

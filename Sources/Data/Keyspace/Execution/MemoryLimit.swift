@@ -91,13 +91,9 @@ extension StorePartition {
         return !memory.isExceeded
     }
 
-    /// Whether memory and disk have room for so many more bytes. Otherwise writes the error, and
-    /// the command must end without a change. It may then run again with a larger share.
-    ///
-    /// - Parameter copyOverhead: The bytes that a copy of the store grows by beyond `byteCount`.
+    /// See ``PartitionView/admitGrowth(_:copyOverhead:_:into:)``.
     mutating func admitGrowth(
-        _ byteCount: Int, copyOverhead: Int = 0, _ call: KeyspaceCall,
-        into reply: inout ReplyWriter
+        _ byteCount: Int, copyOverhead: Int, _ call: KeyspaceCall, into reply: inout ReplyWriter
     ) -> Bool {
         guard !call.isEffect, byteCount + copyOverhead > 0 else { return true }
         let limit = memory.isStrict ? memory.byteCount : memory.ceiling
@@ -112,11 +108,8 @@ extension StorePartition {
         return false
     }
 
-    /// Whether a consumer group may get more pending entries and consumers. Otherwise writes the
-    /// error, as ``admitGrowth(_:_:into:)`` does.
-    ///
-    /// Redis never refuses that, so that a full queue can be drained. Here it is refused when the
-    /// store is a tenth above its limit, or above its size when the limit was set.
+    /// Redis never refuses a delivery, so that a full queue can be drained. Here it is refused when
+    /// the store is a tenth above its limit, or above its size when the limit was set.
     mutating func admitDelivery(_ call: KeyspaceCall, into reply: inout ReplyWriter) -> Bool {
         // A waiter may be served within the command of another client, which must not run again.
         guard memory.byteCount != .max, !call.isEffect, !call.isRetry else { return true }
@@ -127,12 +120,6 @@ extension StorePartition {
         memory.isExceeded = true
         refuse(for: .memory, into: &reply)
         return false
-    }
-
-    /// The bytes that a command adds by moving data to a new key with a long name. A few do not
-    /// count, so that a full store can still rename its keys, as Redis can.
-    func nameGrowth(to key: UnsafeRawBufferPointer, freeing byteCount: Int = 0) -> Int {
-        key.count - byteCount > 1 << 10 ? key.count - byteCount : 0
     }
 }
 
@@ -228,7 +215,7 @@ extension EmbeddedKeyspace {
             canFree(byteCount - max(0, limit - usage.used), usage)
         else { return .exhausted }
         // The write gets the error of a store that takes none.
-        guard partitions.withPartition(0, { $0.takesWrites }) else { return .enough }
+        guard partitions.withPartition(0, { $0.authority.takesWrites }) else { return .enough }
         if let scope {
             let headroom = min((limit - usage.fixed) / 256, Self.headroomMax)
             let hasMore = evict(toward: limit - byteCount - headroom, in: scope)

@@ -53,7 +53,7 @@ package struct UnitBudget: Sendable {
         max(diskByteLimit, Self.marginByteCount + 2 * requestByteCount) - effectByteCount
     }
 
-    fileprivate var effectShortage: Shortage {
+    var effectShortage: Shortage {
         effectRoomOnDisk < effectRoomInMemory ? .disk : .effects
     }
 
@@ -84,17 +84,6 @@ extension StorePartition {
         var budget = UnitBudget(requestByteCount: call.arguments.byteCount)
         budget.prepare(for: call, memoryLimit: memory.limitOfStore)
         return budget
-    }
-
-    /// Whether the unit can afford so many bytes of effects. Otherwise writes the error, and the
-    /// command must end without a change.
-    mutating func admitEffects(
-        _ byteCount: Int, _ call: KeyspaceCall, into reply: inout ReplyWriter
-    ) -> Bool {
-        let budget = budget(of: call)
-        if call.isEffect || byteCount <= budget.effectRoom { return true }
-        refuse(for: budget.effectShortage, into: &reply)
-        return false
     }
 
     /// Writes the error, and ends the transaction or script of the command.

@@ -95,7 +95,6 @@ extension EmbeddedKeyspace {
             partitions.withPartition(index) { partition in
                 guard partition.samplers.count < HotKeys.samplerLimit else { return false }
                 partition.samplers.append(HotKeySampler(id: id, seed: id &+ UInt64(index)))
-                partition.isSampled = true
                 return true
             }
         }
@@ -107,7 +106,6 @@ extension EmbeddedKeyspace {
         forEachPartition { partition in
             guard let index = partition.samplers.firstIndex(where: { $0.id == id }) else { return }
             let sampler = partition.samplers.remove(at: index)
-            partition.isSampled = !partition.samplers.isEmpty
             hot.keys += sampler.keys.items
             hot.commandCount += sampler.commandCount
         }

@@ -116,7 +116,7 @@ package struct KeyJobCursor {
 extension KeyspaceUnit {
     /// `CLIENT PAUSE` stops a job as it stops expiry.
     fileprivate func takesJobWrites(in slot: HashSlot) -> Bool {
-        keyspace.withPartition(of: slot) { $0.takesWrites && !$0.isExpiryPaused }
+        keyspace.withPartition(of: slot) { $0.authority.mayWriteUnasked }
     }
 }
 

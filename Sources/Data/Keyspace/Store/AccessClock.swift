@@ -1,5 +1,4 @@
 import EmberCluster
-import RESPCodec
 
 /// Writes and reads the 24 bits that an entry has for its accesses, as Redis does.
 ///
@@ -86,30 +85,5 @@ extension EmbeddedKeyspace {
     /// - Parameter now: In Unix milliseconds.
     package func tickAccessClock(at now: Int64) {
         forEachPartition { $0.clock.tick(at: now) }
-    }
-}
-
-extension StorePartition {
-    /// Records an access to the key.
-    @inline(__always)
-    mutating func touch(_ entry: Entry) {
-        guard clock.countsFrequency else {
-            entry.clock = clock.seconds
-            return
-        }
-        let clock = clock
-        clock.countAccess(to: entry, using: &generator)
-    }
-
-    /// A subcommand of `OBJECT`. It answers null for a missing key, and is no access.
-    mutating func inspect(
-        _ call: KeyspaceCall, into reply: inout ReplyWriter,
-        _ write: (Entry, AccessClock, inout ReplyWriter) -> Void
-    ) {
-        // As in Redis, a miss of this command is no event.
-        let lookup = find(call.arguments[2], in: call.slot, now: call.time, isRead: true)
-        countRead(at: lookup, of: nil)
-        guard let entry = lookup.entry else { return reply.null() }
-        write(entry, clock, &reply)
     }
 }

@@ -6,55 +6,10 @@
 // may also have keys that were overwritten or dropped since, so each name is checked before use.
 
 import EmberCluster
-import RESPCodec
 
 extension StorePartition {
     /// Milliseconds until the cycle returns to a hash that is still arriving from another shard.
     private static let arrivalRetryDelay: Int64 = 100
-
-    /// Looks up the hash of a write, and removes those of the named fields that have expired.
-    ///
-    /// - Returns: Nil after an error; otherwise the hash, or nil if the key is missing.
-    @inline(__always)
-    mutating func findHash(
-        _ call: KeyspaceCall, writing names: StrideTo<Int>, into reply: inout ReplyWriter
-    ) -> Entry?? {
-        guard let lookup = find(call, 1, as: .hash, into: &reply) else { return nil }
-        return .some(lookup.entry.map { removeExpired(names, of: $0, call) })
-    }
-
-    /// Removes those of the named fields that have expired. The hash has a live field, so it stays.
-    @inline(__always)
-    mutating func removeExpired(
-        _ names: StrideTo<Int>, of entry: Entry, _ call: KeyspaceCall
-    ) -> Entry {
-        let view = HashView(entry, now: call.time)
-        guard view.mayHaveExpiries else { return entry }
-        var (hash, expired) = (entry, [UInt8]())
-        for position in names where view.hasExpiredField(call.arguments[position]) {
-            Pack.append(call.arguments[position], to: &expired)
-        }
-        removeExpiredFields(expired, of: &hash)
-        return hash
-    }
-
-    /// - Parameter names: A ``Pack``.
-    /// - Returns: The number of removed fields.
-    @discardableResult
-    private mutating func removeExpiredFields(_ names: [UInt8], of hash: inout Entry) -> Int {
-        guard !names.isEmpty else { return 0 }
-        willChange(hash)
-        var removed = 0
-        names.withUnsafeBytes { names in
-            var pack = Pack(names)
-            while !pack.isAtEnd { removed += removeField(pack.next(), of: &hash) ? 1 : 0 }
-        }
-        counters.expiredFields += UInt64(removed)
-        didChange(hash)
-        notify(.hash, "hexpired", hash.key)
-        propagate("HDEL", hash.key, names: names)
-        return removed
-    }
 
     // MARK: Active expiry
 
@@ -97,7 +52,7 @@ extension StorePartition {
             return 0
         }
         let expired = HashView(hash, now: now).expiredNames(limit: max(limit, batch))
-        let removed = removeExpiredFields(expired, of: &hash)
+        let removed = withView { $0.removeExpiredFields(expired, of: &hash) }
         if removed > 0 { endCommand(in: slot) }
         schedule(name, at: HashView(hash, now: now).firstExpiry)
         return removed

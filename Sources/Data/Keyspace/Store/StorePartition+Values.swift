@@ -1,13 +1,8 @@
-// How commands make and change values. A command looks its keys up first, which removes expired
-// ones and lets a running copy save them.
+// How values are made and changed. `PartitionView` says what each function promises to a command.
 
 import EmberCluster
-import RESPCodec
 
 extension StorePartition {
-    /// Gives an absent key an empty packed value. The caller fills it, and calls ``didChange(_:)``.
-    ///
-    /// - Parameter room: The bytes that the value is about to have.
     mutating func create(
         _ type: ValueType, _ key: UnsafeRawBufferPointer, in slot: HashSlot, room: Int
     ) -> Entry {
@@ -17,7 +12,6 @@ extension StorePartition {
         return entry
     }
 
-    /// Creates a key or replaces its value, drops its expiry, and calls ``didChange(_:)``.
     @discardableResult
     mutating func put(
         _ value: StoredValue, of key: UnsafeRawBufferPointer, in slot: HashSlot
@@ -56,10 +50,6 @@ extension StorePartition {
         didChange(entry)
     }
 
-    /// Replaces some bytes of a string or a packed value. The entry may move.
-    ///
-    /// - Returns: The position of `count` bytes, which the caller fills.
-    @discardableResult
     mutating func splice(
         _ entry: inout Entry, _ range: Range<Int>, count: Int
     ) -> UnsafeMutableRawPointer {
@@ -87,7 +77,6 @@ extension StorePartition {
         return start
     }
 
-    /// Replaces a packed value by an object with the same elements. The entry moves.
     mutating func convert(_ entry: inout Entry, to object: ValueObject) {
         let old = entry
         entry = allocate(like: old, room: Entry.objectByteCount)
@@ -96,15 +85,12 @@ extension StorePartition {
         replace(old, by: entry)
     }
 
-    /// Counts a change of the value and its memory, and marks the key's watches as changed.
     mutating func didChange(_ entry: Entry) {
         noteChange(of: entry)
         if entry.type == .hash { indexExpiries(of: entry) }
         countMemory(of: entry)
     }
 
-    /// Counts a change of a stream's groups or counters. As in Redis, `WATCH` and client-side
-    /// caching do not see it, so consumers do not disturb producers.
     mutating func didChangeGroups(of stream: Entry) {
         let slot = HashSlot(Int(stream.slot))!
         changes &+= 1
@@ -113,7 +99,6 @@ extension StorePartition {
         countMemory(of: stream)
     }
 
-    /// Accounts for the present size of an object.
     @inline(__always)
     mutating func countMemory(of entry: Entry) {
         guard entry.isObject else { return }
@@ -125,8 +110,6 @@ extension StorePartition {
         (entry.countedByteCount, entry.countedCopyOverhead) = (byteCount, overhead)
     }
 
-    /// Removes the entry from its table and the expiry queue, and frees it. The effect of the
-    /// command must remove the key too.
     mutating func discard(_ entry: Entry) {
         willChange(entry)
         if savesKeys { forgetIfNew(entry) }
@@ -141,23 +124,9 @@ extension StorePartition {
         discard(entry)
     }
 
-    /// Removes a key at the request of a command.
-    mutating func delete(_ entry: Entry) {
-        notify(.generic, "del", entry.key)
-        remove(entry)
-    }
-
-    /// Reports the change of a value that has lost elements, and discards it if it is empty.
-    mutating func didShrink(_ entry: Entry, isEmpty: Bool) {
-        guard isEmpty else { return didChange(entry) }
-        notify(.generic, "del", entry.key)
-        discard(entry)
-    }
-
     // MARK: Strings
 
-    /// Sets the key's value to a string, making the key if need be. The expiry stays as it is.
-    @inline(__always) @discardableResult
+    @inline(__always)
     mutating func setValue(
         _ value: UnsafeRawBufferPointer, of key: UnsafeRawBufferPointer, in slot: HashSlot,
         at lookup: Lookup
@@ -186,23 +155,6 @@ extension StorePartition {
         moved.setValue(value)
         replace(entry, by: moved)
         return moved
-    }
-
-    /// Appends to the key's string, making the key if need be.
-    mutating func appendValue(
-        _ value: UnsafeRawBufferPointer, of key: UnsafeRawBufferPointer, in slot: HashSlot,
-        at lookup: Lookup
-    ) -> Entry {
-        guard var entry = lookup.entry else {
-            return setValue(value, of: key, in: slot, at: lookup)
-        }
-        noteChange(of: key, hash: lookup.hash, in: slot)
-        let end = entry.valueCount
-        let target = splice(&entry, end..<end, count: value.count)
-        if let source = value.baseAddress {
-            target.copyMemory(from: source, byteCount: value.count)
-        }
-        return entry
     }
 
     // MARK: Blocks

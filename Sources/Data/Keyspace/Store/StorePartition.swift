@@ -17,8 +17,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     /// Changes made to keys since the start; Redis' `dirty`.
     package internal(set) var changes: UInt64 = 0
     var counters = KeyspaceCounters()
-    /// Set while only writes remove expired keys.
-    var isExpiryPaused = false
+    var authority = WriteAuthority() { didSet { isObserved = mustBeObserved } }
 
     let handlers = CommandTable.standard.onKeys
     private let seed: HashSeed
@@ -28,51 +27,39 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     var keeping: SlotKeeping
     var openSlots: [HashSlot: OpenSlotRules] = [:]
     var watches = WatchedKeys()
-    var waiters = Waiters()
-    var hasWaiters = false { didSet { isObserved = mustBeObserved } }
+    var waiters = Waiters() { didSet { isObserved = mustBeObserved } }
     var memory = MemoryShare()
     var clock = AccessClock()
     var traffic: SlotTraffic
     /// The measurements of hot keys that run. Almost always empty.
-    var samplers: [HotKeySampler] = []
-    var isSampled = false { didSet { isObserved = mustBeObserved } }
+    var samplers: [HotKeySampler] = [] { didSet { isObserved = mustBeObserved } }
     /// Slots that are being read in pieces. Almost always empty.
     var snapshots: [SlotSnapshot] = [] { didSet { savesKeys = mustSaveKeys } }
     var usualCatchUpByteCount = CatchUpLimits.usualByteCount
-    /// Set while a command of a transaction or a script is executed, if that can be undone.
-    var unitBudget: UnitBudget?
-    /// Set while such a unit holds the partition and has written.
-    var undoLog: UndoLog? { didSet { savesKeys = mustSaveKeys } }
-    private var mustSaveKeys: Bool { !snapshots.isEmpty || undoLog != nil }
-    /// Whether a key is saved before it changes.
-    private(set) var savesKeys = false
+    /// The last number that a pin got.
+    var lastPin: EntryPins.ID = 0
     /// The slot whose copy has come in part. Effects of the stream on it are skipped.
     var partialSlot: HashSlot?
     /// Holds one command at a time.
     var scratch = ReplyWriter(capacity: 64)
+    /// Set while a command of a transaction or a script is executed, if that can be undone.
+    var unitBudget: UnitBudget?
+    /// Set while such a unit holds the partition and has written.
+    var undoLog: UndoLog? { didSet { savesKeys = mustSaveKeys } }
     /// Nil while the store has no sink.
     var effects: EffectOutput? { didSet { isObserved = mustBeObserved } }
     /// Nil while nobody wants keyspace notifications or tracks keys.
     var events: KeyEventOutput? { didSet { isObserved = mustBeObserved } }
-    var notifiedClasses: NotificationClasses = []
-    var tracksKeys = false
-    package internal(set) var role = StoreRole.primary { didSet { isObserved = mustBeObserved } }
-    /// How often the store has given up its keys to load others.
-    var loadCount = 0
-    /// The last number that a pin got.
-    var lastPin: EntryPins.ID = 0
-    /// Set while a write needs a replica in sync and there is none.
-    var lacksReplicas = false { didSet { isObserved = mustBeObserved } }
-    private var mustBeObserved: Bool {
-        effects != nil || role != .primary || lacksReplicas || hasWaiters
-            || isSampled || events != nil
-    }
+
+    /// Whether a key is saved before it changes.
+    private(set) var savesKeys = false
+    private var mustSaveKeys: Bool { !snapshots.isEmpty || undoLog != nil }
     /// Whether a command needs checks or effects beside its execution. Otherwise it costs one
     /// branch.
     private(set) var isObserved = false
-    /// Before the present command, while the partition is observed.
-    var changesBefore: UInt64 = 0
-    var effectsBefore = 0
+    private var mustBeObserved: Bool {
+        effects != nil || !authority.takesWrites || hasWaiters || !samplers.isEmpty || events != nil
+    }
 
     package init(layout: PartitionLayout, index: Int, seed: HashSeed) {
         precondition(index >= 0 && index < layout.partitionCount, "no partition \(index)")
@@ -86,6 +73,8 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         traffic = SlotTraffic(slotCount: layout.slotsPerPartition)
     }
 
+    /// See ``take(_:)``.
+    package var role: StoreRole { authority.role }
     /// The number of keys in all slots, served or not. It includes expired keys that are not
     /// removed yet.
     package var keyCount: Int { contents.count }
@@ -141,7 +130,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     /// Removes up to `limit` keys whose time has come, soonest first, and as many fields of hashes;
     /// the number removed. A replica leaves that to its primary.
     package mutating func expireSome(now: Int64, limit: Int) -> Int {
-        guard role == .primary, !isExpiryPaused else { return 0 }
+        guard authority.removesExpiredKeys else { return 0 }
         var removed = 0
         var arriving: [(when: Int64, entry: Entry)] = []
         while removed + arriving.count < limit, let first = contents.expiries.first,
@@ -253,7 +242,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         {
             if Mutant.replicaShowsExpired.isPlanted, role == .replica { return lookup }
             lookup.location = nil
-            guard role == .primary, !isRead || !isExpiryPaused else { return lookup }
+            guard role == .primary, !isRead || !authority.isExpiryPaused else { return lookup }
             removeExpired(entry, now: now)
         }
         if !isRead, let entry = lookup.entry { willChange(entry) }

@@ -53,7 +53,7 @@ package struct RDBSlotReader: Sendable {
 }
 
 extension EmbeddedKeyspace: RDBSource {
-    package var loadCount: Int { partitions.withPartition(0) { $0.loadCount } }
+    package var loadCount: Int { partitions.withPartition(0) { $0.authority.loadCount } }
 
     package func read(
         _ reader: inout RDBSlotReader, into bytes: inout [UInt8]
@@ -71,7 +71,7 @@ extension StorePartition {
     fileprivate mutating func read(
         _ reader: inout RDBSlotReader, into bytes: inout [UInt8]
     ) -> RDBSlotReader.Piece {
-        guard role.isReadable, loadCount == reader.loadCount,
+        guard role.isReadable, authority.loadCount == reader.loadCount,
             keeping.records[layout.tableIndex(of: reader.slot)].generation == reader.generation
         else { return .lost }
         if reader.snapshot == nil, keyCount(in: reader.slot) > 0 {

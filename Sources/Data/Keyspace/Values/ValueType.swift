@@ -3,8 +3,7 @@
 // 1) Storage: a packed form for small values with its `ValueCodec`, and a `ValueObject` for large
 //    ones. Both write themselves to a `ValueOutput`, which serves `DUMP`, files, replicas,
 //    migrations and digests.
-// 2) Commands: a family in `Command.families`, whose handlers look keys up with
-//    `find(_:_:as:into:)`, change them as StorePartition+Values.swift says, and `propagate`.
+// 2) Commands: a family in `Command.families`, whose handlers extend `PartitionView`.
 // 3) A decoder for its RDB encodings.
 
 import RESPCodec

@@ -29,7 +29,7 @@ struct ElementScan {
     }
 }
 
-extension StorePartition {
+extension PartitionView {
     /// Executes `HSCAN`, `SSCAN` or `ZSCAN`.
     ///
     /// - Parameter step: Visits the bucket at a cursor and returns the next cursor. For a packed
@@ -44,8 +44,8 @@ extension StorePartition {
         else { return }
         guard let entry = lookup.entry else { return reply.raw("*2\r\n$1\r\n0\r\n*0\r\n") }
         guard let options = ScanOptions(call.arguments, over: type, into: &reply) else { return }
-        let own = fingerprint(opening: 0) >> 43
-        let keepsPosition = given >> 32 == own || role == .replica && given != 0
+        let own = seedFingerprint >> 43
+        let keepsPosition = given >> 32 == own || isReplica && given != 0
         var cursor = keepsPosition ? given & 0xFFFF_FFFF : 0
         var scan = ElementScan(options: options)
         var budget = ScanBudget(keys: options.count)

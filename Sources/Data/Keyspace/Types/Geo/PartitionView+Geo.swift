@@ -1,6 +1,6 @@
 import RESPCodec
 
-extension StorePartition {
+extension PartitionView {
     /// An effect that carries the result of a search ends at about this many bytes, or at as
     /// many as its key has.
     private static let geoEffectByteLimit = 64 << 10

@@ -120,7 +120,7 @@ extension ValueCodec {
 }
 
 // These functions take no notice of the time. No argument may point into the hash.
-extension StorePartition {
+extension PartitionView {
     /// Makes an empty hash. The caller sets this field next.
     mutating func createHash(_ call: KeyspaceCall, for field: Element) -> Entry {
         let expires = field.expiry != nil

@@ -2,7 +2,7 @@
 
 import RESPCodec
 
-extension StorePartition {
+extension PartitionView {
     /// The position of the field in a request that names one.
     private static var oneField: StrideTo<Int> { stride(from: 2, to: 3, by: 1) }
 

@@ -5,7 +5,7 @@
 import EmberCluster
 import RESPCodec
 
-extension StorePartition {
+extension PartitionView {
     private static let defaultSparseByteLimit = EncodingLimits().hllSparseBytes
 
     /// `PFADD key [element ...]`
@@ -70,8 +70,7 @@ extension StorePartition {
     /// The cached count is a part of the value, so only a store that could take a write now stores
     /// it. Others count each time.
     private func mayCacheCount(_ call: KeyspaceCall) -> Bool {
-        takesWrites && !isExpiryPaused && call.diskByteLimit > 0
-            && openSlots[call.slot] == nil
+        mayWriteOnRead(in: call.slot) && call.diskByteLimit > 0
     }
 
     private mutating func cache(_ count: Int64, in entry: Entry) {

@@ -1,6 +1,6 @@
 import RESPCodec
 
-extension StorePartition {
+extension PartitionView {
     mutating func del(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         var removed = 0
         for position in 1..<call.arguments.count {
@@ -39,10 +39,20 @@ extension StorePartition {
             guard let samples = integerArgument(frame[position + 1], into: &reply) else { return }
             guard samples >= 0 else { return reply.error("ERR syntax error") }
         }
-        guard let entry = find(frame[2], in: call.slot, now: call.time, isRead: true).entry else {
-            return reply.null()
-        }
+        guard let entry = locate(call, 2, isRead: true).entry else { return reply.null() }
         reply.integer(entry.byteCount + (entry.expires ? ExpiryQueue.itemByteCount : 0))
+    }
+
+    /// A subcommand of `OBJECT`. It answers null for a missing key, and is no access.
+    mutating func inspect(
+        _ call: KeyspaceCall, into reply: inout ReplyWriter,
+        _ write: (Entry, AccessClock, inout ReplyWriter) -> Void
+    ) {
+        // As in Redis, a miss of this command is no event.
+        let lookup = locate(call, 2, isRead: true)
+        countRead(at: lookup, of: nil)
+        guard let entry = lookup.entry else { return reply.null() }
+        write(entry, clock, &reply)
     }
 
     // MARK: Expiry
@@ -52,7 +62,7 @@ extension StorePartition {
         into reply: inout ReplyWriter
     ) {
         guard let entry = peek(call, 1).entry else { return reply.integer(-2) }
-        guard let when = contents.expiries.when(entry) else { return reply.integer(-1) }
+        guard let when = expiry(of: entry) else { return reply.integer(-1) }
         let (left, overflow) = when.subtractingReportingOverflow(isAbsolute ? 0 : call.time)
         let milliseconds = overflow ? Int64.max : max(left, 0)
         switch unit {
@@ -81,7 +91,7 @@ extension StorePartition {
         guard let when = unixMilliseconds(value, unit: unit, since: isAbsolute ? 0 : call.time)
         else { return invalidExpireTime(call.command, into: &reply) }
         guard let entry = find(call, 1).entry,
-            conditions.allow(when, current: contents.expiries.when(entry))
+            conditions.allow(when, current: expiry(of: entry))
         else { return reply.integer(0) }
         expire(entry, at: when, now: call.time)
         reply.integer(1)

@@ -43,7 +43,7 @@ private struct RestoreOptions {
     }
 }
 
-extension StorePartition {
+extension PartitionView {
     mutating func dump(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let entry = find(call, 1).entry else { return reply.null() }
         ValuePayload.dump(entry).withUnsafeBytes { reply.bulk($0) }
@@ -82,8 +82,7 @@ extension StorePartition {
         } else if let frequency = options.frequency {
             clock.setFrequency(of: entry, to: frequency)
         }
-        effects?.add(
-            payload: call.arguments[3], of: entry.key, expiry: contents.expiries.when(entry))
+        propagateRestore(of: entry, from: call.arguments[3])
         reply.ok()
     }
 

@@ -1,6 +1,6 @@
 import RESPCodec
 
-extension StorePartition {
+extension PartitionView {
     /// `RENAME key newkey`, and `RENAMENX`. An object moves as it is.
     mutating func rename(_ call: KeyspaceCall, replaces: Bool, into reply: inout ReplyWriter) {
         guard let source = find(call, 1).entry else { return reply.error("ERR no such key") }
@@ -54,7 +54,7 @@ extension StorePartition {
             let value = object.map(StoredValue.object) ?? .packed(source.type, Array(source.value))
             entry = put(value, of: key, in: call.slot)
         }
-        if let when = contents.expiries.when(source) { setExpiry(of: entry, to: when) }
+        if let when = expiry(of: source) { setExpiry(of: entry, to: when) }
         // Redis removes a key that is in the way, and then adds a new one.
         if lookup.entry != nil { notify(.newKey, "new", key) }
         return entry

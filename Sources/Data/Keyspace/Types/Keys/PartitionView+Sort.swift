@@ -144,7 +144,7 @@ private struct SortedElements {
     }
 }
 
-extension StorePartition {
+extension PartitionView {
     /// `SORT key [BY constant] [LIMIT offset count] [ASC | DESC] [ALPHA] [STORE destination]`, and
     /// `SORT_RO`.
     mutating func sort(_ call: KeyspaceCall, into reply: inout ReplyWriter) {

@@ -115,7 +115,7 @@ extension Entry {
 }
 
 /// The caller counts these changes, and removes a list that has become empty.
-extension StorePartition {
+extension PartitionView {
     /// The item must not lie in the list's own memory.
     @inline(__always)
     mutating func push(_ item: UnsafeRawBufferPointer, at end: ListEnd, ofList entry: inout Entry) {

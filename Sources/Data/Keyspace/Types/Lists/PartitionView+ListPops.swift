@@ -3,7 +3,7 @@
 
 import RESPCodec
 
-extension StorePartition {
+extension PartitionView {
     /// `LPOP`, `RPOP`
     mutating func lpop(_ call: KeyspaceCall, at end: ListEnd, into reply: inout ReplyWriter) {
         guard call.arguments.count <= 3 else {

@@ -3,7 +3,7 @@
 
 import RESPCodec
 
-extension StorePartition {
+extension PartitionView {
     /// `LPUSH`, `RPUSH`, and with `creates` false `LPUSHX`, `RPUSHX`
     mutating func lpush(
         _ call: KeyspaceCall, at end: ListEnd, creates: Bool = true, into reply: inout ReplyWriter

@@ -6,7 +6,7 @@ enum SetOperation {
     case union, intersection, difference
 }
 
-extension StorePartition {
+extension PartitionView {
     /// `SUNION`, `SINTER` and `SDIFF`.
     mutating func combineSets(
         _ call: KeyspaceCall, _ operation: SetOperation, into reply: inout ReplyWriter

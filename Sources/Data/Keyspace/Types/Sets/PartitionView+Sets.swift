@@ -3,7 +3,7 @@
 @_spi(Mutants) import EmberCluster
 import RESPCodec
 
-extension StorePartition {
+extension PartitionView {
     mutating func sadd(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let lookup = find(call, 1, as: .set, into: &reply) else { return }
         let frame = call.arguments
@@ -165,7 +165,7 @@ extension StorePartition {
 
     @inline(__always)
     private mutating func withRandomMember(
-        of set: Entry, _ body: (inout StorePartition, UnsafeRawBufferPointer) -> Void
+        of set: Entry, _ body: (inout PartitionView, UnsafeRawBufferPointer) -> Void
     ) {
         if set.isObject {
             let name = set.object(as: SetObject.self).members.random(using: &generator).name

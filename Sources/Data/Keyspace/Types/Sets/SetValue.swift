@@ -137,7 +137,7 @@ func scanMembers(
 
 // MARK: Changing
 
-extension StorePartition {
+extension PartitionView {
     /// Makes an empty set. The caller adds this member next.
     mutating func createSet(
         _ key: UnsafeRawBufferPointer, in slot: HashSlot, for name: UnsafeRawBufferPointer
@@ -179,11 +179,5 @@ extension StorePartition {
         notify(.set, event, set.key)
         let isEmpty = set.isObject ? setCount(set) == 0 : PackedSet(set.value).isEmpty
         didShrink(set, isEmpty: isEmpty)
-    }
-
-    /// Replaces all bytes of a packed value. The entry may move.
-    mutating func replacePacked(_ entry: inout Entry, by bytes: [UInt8]) {
-        splice(&entry, 0..<entry.valueCount, count: bytes.count)
-            .copyMemory(from: bytes, byteCount: bytes.count)
     }
 }

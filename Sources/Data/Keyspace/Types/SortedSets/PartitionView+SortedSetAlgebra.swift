@@ -156,7 +156,7 @@ private struct Combination {
     }
 }
 
-extension StorePartition {
+extension PartitionView {
     mutating func zcombine(
         _ call: KeyspaceCall, _ operation: SetOperation, into reply: inout ReplyWriter
     ) {

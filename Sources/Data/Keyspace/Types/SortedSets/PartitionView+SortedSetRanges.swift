@@ -161,7 +161,7 @@ private struct RangeRequest {
     }
 }
 
-extension StorePartition {
+extension PartitionView {
     /// - Parameter kind: Nil for `ZRANGE`, whose options choose the kind and the direction.
     mutating func zrange(
         _ call: KeyspaceCall, by kind: SortedSetRange.Kind?, reversed: Bool = false,

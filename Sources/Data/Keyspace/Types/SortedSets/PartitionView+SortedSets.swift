@@ -61,7 +61,7 @@ struct AddOptions {
 /// The end of a sorted set that a command pops from.
 enum SortedSetEnd { case lowest, highest }
 
-extension StorePartition {
+extension PartitionView {
     mutating func zadd(_ call: KeyspaceCall, increments: Bool, into reply: inout ReplyWriter) {
         let frame = call.arguments
         var options = AddOptions(frame, hasScoreOptions: true)

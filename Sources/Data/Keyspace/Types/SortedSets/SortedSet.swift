@@ -1,6 +1,6 @@
 // A small sorted set is packed into its entry: the number of members as a UInt16, then their
 // `ScoreRecords`. A large one is a `SortedSetObject`. Commands read both through `SortedSet`, and
-// change both through the functions of `StorePartition` below.
+// change both through the functions of `PartitionView` below.
 
 import RESPCodec
 
@@ -88,7 +88,7 @@ func forEachMember(
     }
 }
 
-extension StorePartition {
+extension PartitionView {
     /// Adds a member or changes its score.
     ///
     /// - Parameter newScore: Gets the present score, or nil for a new member. With the result nil,

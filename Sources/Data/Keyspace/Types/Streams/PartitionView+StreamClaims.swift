@@ -139,7 +139,7 @@ private struct Claim {
     }
 }
 
-extension StorePartition {
+extension PartitionView {
     mutating func xclaim(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let frame = call.arguments
         let ids = 5..<((5..<frame.count).first { StreamID(frame[$0]) == nil } ?? frame.count)
@@ -170,7 +170,7 @@ extension StorePartition {
         else { return }
         // The cursor leads to the entries that the budget has no room for.
         let cost = DeliveryCost(handle, consumer: claim.consumer)
-        let count = min(wanted, cost.entryCount(within: budget(of: call).effectRoom))
+        let count = min(wanted, cost.entryCount(within: effectRoom(of: call)))
         reply.array(3)
         let mark = reply.count
         let next = deliver(in: handle) { group, entries in

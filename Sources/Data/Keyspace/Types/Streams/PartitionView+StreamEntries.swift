@@ -123,7 +123,7 @@ extension CommandWriter {
     mutating func add(id: StreamID) { id.withText { add($0) } }
 }
 
-extension StorePartition {
+extension PartitionView {
     /// Gives a missing key that was looked up an empty stream.
     mutating func createStream(_ call: KeyspaceCall, _ position: Int) -> Entry {
         put(.object(StreamObject()), of: call.arguments[position], in: call.slot)

@@ -29,7 +29,7 @@ private struct GroupOptions {
     }
 }
 
-extension StorePartition {
+extension PartitionView {
     // MARK: XGROUP
 
     mutating func xgroupCreate(_ call: KeyspaceCall, into reply: inout ReplyWriter) {

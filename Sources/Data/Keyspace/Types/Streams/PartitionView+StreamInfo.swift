@@ -1,6 +1,6 @@
 import RESPCodec
 
-extension StorePartition {
+extension PartitionView {
     mutating func xinfoStream(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let frame = call.arguments
         guard let stream = existingStream(call, 2, into: &reply)?.stream.value else { return }

@@ -86,7 +86,7 @@ struct StreamReadOptions {
         "ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead."
 }
 
-extension StorePartition {
+extension PartitionView {
     // MARK: XREAD
 
     mutating func xread(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
@@ -180,7 +180,7 @@ extension StorePartition {
             admitDelivery(call, into: &reply), admitEffects(least, call, into: &reply),
             reply.admitsRemoval(adding: 0)
         else { return }
-        var room = budget(of: call).effectRoom - least
+        var room = effectRoom(of: call) - least
         var streams = StreamsReply(reply)
         for (handle, after) in sources {
             guard after != .max || handle.hasUndeliveredEntries else { continue }

@@ -86,7 +86,7 @@ struct DeliveryCost {
     func entryCount(within byteCount: Int) -> Int { max(1, (byteCount - fixed) / perEntry) }
 }
 
-extension StorePartition {
+extension PartitionView {
     /// Whether a client may give a group or a consumer these names. Otherwise writes the error.
     func admitNames(
         _ first: UnsafeRawBufferPointer, _ second: UnsafeRawBufferPointer?,

@@ -71,7 +71,7 @@ struct Bitmap {
     }
 }
 
-extension StorePartition {
+extension PartitionView {
     /// Stores the lowest `width` bits of the value within the string. The caller reports the
     /// change.
     ///

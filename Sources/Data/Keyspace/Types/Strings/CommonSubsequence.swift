@@ -137,7 +137,7 @@ private struct SubsequenceOptions {
     }
 }
 
-extension StorePartition {
+extension PartitionView {
     /// `LCS key1 key2 [LEN] [IDX] [MINMATCHLEN count] [WITHMATCHLEN]`
     mutating func lcs(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let (first, second) = (find(call, 1).entry, find(call, 2).entry)

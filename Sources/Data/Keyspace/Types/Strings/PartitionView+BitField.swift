@@ -1,6 +1,6 @@
 import RESPCodec
 
-extension StorePartition {
+extension PartitionView {
     /// `BITFIELD key [GET type offset | SET type offset value | INCRBY type offset increment |
     /// OVERFLOW (WRAP | SAT | FAIL)] ...`, and `BITFIELD_RO`.
     mutating func bitfield(_ call: KeyspaceCall, into reply: inout ReplyWriter) {

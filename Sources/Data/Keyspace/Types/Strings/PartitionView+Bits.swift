@@ -1,6 +1,6 @@
 import RESPCodec
 
-extension StorePartition {
+extension PartitionView {
     /// `GETBIT key offset`
     mutating func getbit(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let offset = bitOffsetArgument(call.arguments[2], into: &reply),
@@ -157,7 +157,7 @@ func bitOffsetArgument(
 ) -> Int? {
     let scale = text.first == UInt8(ascii: "#") ? width : nil
     let digits = UnsafeRawBufferPointer(rebasing: text.dropFirst(scale == nil ? 0 : 1))
-    let allowed = 0..<StorePartition.valueByteLimit * 8
+    let allowed = 0..<PartitionView.valueByteLimit * 8
     if let number = parseDecimal(digits).map({ Int($0) }), allowed.contains(number) {
         let offset = number * (scale ?? 1)
         if allowed.contains(offset) { return offset }

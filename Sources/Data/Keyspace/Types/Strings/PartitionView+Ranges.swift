@@ -1,6 +1,6 @@
 import RESPCodec
 
-extension StorePartition {
+extension PartitionView {
     /// `GETRANGE key start end`
     mutating func getrange(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let start = integerArgument(call.arguments[2], into: &reply),

@@ -76,7 +76,7 @@ private struct SetOptions {
     }
 }
 
-extension StorePartition {
+extension PartitionView {
     @inline(__always)
     mutating func set(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard call.arguments.count == 3 else { return setWithOptions(call, into: &reply) }

@@ -1,6 +1,6 @@
 import RESPCodec
 
-extension StorePartition {
+extension PartitionView {
     /// The longest value there may be; Redis' default `proto-max-bulk-len`.
     static let valueByteLimit = 512 << 20
 
@@ -86,15 +86,41 @@ extension StorePartition {
         guard fitsString((lookup.entry?.valueCount ?? 0) + value.count, into: &reply) else {
             return
         }
-        let entry = appendValue(value, of: call.arguments[1], in: call.slot, at: lookup)
+        let entry = appendValue(value, call, at: lookup)
         notify(.string, "append", entry.key)
         propagate(call)
         reply.integer(entry.valueCount)
     }
 
+    /// Appends to the key's string, making the key if need be.
+    private mutating func appendValue(
+        _ value: UnsafeRawBufferPointer, _ call: KeyspaceCall, at lookup: Lookup
+    ) -> Entry {
+        guard var entry = lookup.entry else {
+            return setValue(value, of: call.arguments[1], in: call.slot, at: lookup)
+        }
+        noteChange(of: entry)
+        let end = entry.valueCount
+        let target = splice(&entry, end..<end, count: value.count)
+        if let source = value.baseAddress {
+            target.copyMemory(from: source, byteCount: value.count)
+        }
+        return entry
+    }
+
     mutating func strlen(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let lookup = find(call, 1, as: .string, into: &reply) else { return }
         reply.integer(lookup.entry?.valueCount ?? 0)
+    }
+
+    /// Sets the value of the key at position 1 and drops its expiry.
+    @inline(__always) @discardableResult
+    mutating func overwrite(
+        _ call: KeyspaceCall, at lookup: Lookup, with value: UnsafeRawBufferPointer
+    ) -> Entry {
+        let entry = setValue(value, of: call.arguments[1], in: call.slot, at: lookup)
+        removeExpiry(of: entry)
+        return entry
     }
 
     /// A write that answers with the old value counts as a read too, as in Redis.
