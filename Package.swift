@@ -16,6 +16,15 @@ let strict: [SwiftSetting] = [
 /// For code that mostly waits. Optimizing it takes minutes, and gains nothing.
 let unoptimized = SwiftSetting.unsafeFlags(["-Onone"], .when(configuration: .release))
 
+/// `deploy/local-cluster` sets this, for a short first run. The package then has only the node and
+/// `emberctl`, and optimizes only the data path and the engine. Packages and benchmarks never do.
+let isQuickBuild = Context.environment["EMBER_QUICK_BUILD"] == "1"
+
+/// The REST API and its use cases.
+let unoptimizedWhenQuick: Set = [
+    "JSONCoding", "HTTPServer", "APIDocuments", "HTTPAdapter", "ClusterService",
+]
+
 let nioCore = Target.Dependency.product(name: "NIOCore", package: "swift-nio")
 let nioPosix = Target.Dependency.product(name: "NIOPosix", package: "swift-nio")
 let nioConcurrency = Target.Dependency.product(
@@ -34,7 +43,10 @@ enum Layer: String {
     case tools = "Tools"
 
     func target(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
-        .target(name: name, dependencies: dependencies, path: path(name), swiftSettings: strict)
+        let isOptimized = !isQuickBuild || !unoptimizedWhenQuick.contains(name)
+        return .target(
+            name: name, dependencies: dependencies, path: path(name),
+            swiftSettings: strict + (isOptimized ? [] : [unoptimized]))
     }
 
     func cTarget(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
@@ -395,3 +407,12 @@ let package = Package(
     },
     swiftLanguageModes: [.v6]
 )
+
+if isQuickBuild {
+    // `swift build` takes one product or all. With only these two left, they build side by side.
+    package.products.removeAll { $0.name == "ember-sim" }
+    package.targets.removeAll { target in
+        let path = target.path ?? ""
+        return target.isTest || path.hasPrefix("Tests/") || path.hasPrefix("Sources/Simulation/")
+    }
+}

@@ -8,7 +8,8 @@ set -euo pipefail
 #   ensure_packages PROBE=PACKAGE  Debian packages whose probe is missing (see `is_present`)
 #   ensure_python_tools FILE [DIR] a private environment in .build/DIR (venv), first in PATH
 #   build_jobs                     how many compilers this machine can run at once
-#   build_release PRODUCT [OPTION…]  the product in release; sets `program` to it
+#   build_release PRODUCT… [OPTION…]  the products in release; sets `program` to the last one
+#   build_quickly                  ember-node and emberctl, with the REST API not optimized
 
 swift_minimum=6.2
 
@@ -166,20 +167,39 @@ ensure_build_packages() {
 # and what is not specialised for the one way they are used costs an idle leader a fifth of its
 # time. The tests, built for debugging, find overlapping accesses; a second check costs the
 # data path a twentieth. Line tables are all that a backtrace needs, and they compile faster.
-build_release() {
-    local product=$1
-    shift
-    local options=(--package-path "$repository" --configuration release --product "$product"
+swift_build_release() {
+    local options=(--package-path "$repository" --configuration release
         -Xswiftc -cross-module-optimization -Xswiftc -enforce-exclusivity=unchecked
         -Xswiftc -gline-tables-only "$@")
     # More of them, one on each line.
     [[ -z ${RELEASE_OPTIONS:-} ]] || mapfile -t -O "${#options[@]}" options <<<"$RELEASE_OPTIONS"
+    swift build "${options[@]}" --jobs "$(build_jobs)"
+}
+
+# A program shows its commit in `/version`; `-dirty` when there are changes that are not committed.
+write_commit() {
+    git -C "$repository" describe --always --dirty --exclude='*' >"$1.commit" 2>/dev/null ||
+        rm -f "$1.commit"
+}
+
+build_release() {
+    local product products=()
+    while [[ ${1:--} != -* ]]; do products+=("$1") && shift; done
     ensure_build_packages
-    note "building $product (the first time takes some minutes)"
-    swift build "${options[@]}" --jobs "$(build_jobs)" >&2 ||
-        fail "$product does not build; see above"
-    program=$(swift build "${options[@]}" --show-bin-path)/$product
-    # The program shows it in `/version`; `-dirty` when there are changes that are not committed.
-    git -C "$repository" describe --always --dirty --exclude='*' >"$program.commit" 2>/dev/null ||
-        rm -f "$program.commit"
+    for product in "${products[@]}"; do
+        note "building $product (the first time takes some minutes)"
+        swift_build_release --product "$product" "$@" >&2 ||
+            fail "$product does not build; see above"
+        program=$(swift_build_release --show-bin-path "$@")/$product
+        write_commit "$program"
+    done
+}
+
+# Package.swift says what this leaves out.
+build_quickly() {
+    ensure_build_packages
+    note "building ember-node and emberctl (the first time takes some minutes)"
+    EMBER_QUICK_BUILD=1 swift_build_release >&2 || fail "they do not build; see above"
+    write_commit "$repository/.build/release/ember-node"
+    write_commit "$repository/.build/release/emberctl"
 }
