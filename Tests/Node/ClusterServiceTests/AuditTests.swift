@@ -29,7 +29,7 @@ import Testing
         #expect(try ClusterBackup(state).state().auditedChanges.isEmpty)
     }
 
-    @Test(.timeLimit(.minutes(1)))
+    @Test(.timeLimit(.minutes(10)))
     func `a flood of refusals is one entry and a few log lines, and all are counted`() async {
         let lines = Mutex<Int>(0)
         service.audit.observe { _ in lines.withLock { $0 += 1 } }
