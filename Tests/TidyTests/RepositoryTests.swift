@@ -92,6 +92,18 @@ import Testing
         expectNone(repository.blobs.flatMap(SizeRules.largeBlob))
     }
 
+    @Test func `the product does not grow unnoticed`() {
+        expectNone(CountRules.codeLines(in: repository.files))
+    }
+
+    @Test func `no type with behaviour has many stored properties`() {
+        expectNone(CountRules.storedProperties(in: repository.files))
+    }
+
+    @Test func `nothing branches on an operation`() {
+        expectNone(of: CountRules.branchesOnOperations)
+    }
+
     @Test func `no function grows long`() {
         var long: [String: (line: Int, length: Int)] = [:]
         for file in repository.files {

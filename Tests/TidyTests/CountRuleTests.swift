@@ -1,0 +1,49 @@
+import Testing
+
+@Suite struct CountRuleTests {
+    private func file(_ text: String) -> SourceFile {
+        SourceFile(path: "Sources/Data/Keyspace/Sample.swift", text: text)
+    }
+
+    private func type(_ head: String, properties count: Int, more: String = "") -> SourceFile {
+        file("\(head) {\n" + (0..<count).map { "    var p\($0) = 0\n" }.joined() + more + "}\n")
+    }
+
+    @Test func `the count of lines may neither rise nor fall far below its limit`() {
+        let files = [file("/// A comment.\n\nlet a = 1\n    // Another.\nlet b = 2  // Code.\n")]
+        #expect(CountRules.codeLines(in: files, limit: 2).isEmpty)
+        #expect(CountRules.codeLines(in: files, limit: 1).count == 1)
+        #expect(CountRules.codeLines(in: files, limit: 303).map(\.remedy) == ["lower the limit"])
+    }
+
+    @Test(arguments: [
+        ("    private let a: Int\n", true),
+        ("    var a: Int {\n        didSet { step() }\n    }\n", true),
+        ("    var a = make { 1 }\n", true),
+        ("    var a: Int { 1 }\n", false),
+        ("    static let a = 1\n", false),
+        ("    func step() {\n        let a = 1\n    }\n", false),
+        ("    struct Inner {\n        var a = 1\n    }\n", false),
+    ])
+    func `a class may have 30 stored properties`(member: String, isStored: Bool) {
+        let files = [type("final class Machine", properties: 30, more: member)]
+        #expect(CountRules.storedProperties(in: files).count == (isStored ? 1 : 0))
+    }
+
+    @Test func `a struct has that limit when it has a mutating function anywhere`() {
+        let large = type("struct Machine", properties: 31)
+        let behaviour = file("extension Machine {\n    mutating func step() {}\n}\n")
+        #expect(CountRules.storedProperties(in: [large]).isEmpty)
+        #expect(CountRules.storedProperties(in: [large, behaviour]).map(\.line) == [1])
+    }
+
+    @Test func `a branch on an operation is found, and another use of its name is not`() {
+        let text = """
+            switch route.operationID {
+            if route.operationID.hasPrefix("list") {
+            return admins.contains(route.operationID)
+            log(route.operationID)
+            """
+        #expect(CountRules.branchesOnOperations(file(text)).map(\.line) == [1, 2, 3])
+    }
+}
