@@ -81,20 +81,26 @@ package struct ServingGate {
         _ serving: ServingState, at progress: Int = 0, clock: () -> Instant,
         follow: (OwnedSlots, Instant) -> Void
     ) {
+        while !refreshLease(serving, at: progress, clock: clock) {
+            generation = serving.routingGeneration
+            routing = serving.routing
+            follow(routing.owned, refreshedAt)
+            if let reader { serving.readers.saw(generation, by: reader) }
+        }
+    }
+
+    /// The usual case of ``refresh(_:at:clock:follow:)``.
+    ///
+    /// - Returns: False if the routing has changed. Only the clock is up to date then.
+    package mutating func refreshLease(
+        _ serving: ServingState, at progress: Int, clock: () -> Instant
+    ) -> Bool {
         refreshedAt = clock()
         // A lease that grows is published after the routing that it belongs to. If the routing has
         // moved since it was read, the lease may be that of the next one.
-        repeat {
-            if serving.routingGeneration != generation {
-                generation = serving.routingGeneration
-                routing = serving.routing
-                follow(routing.owned, refreshedAt)
-                if let reader { serving.readers.saw(generation, by: reader) }
-                // Loading the topology may have taken some time.
-                refreshedAt = clock()
-            }
-            term = serving.servingTerm
-        } while serving.routingGeneration != generation
+        let latest = serving.servingTerm
+        guard serving.routingGeneration == generation else { return false }
+        term = latest
         isHeldBack = serving.isHeldBack
         holdsLease = holdsLease(at: refreshedAt)
         mustWait = !holdsLease && refreshedAt < term.waitDeadline
@@ -107,6 +113,7 @@ package struct ServingGate {
         isThrottled = mayServe && (serving.effects.isThrottled || disk.delaysWrites)
         isClear = mayServe && !isThrottled
         nextRefresh = progress &+ Self.refreshInterval
+        return true
     }
 
     /// Whether the lease that was found at the last refresh is still valid.

@@ -70,7 +70,7 @@ package final class SocketOutput {
     ///
     /// - Returns: A descriptor for the caller to close; nil while earlier bytes wait, after
     ///   ``share()``, or without a free descriptor.
-    package func lend() -> NIOBSDSocket.Handle? {
+    package func duplicateDescriptor() -> NIOBSDSocket.Handle? {
         guard let socket, channel.isActive, isDrained else { return nil }
         return try? duplicate(socket)
     }

@@ -118,7 +118,7 @@ import Testing
         try await withNode(configure: { $0.threads = 1 }) { node, client in
             let loop = node.server.context.acceptors.withLock { $0.loops[0] }
             func isIdle() async throws -> Bool {
-                try await loop.submit { IOThread.current?.state.pointee.idleExpiry != nil }.get()
+                try await loop.submit { IOThread.current?.idleExpiry != nil }.get()
             }
             let end = ContinuousClock.now.advanced(by: .seconds(60))
             while try await !isIdle() { try #require(ContinuousClock.now < end) }

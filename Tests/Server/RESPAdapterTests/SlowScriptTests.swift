@@ -166,6 +166,51 @@ import TransportSecurity
         }
     }
 
+    /// A debug build traps here if the responder uses the writer that the script holds.
+    @Test func `BUSY replies leave the unfinished replies of the script's client alone`()
+        async throws
+    {
+        try await withNode(configure: {
+            soonBusy(&$0)
+            $0.outputPauseBytes = 1 << 10
+        }) { node, client in
+            let other = try await node.client()
+            try await other.expect("PING", is: "+PONG\r\n")
+            try await client.send("ECHO before\r\nEVAL \"\(loop)\" 0\r\nGET k\r\n")
+            try await waitUntilBusy(node)
+            try await other.expect("HELLO", "3", begins: "%")
+            // The replies pass the channel's water marks, while half a request waits.
+            try await other.send(String(repeating: "PING\r\n", count: 300) + "SCRIPT")
+            for _ in 0..<300 { #expect(try await other.reply().hasPrefix("-BUSY")) }
+            try await other.expectInline(" KILL", is: ok)
+            try await client.expectReply(is: "$6\r\nbefore\r\n")
+            #expect(try await client.reply().hasPrefix("-ERR Script killed by user"))
+            try await client.expectReply(is: "$-1\r\n")
+        }
+    }
+
+    /// A debug build traps here if the thread changes its gate in place while it waits.
+    @Test func `a thread that waits for a partition to follow a topology answers BUSY`()
+        async throws
+    {
+        try await withNode(configure: soonBusy) { node, client in
+            try await client.expect("PING", is: "+PONG\r\n")
+            let slow = node.control.published.serving.scripts.slow
+            let script = SlowScript(
+                isFunction: false, command: [], startedAt: .zero, hasWritten: false)
+            var next = ClusterFixture.alone()
+            next.revision += 1
+            _ = node.keyspace.partitions.lock(0)
+            slow.add(script)
+            node.publish(next)
+            let late = try await node.client()
+            try await late.expect("PING", begins: "-BUSY")
+            slow.remove(script)
+            node.keyspace.partitions.unlock(0)
+            try await late.expect("PING", is: "+PONG\r\n")
+        }
+    }
+
     @Test func `a request that arrives together with the script gets BUSY once`() async throws {
         try await withNode(configure: soonBusy) { node, client in
             let (other, blocker) = try await (node.client(), node.client())

@@ -144,7 +144,7 @@ final class DataConnection<Link: Sendable>: ChannelInboundHandler {
             return nil
         }
         // Without a free descriptor the event loop goes on sending, and tries again.
-        outlet.socket = outlet.socket ?? socket.lend()
+        outlet.socket = outlet.socket ?? socket.duplicateDescriptor()
         return outlet.socket == nil ? nil : outlet
     }
 

@@ -15,7 +15,7 @@ enum ClusterQueries {
 
     static func info(_ request: Request, into reply: inout ReplyWriter) {
         let server = request.server
-        server.clusterInfo.text(server.published).withUnsafeBytes { reply.verbatim($0) }
+        server.topology.clusterInfo.text(server.published).withUnsafeBytes { reply.verbatim($0) }
     }
 
     static func topology(_ kind: TopologyReplies.Kind) -> ServerCommand.Handler {

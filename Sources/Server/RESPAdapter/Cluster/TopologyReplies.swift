@@ -1,10 +1,12 @@
 import ClusterEngine
+import ClusterService
 import EmberCluster
 import GossipProtocol
 import RESPCodec
 import Synchronization
 
-/// The replies that contain the whole topology. Each is rendered once per topology and health.
+/// The replies about the cluster that are rendered once for many requests: those that contain the
+/// whole topology once per topology and health.
 ///
 /// Owner of the cache: the mutex. A reply is rendered outside of it; when two loops render the same
 /// one at the same time, either may stay.
@@ -36,6 +38,10 @@ final class TopologyReplies: Sendable {
         var replies = [[UInt8]?](repeating: nil, count: 4 * Kind.allCases.count)
     }
 
+    let clusterInfo = PreparedText { view, published in
+        Array(clusterInfoText(view, isOK: published.isOK(view)).utf8)
+    }
+    let identityInfo = PreparedText { view, _ in RESPAdapter.identityInfo(view) }
     private let cache = Mutex(Cache())
 
     /// Writes the reply of this kind to the view, in the protocol version of `reply`.

@@ -97,7 +97,7 @@ struct InfoCommand {
         info.field("arch_bits", Int.bitWidth)
         info.field("multiplexing_api", "epoll")
         info.field("process_id", ProcessMetrics.processID)
-        info.lines(server.identityInfo.text(server.published))
+        info.lines(server.topology.identityInfo.text(server.published))
         let port =
             isTLS ? server.tlsPort.load(ordering: .relaxed) : server.port.load(ordering: .relaxed)
         info.field("tcp_port", port)

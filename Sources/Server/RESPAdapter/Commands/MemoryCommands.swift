@@ -25,7 +25,7 @@ struct MemoryReport {
         allocator = process.allocator
         defragmenter = server.defragmenter
         backlog = server.service.replicas.status?.backlogByteCount ?? 0
-        clients = server.heldBytes.load(ordering: .relaxed)
+        clients = server.memory.heldBytes.load(ordering: .relaxed)
         limit = server.keyspace.memoryLimit
         policy = server.keyspace.eviction.policy
         settings = server.settings

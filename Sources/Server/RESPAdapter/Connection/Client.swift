@@ -16,6 +16,19 @@ struct ClientOptions {
         /// The reply to the next command is left out.
         case skipNext
         case skipThis
+
+        /// A command has ended, or waits. Returns whether what it has composed is left out.
+        mutating func dropsReply(answersLater: Bool) -> Bool {
+            switch self {
+            case .on: return false
+            case .off: break
+            case .skipNext: self = .skipThis
+            // A command that answers later is the one whose reply is left out.
+            case .skipThis where answersLater: return false
+            case .skipThis: self = .on
+            }
+            return true
+        }
     }
 
     var version = RESPVersion.two
@@ -39,27 +52,26 @@ struct ClientOptions {
 struct Client {
     /// Only for the extensions of this type.
     let connection: RESPConnection
-    private var state: UnsafeMutablePointer<ConnectionState> { connection.state }
 
     init(_ connection: RESPConnection) { self.connection = connection }
 
     var options: ClientOptions {
-        get { state.pointee.options }
-        nonmutating set { state.pointee.options = newValue }
+        get { connection.options }
+        nonmutating set { connection.options = newValue }
     }
 
     var thread: IOThread { connection.thread }
     var subscriber: Subscriber { Subscriber(connection) }
     /// Whether `EXEC` executes the present command, which cannot wait then.
-    var isInExec: Bool { state.pointee.isInExec }
+    var isInExec: Bool { connection.isInExec }
     /// Whether another node has been the primary since the client's last write.
     var mayHaveLostWrite: Bool {
-        state.pointee.writeLease.map { $0.primarySince != gate.routing.primarySince } == true
+        connection.outbound.writeLease.map { $0.primarySince != gate.routing.primarySince } == true
     }
     /// Whether the client sends nothing more, or the server stops.
-    var isLeaving: Bool { state.pointee.closesWhenServed }
+    var isLeaving: Bool { connection.inbound.closesWhenServed }
     /// Whether the buffers of all clients have reached their limit.
-    var isMemoryShort: Bool { connection.isTotalUsedUp }
+    var isMemoryShort: Bool { connection.server.memory.isUsedUp }
 
     /// Runs the handler of a command that the keyspace does not execute.
     func execute(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
@@ -76,8 +88,8 @@ struct Client {
 
     // MARK: Access
 
-    var isLoggedIn: Bool { state.pointee.access.login != nil }
-    var role: AccessRole? { state.pointee.access.login?.principal.role }
+    var isLoggedIn: Bool { connection.access.login != nil }
+    var role: AccessRole? { connection.access.login?.principal.role }
 
     /// See ``RESPConnection/logIn(as:password:)``.
     func logIn(as name: String, password: UnsafeRawBufferPointer) throws(CommandError) -> Bool {
@@ -113,8 +125,7 @@ struct Client {
 
     /// Like ``answerLater(_:)``, but the work is cancelled when the client's input ends.
     func block(on pending: PendingReply) {
-        state.pointee.wait = connection.answerLater(pending)
-        connection.setBlocked(state.pointee.wait != nil)
+        if let task = connection.answerLater(pending) { connection.setBlocked(true, on: task) }
     }
 
     /// See ``RESPConnection/movePushes(_:before:into:)``.
@@ -139,10 +150,10 @@ struct Client {
     func slowDown() { connection.slowDown() }
 
     /// The connection closes when all replies are written.
-    func close() { state.pointee.phase = .closing }
+    func close() { connection.inbound.close() }
 
     /// Makes the reply wait for the lease and for the effects written so far (DESIGN D6).
-    func dependOnKeys() { thread.state.pointee.dependsOnKeys = true }
+    func dependOnKeys() { thread.dependencies.hasKeys = true }
 
     /// A write has its reply at `mark`. Unless that is an error, it leaves only if the write is
     /// kept.
@@ -154,7 +165,7 @@ struct Client {
     ///
     /// - Returns: False if it would overtake replies that wait for replicas or for the disk.
     func shareChannel() -> Bool {
-        guard state.pointee.heldReplies == 0, !thread.state.pointee.dependsOnKeys else {
+        guard !connection.outbound.hasHeldReplies, !thread.dependencies.hasKeys else {
             return false
         }
         connection.socket.share()
@@ -165,29 +176,29 @@ struct Client {
 
     /// Calls `body` with the session, which begins now if there is none. Then publishes its state.
     func withSession(_ body: (ClientSession) -> Void) {
-        let session = state.pointee.session ?? ClientSession()
-        state.pointee.session = session
+        let session = connection.session ?? ClientSession()
+        connection.session = session
         body(session)
         guard !isInExec else { return }
         let length = session.transaction?.count
-        state.pointee.isInTransaction = length != nil
+        connection.isInTransaction = length != nil
         connection.info.transactionLength.store(length ?? -1, ordering: .relaxed)
-        state.pointee.sessionMemory.update(to: session.byteCount, in: connection.server.heldBytes)
+        connection.memory.holdSession(session.byteCount)
     }
 
     /// Ends transaction, watches, tracking and `MONITOR`: the client leaves, or sends `RESET`.
     func endSession() {
         TrackingCommands.endTracking(of: self, connection.info, in: connection.server)
         connection.server.monitors.set(connection.info, isMonitor: false)
-        if state.pointee.session != nil { withSession { $0.reset(self) } }
+        if connection.session != nil { withSession { $0.reset(self) } }
     }
 }
 
 extension Client: CommandThread {
-    var commands: CommandTable { thread.state.pointee.commands }
-    var gate: ServingGate { thread.state.pointee.gate }
+    var commands: CommandTable { thread.commands }
+    var gate: ServingGate { thread.gate }
     var keyspace: NodeKeyspace { connection.server.keyspace }
-    var wallMilliseconds: Int64 { thread.state.pointee.wallMilliseconds }
+    var wallMilliseconds: Int64 { thread.wallMilliseconds }
     var asking: Asking? { options.asking }
     var readsCopies: Bool { options.readsCopies }
     var tracker: Tracker { options.tracker }
@@ -196,9 +207,9 @@ extension Client: CommandThread {
 
     func executeOther(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
         let mark = reply.count
-        state.pointee.isInExec = true
+        connection.isInExec = true
         execute(id, frame, into: &reply)
-        state.pointee.isInExec = false
+        connection.isInExec = false
         // The command wanted to answer later.
         if reply.count == mark, !reply.hasOverflowed {
             reply.error("ERR Command not allowed inside a transaction")
@@ -212,7 +223,7 @@ extension Client: CommandThread {
     }
 
     func didExecute(_ id: CommandID, _ frame: CommandFrame, reply: UnsafeRawBufferPointer) {
-        let nanoseconds = thread.state.pointee.timer.lapInTransaction()
+        let nanoseconds = thread.timer.lapInTransaction()
         connection.countCall(id, frame, reply: reply, nanoseconds: nanoseconds)
         if !id.isKeyed { connection.auditFlush(id, reply: reply) }
     }
@@ -226,7 +237,7 @@ extension Client: CommandThread {
     }
 
     func refusal(ofQueued id: CommandID, _ frame: CommandFrame) -> String? {
-        connection.refusal(ofQueued: id, frame)
+        connection.refusal(of: id, frame, isInScript: false)
     }
 
     func changeSlots(_ transaction: Transaction, into reply: inout ReplyWriter) {
@@ -238,7 +249,7 @@ extension Client: CommandThread {
         }
         do throws(CommandError) {
             answerLater(try SlotCommands.execute(transaction, request))
-            transaction.forEach { id, _ in state.pointee.lateCommands.append(id) }
+            transaction.forEach { id, _ in connection.calls.addLateCommand(id) }
         } catch {
             error.write(into: &reply)
         }

@@ -20,29 +20,62 @@ import NIOCore
 import RESPCodec
 import Synchronization
 
-/// The access of one connection.
+/// The login of one connection.
 struct ConnectionAccess {
+    /// Bytes of all replies to an unauthenticated client: about a thousand times `NOAUTH`. They fit
+    /// into the buffers of the kernel.
+    private static let replyByteLimit = 32 << 10
+
     /// Whether the client may send anything. Requests then check nothing but this.
-    var isUnrestricted = false
+    private(set) var isUnrestricted = false
     /// Nil unless the client is logged in.
-    var permissions: Permissions?
-    var login: Login?
+    private(set) var permissions: Permissions?
+    private(set) var login: Login?
     /// ``AccessGate/generation`` at the last check of the login.
-    var generation: UInt64 = 0
-    var isRevoked = false
-    /// Whether the audit has a request of this connection without a login. It gets only the first.
-    var isAudited = false
-    /// Closes an unauthenticated connection. Nil for all others.
-    var deadline: Scheduled<Void>?
+    private(set) var generation: UInt64 = 0
+    private(set) var isRevoked = false
+    private var isAudited = false
     /// Bytes of replies since the connection is unauthenticated.
-    var replyByteCount = 0
+    private var replyByteCount = 0
+
+    /// Checks a login against the users of this moment, and makes it that of the connection.
+    ///
+    /// - Parameters:
+    ///   - claimed: Nil for whoever the client is without `AUTH`.
+    ///   - generation: Read before `table`.
+    ///   - compile: Returns the permissions of a user.
+    /// - Returns: Nil unless the client is logged in now.
+    mutating func renew(
+        _ claimed: Login?, certificateName: String?, in table: AccessTable, generation: UInt64,
+        compile: (User) -> Permissions
+    ) -> User? {
+        var valid = claimed.flatMap(table.renewed).flatMap { table.hasRoleOfUser($0) ? $0 : nil }
+        if claimed == nil, !isRevoked {
+            valid = certificateName.flatMap { table.login(certificateName: $0) } ?? table.anonymous
+        }
+        let user = valid.flatMap { table.user(named: $0.principal.name) }
+        self.generation = generation
+        login = user == nil ? nil : valid.map(table.session)
+        permissions = user.map(compile)
+        isUnrestricted = permissions?.isUnrestricted == true
+        if user != nil { replyByteCount = 0 }
+        return user
+    }
+
+    mutating func revoke() { isRevoked = true }
+
+    /// - Returns: False if an unauthenticated client has had too many bytes of replies.
+    mutating func admitReplies(of byteCount: Int) -> Bool {
+        if login == nil { replyByteCount += byteCount }
+        return replyByteCount <= Self.replyByteLimit
+    }
+
+    /// - Returns: Whether the audit gets this request without a login. It gets only the first.
+    mutating func auditsRequest() -> Bool { !exchange(&isAudited, with: true) }
 }
 
 extension RESPConnection {
-    /// Bytes of all replies to an unauthenticated client: about a thousand times `NOAUTH`. They fit
-    /// into the buffers of the kernel.
-    private static let unauthenticatedReplyLimit = 32 << 10
-    /// It is checked against that limit after so many bytes of replies.
+    /// The replies to an unauthenticated client are counted after so many bytes.
     static let unauthenticatedBatchLimit = 2 << 10
     /// Bytes of one read from such a client. Otherwise NIO keeps 256 KiB for one that sends fast.
     private static let unauthenticatedReadSize = 1 << 10
@@ -52,40 +85,49 @@ extension RESPConnection {
     // MARK: Logins
 
     /// Makes the client whoever it is without `AUTH`.
-    func logOut() {
-        state.pointee.access.login = nil
-        renewLogin()
+    func logOut() { adopt(nil) }
+
+    /// Follows the users and tokens of this moment.
+    func renewLogin() { adopt(access.login) }
+
+    /// A request or a push may overtake the notice of a change of users.
+    @inline(__always)
+    func renewLoginIfStale() {
+        if access.generation != server.access.gate.generation { renewLogin() }
     }
 
-    /// Follows the users and tokens of this moment. Every login and every change of users ends
-    /// here. A script of this thread may hold partitions meanwhile.
+    /// Every login and every change of users ends here. A script of this thread may hold partitions
+    /// meanwhile.
     @inline(never)
-    func renewLogin() {
-        state.pointee.access.generation = server.access.gate.generation
-        let table = server.access.gate.table
-        let former = state.pointee.access.permissions
-        if let login = state.pointee.access.login {
-            adopt(table.renewed(login).flatMap { table.hasRoleOfUser($0) ? $0 : nil }, in: table)
-            if state.pointee.access.login == nil { revoke() }
-        } else {
-            adopt(state.pointee.access.isRevoked ? nil : implicitLogin(in: table), in: table)
+    private func adopt(_ login: Login?) {
+        let (generation, former) = (server.access.gate.generation, access.permissions)
+        let user = access.renew(
+            login, certificateName: info.details.withLock { $0.certificateName },
+            in: server.access.gate.table, generation: generation,
+            compile: server.access.permissions)
+        let rights = ClientRights(access.permissions, generation: generation)
+        info.details.withLock { details in
+            details.user = user?.name ?? User.defaultName
+            details.rights = rights
         }
-        if state.pointee.access.permissions !== former { checkStreams() }
+        user == nil ? beginLimits() : endLimits()
+        if login != nil, user == nil { revoke() }
+        if access.permissions !== former { checkStreams() }
     }
 
     /// The client gets no further push, and the connection closes after its replies.
     func revoke() {
         info.pushes.close()
-        state.pointee.access.isRevoked = true
-        state.pointee.closesWhenServed = true
+        access.revoke()
+        inbound.closeWhenServed()
     }
 
     /// A client that has revoked its own login still gets the reply to that.
     func closeIfRevoked(_ context: ChannelHandlerContext) {
         renewLogin()
         if hasLostRightToCopy { revoke() }
-        let changesUsers = [.setUser, .deleteUser].contains(state.pointee.lastCommand)
-        guard state.pointee.access.isRevoked, !(changesUsers && state.pointee.phase == .waiting)
+        let changesUsers = [.setUser, .deleteUser].contains(lastCommand)
+        guard access.isRevoked, !(changesUsers && inbound.isWaiting)
         else { return }
         context.close(promise: nil)
     }
@@ -102,12 +144,10 @@ extension RESPConnection {
         let host = info.channel.remoteAddress?.ipAddress ?? ""
         switch server.service.authenticate(user: name, password: password, from: host) {
         case .accepted(let login):
-            state.pointee.access.login = login
-            renewLogin()
+            adopt(login)
             return true
         case .throttled(let delay):
-            state.pointee.phase = .yielding
-            state.pointee.isPostponed = true
+            inbound.postpone()
             thread.eventLoop.assumeIsolated()
                 .scheduleTask(in: .nanoseconds(delay.wholeNanoseconds)) { self.takeTurn() }
             return false
@@ -120,33 +160,14 @@ extension RESPConnection {
         }
     }
 
-    private func implicitLogin(in table: AccessTable) -> Login? {
-        let name = info.details.withLock { $0.certificateName }
-        return name.flatMap { table.login(certificateName: $0) } ?? table.anonymous
-    }
-
-    private func adopt(_ login: Login?, in table: AccessTable) {
-        let user = login.flatMap { table.user(named: $0.principal.name) }
-        let permissions = user.map(server.access.permissions)
-        state.pointee.access.login = user == nil ? nil : login.map(table.session)
-        state.pointee.access.permissions = permissions
-        state.pointee.access.isUnrestricted = permissions?.isUnrestricted == true
-        let rights = ClientRights(permissions, generation: state.pointee.access.generation)
-        info.details.withLock { details in
-            details.user = user?.name ?? User.defaultName
-            details.rights = rights
-        }
-        user == nil ? beginLimits() : endLimits()
-    }
-
     /// The service, for the use case of the present command.
     var service: ClusterService { server.service.acting(for: caller) }
 
-    private var caller: Caller { caller(of: state.pointee.lastCommand) }
+    private var caller: Caller { caller(of: lastCommand) }
 
     private func caller(of id: CommandID) -> Caller {
         let action = ServerCommand.table[id].fullName.uppercased().replacing("|", with: " ")
-        guard let login = state.pointee.access.login else {
+        guard let login = access.login else {
             let nobody = Principal(name: "", role: nil)
             return Caller(principal: nobody, address: info.address, action: action)
         }
@@ -156,32 +177,29 @@ extension RESPConnection {
     // MARK: Limits before authentication
 
     private func beginLimits() {
-        guard state.pointee.access.deadline == nil, let channel = state.pointee.context?.channel
-        else { return }
+        guard loginDeadline == nil, let channel = context?.channel else { return }
         let timeout = server.settings.authenticationTimeout.wholeNanoseconds
-        state.pointee.access.deadline = thread.eventLoop.scheduleTask(in: .nanoseconds(timeout)) {
+        loginDeadline = thread.eventLoop.scheduleTask(in: .nanoseconds(timeout)) {
             channel.close(promise: nil)
         }
-        state.pointee.access.replyByteCount = 0
-        state.pointee.parser.limits = .unauthenticated
+        parser.limits = .unauthenticated
         try? channel.syncOptions?.setOption(
             .recvAllocator,
             value: FixedSizeRecvByteBufferAllocator(capacity: Self.unauthenticatedReadSize))
-        // Anonymous clients must not take the last positions, or nobody could log in.
-        let connectionLimit = server.settings.connectionLimit
-        let isCrowded = server.registry.count >= connectionLimit - connectionLimit / 10
-        server.access.addUnauthenticated(
-            info, limit: isCrowded ? connectionLimit / 2 : connectionLimit)?
+        // Anonymous clients must not take the last connections, or nobody could log in.
+        let limit = server.settings.connectionLimit
+        let isCrowded = server.registry.count >= limit - limit / 10
+        server.access.addUnauthenticated(info, limit: isCrowded ? limit / 2 : limit)?
             .close(promise: nil)
     }
 
     /// The client has logged in, or is gone.
     func endLimits() {
-        guard let deadline = state.pointee.access.deadline.take() else { return }
+        guard let deadline = loginDeadline.take() else { return }
         deadline.cancel()
         server.access.removeUnauthenticated(info)
-        state.pointee.parser.limits = server.settings.requestLimits
-        try? state.pointee.context?.channel.syncOptions?.setOption(
+        parser.limits = server.settings.requestLimits
+        try? context?.channel.syncOptions?.setOption(
             .recvAllocator, value: AdaptiveRecvByteBufferAllocator())
     }
 
@@ -189,24 +207,19 @@ extension RESPConnection {
     ///
     /// - Returns: False if the client has had too many, and the connection closes.
     @inline(never)
-    func countUnauthenticatedReplies() -> Bool {
-        guard state.pointee.access.login == nil else { return true }
-        state.pointee.access.replyByteCount += thread.state.pointee.reply.count
-        guard state.pointee.access.replyByteCount > Self.unauthenticatedReplyLimit else {
-            return true
-        }
-        state.pointee.phase = .closing
+    func countUnauthenticatedReplies(_ byteCount: Int) -> Bool {
+        if access.admitReplies(of: byteCount) { return true }
+        inbound.close()
         return false
     }
 
     /// Ends the connection if too many bytes would wait with a postponed `AUTH`.
     @inline(never)
-    func refusesToHold(_ byteCount: Int) -> Bool {
-        guard state.pointee.access.login == nil, byteCount > Self.unauthenticatedBacklogLimit
+    func refusesToHold(_ byteCount: Int, into reply: inout ReplyWriter) -> Bool {
+        guard access.login == nil, byteCount > Self.unauthenticatedBacklogLimit
         else { return false }
-        thread.state.pointee.reply.error(
-            text: "ERR too many failed logins; wait for the reply to AUTH before sending more")
-        state.pointee.phase = .closing
+        reply.error("ERR too many failed logins; wait for the reply to AUTH before sending more")
+        inbound.close()
         return true
     }
 
@@ -216,74 +229,47 @@ extension RESPConnection {
 
     /// Whether the client may send this request. If not, the error is written.
     @inline(never)
-    func permits(_ id: CommandID, _ frame: CommandFrame) -> Bool {
-        if let permissions = state.pointee.access.permissions {
+    func permits(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) -> Bool {
+        if let permissions = access.permissions {
             guard let denial = permissions.denial(of: id, frame) else { return true }
             record(denial, of: id, frame)
-            refuse(id, "NOPERM this user has no permissions to \(denial.text(for: id))")
+            let line = "NOPERM this user has no permissions to \(denial.text(for: id))"
+            refuse(id, line, into: &reply)
         } else if ServerCommand.table[id].flags.contains(.noAuth) {
             return true
         } else {
             let isKnown = server.access.gate.table.isKnown
-            if isKnown, !state.pointee.access.isAudited {
-                state.pointee.access.isAudited = true
-                audit("no credentials")
-            }
-            refuse(id, isKnown ? RESPErrorTable.line(for: .unauthenticated) : Self.loadingError)
+            if isKnown, access.auditsRequest() { audit("no credentials") }
+            let line = isKnown ? RESPErrorTable.line(for: .unauthenticated) : Self.loadingError
+            refuse(id, line, into: &reply)
         }
         return false
     }
 
     /// As in Redis, the transaction is aborted, and a refused `EXEC` ends it.
-    func refuse(_ id: CommandID, _ line: String) {
-        let (shared, client) = (thread.state, Client(self))
+    func refuse(_ id: CommandID, _ line: String, into reply: inout ReplyWriter) {
+        let client = Client(self)
         if id == .exec {
-            client.withSession { $0.refuseExec(because: line, client, into: &shared.pointee.reply) }
+            client.withSession { $0.refuseExec(because: line, client, into: &reply) }
         } else {
-            if state.pointee.isInTransaction { client.withSession { $0.abort() } }
-            shared.pointee.reply.error(text: line)
+            if isInTransaction { client.withSession { $0.abort() } }
+            reply.error(text: line)
         }
         endAsking()
         // A verdict with a long pattern, and its record, may have taken time.
-        shared.pointee.gate.nextRefresh = 0
+        thread.gate.nextRefresh = 0
     }
 
-    /// The error for a queued command whose user has lost the right to it; nil if there is none.
-    func refusal(ofQueued id: CommandID, _ frame: CommandFrame) -> String? {
-        guard !state.pointee.access.isUnrestricted else { return nil }
-        guard let permissions = state.pointee.access.permissions else {
+    /// The error for a queued command whose user has lost the right to it, or for a command that a
+    /// script of this client may not send; nil if there is none.
+    func refusal(of id: CommandID, _ frame: CommandFrame, isInScript: Bool) -> String? {
+        guard !access.isUnrestricted else { return nil }
+        guard let permissions = access.permissions else {
             return RESPErrorTable.line(for: .unauthenticated)
         }
         guard let denial = permissions.denial(of: id, frame) else { return nil }
-        record(denial, of: id, frame)
-        let reason =
-            switch denial {
-            case .command: "execute the command or subcommand"
-            case .key: "touch the specified keys"
-            case .channel: "access one of the channels used as arguments"
-            }
-        return """
-            NOPERM ACLs rules changed between the moment the transaction was accumulated and the \
-            EXEC call. This command is no longer allowed for the following reason: no permission \
-            to \(reason)
-            """
-    }
-
-    /// The error for a command that a script of this client may not send; nil if there is none.
-    func refusal(ofScripted id: CommandID, _ frame: CommandFrame) -> String? {
-        guard !state.pointee.access.isUnrestricted else { return nil }
-        guard let permissions = state.pointee.access.permissions else {
-            return RESPErrorTable.line(for: .unauthenticated)
-        }
-        guard let denial = permissions.denial(of: id, frame) else { return nil }
-        record(denial, of: id, frame, isInScript: true)
-        let reason =
-            switch denial {
-            case .command: "run this command or subcommand"
-            case .key: "access at least one of the keys mentioned in the command arguments"
-            case .channel: "publish to the channel mentioned in the command"
-            }
-        return "ERR The user executing the script can't \(reason)"
+        record(denial, of: id, frame, isInScript: isInScript)
+        return isInScript ? denial.errorInScript : denial.errorInTransaction
     }
 
     // MARK: Records
@@ -302,7 +288,7 @@ extension RESPConnection {
 
     /// The service has refused the present command for the role of its user.
     func recordMissingRole() {
-        record(.command, of: ServerCommand.table[state.pointee.lastCommand].fullName.utf8)
+        record(.command, of: ServerCommand.table[lastCommand].fullName.utf8)
     }
 
     private func record(
@@ -330,10 +316,10 @@ extension RESPConnection {
     ) {
         let refusal = AccessLog.Refusal(
             reason, object: object,
-            username: name ?? state.pointee.access.login?.principal.name ?? User.defaultName,
-            context: isInScript ? .lua : state.pointee.isInTransaction ? .multi : .toplevel)
+            username: name ?? access.login?.principal.name ?? User.defaultName,
+            context: isInScript ? .lua : isInTransaction ? .multi : .toplevel)
         let now = NodeClock.now()
-        info.touch(state.pointee.lastCommand, at: now)
+        info.touch(lastCommand, at: now)
         server.access.log.withLock { _ = $0.record(refusal, at: now) { info.line(at: now) } }
     }
 }
@@ -345,5 +331,29 @@ extension Denial {
         case .key: "access one of the keys used as arguments"
         case .channel: "access one of the channels used as arguments"
         }
+    }
+
+    fileprivate var errorInTransaction: String {
+        let reason =
+            switch self {
+            case .command: "execute the command or subcommand"
+            case .key: "touch the specified keys"
+            case .channel: "access one of the channels used as arguments"
+            }
+        return """
+            NOPERM ACLs rules changed between the moment the transaction was accumulated and the \
+            EXEC call. This command is no longer allowed for the following reason: no permission \
+            to \(reason)
+            """
+    }
+
+    fileprivate var errorInScript: String {
+        let reason =
+            switch self {
+            case .command: "run this command or subcommand"
+            case .key: "access at least one of the keys mentioned in the command arguments"
+            case .channel: "publish to the channel mentioned in the command"
+            }
+        return "ERR The user executing the script can't \(reason)"
     }
 }

@@ -16,8 +16,31 @@ import NIOCore
 import RESPCodec
 import Synchronization
 
-/// A connection keeps this state from its first blocking command on.
-struct BlockingState {
+/// Whether a client is blocked, as `CLIENT LIST` and `CLIENT UNBLOCK` see it: by a wait for keys,
+/// or by `WAIT`.
+struct BlockedState {
+    private(set) var isBlocked = false
+    /// The work of `WAIT`, which answers at once when it is cancelled.
+    private(set) var task: Task<Void, Never>?
+    /// Whether `CLIENT UNBLOCK` has asked for an error in place of the reply of ``task``.
+    private(set) var endsWithError = false
+
+    /// - Returns: Whether ``isBlocked`` has changed.
+    mutating func update(isBlocked: Bool, on task: Task<Void, Never>?) -> Bool {
+        guard isBlocked != self.isBlocked else { return false }
+        self = BlockedState(isBlocked: isBlocked, task: task)
+        return true
+    }
+
+    /// - Returns: Whether the caller cancels ``task``; false if the client is not blocked.
+    mutating func unblock(withError: Bool) -> Bool {
+        endsWithError = isBlocked && withError
+        return isBlocked
+    }
+}
+
+/// What a connection needs to wait for keys. It is kept from the first blocking command on.
+struct KeyWait {
     let waiter: Waiter
     let peer: SocketProbe
     /// Nil without a deadline, and after it.
@@ -35,40 +58,39 @@ extension RESPConnection {
 
     /// The waiter, while the connection waits for it.
     var blockedWaiter: Waiter? {
-        guard state.pointee.phase == .waiting, state.pointee.context?.channel.isActive == true,
-            let waiter = state.pointee.blocking?.waiter, waiter.request != nil
+        guard inbound.isWaiting, context?.channel.isActive == true, let waiter = keyWait?.waiter,
+            waiter.request != nil
         else { return nil }
         return waiter
     }
 
     private var hasClientLeft: Bool {
-        state.pointee.closesWhenServed || state.pointee.blocking?.peer.isConnected == false
+        inbound.closesWhenServed || keyWait?.peer.isConnected == false
     }
 
     // MARK: Blocking
 
     /// Executes a command that may block, for the first time or again.
     @inline(never)
-    func executeBlocking(_ id: CommandID, _ frame: CommandFrame) {
-        let waiter = state.pointee.blocking?.waiter ?? makeWaiter()
-        info.blockingGeneration.store(state.pointee.access.generation, ordering: .relaxed)
+    func executeBlocking(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
+        let waiter = keyWait?.waiter ?? makeWaiter()
+        info.blockingGeneration.store(access.generation, ordering: .relaxed)
         let isNew = waiter.request == nil
-        let (mark, depended) = (
-            thread.state.pointee.reply.count, thread.state.pointee.dependsOnKeys
-        )
+        let (mark, depended) = (reply.count, thread.dependencies.hasKeys)
         if let request = waiter.request {
             guard !hasClientLeft else { return abandonWait() }
-            request.withFrame { executeKeyed(id, $0) }
+            request.withFrame { executeKeyed(id, $0, into: &reply) }
         } else {
-            waiter.byteLimit = isTotalUsedUp ? Self.scarceWaiterByteLimit : Self.waiterByteLimit
-            executeKeyed(id, frame)
+            waiter.byteLimit =
+                server.memory.isUsedUp ? Self.scarceWaiterByteLimit : Self.waiterByteLimit
+            executeKeyed(id, frame, into: &reply)
         }
-        guard !state.pointee.isPostponed, let request = waiter.request else { return }
-        guard thread.state.pointee.reply.count == mark else { return releaseWaiter() }
-        thread.state.pointee.dependsOnKeys = depended
+        guard !inbound.isPostponed, let request = waiter.request else { return }
+        guard reply.count == mark else { return releaseWaiter() }
+        thread.dependencies.hasKeys = depended
         if isNew, !server.monitors.isEmpty {
             server.monitors.show(id, frame, from: info.address)
-            state.pointee.isMonitoredEarly = true
+            calls.noteMonitored()
         }
         beginWait(request)
     }
@@ -82,25 +104,23 @@ extension RESPConnection {
                 info.blockingGeneration.load(ordering: .relaxed) == gate.generation
             },
             wake: { executor.execute { connection.value.resumeWait() } })
-        state.pointee.blocking = BlockingState(waiter: waiter, peer: peer)
-        state.pointee.waiter = .passUnretained(waiter)
+        keyWait = KeyWait(waiter: waiter, peer: peer)
+        self.waiter = .passUnretained(waiter)
         return waiter
     }
 
     private func beginWait(_ request: Waiter.Request) {
-        state.pointee.phase = .waiting
-        state.pointee.isPostponed = true
+        inbound.beginWait(keepsRequest: true)
         setBlocked(true)
-        state.pointee.waiterMemory.update(to: request.byteCount, in: server.heldBytes)
+        memory.holdWaiter(request.byteCount)
         thread.waits.watchRouting(
-            of: self, in: request.slot,
-            readsCopy: state.pointee.options.readsCopies && !request.command.isWrite)
+            of: self, in: request.slot, readsCopy: options.readsCopies && !request.command.isWrite)
         let eventLoop = thread.eventLoop.assumeIsolated()
-        if state.pointee.closesWhenServed { eventLoop.execute { self.resumeWait() } }
-        guard request.deadline != .max, state.pointee.blocking?.timeout == nil else { return }
-        let rest = min(request.deadline - thread.state.pointee.wallMilliseconds, Self.timeoutMax)
-        state.pointee.blocking?.timeout = eventLoop.scheduleTask(in: .milliseconds(rest)) {
-            self.state.pointee.blocking?.timeout = nil
+        if inbound.closesWhenServed { eventLoop.execute { self.resumeWait() } }
+        guard request.deadline != .max, keyWait?.timeout == nil else { return }
+        let rest = min(request.deadline - thread.wallMilliseconds, Self.timeoutMax)
+        keyWait?.timeout = eventLoop.scheduleTask(in: .milliseconds(rest)) {
+            self.keyWait?.timeout = nil
             _ = self.unblock(withError: false)
         }
     }
@@ -110,10 +130,10 @@ extension RESPConnection {
     /// Writes the reply if the waiter is served. Otherwise executes its request again. Does nothing
     /// unless the connection waits for keys.
     func resumeWait() {
-        guard let waiter = blockedWaiter, let context = state.pointee.context else { return }
+        guard let waiter = blockedWaiter, let context else { return }
         if let reply = server.keyspace.suspend(waiter) { return deliver(reply, context) }
         setBlocked(false)
-        state.pointee.phase = .serving
+        inbound.endWait()
         if hasClientLeft { abandonWait() }
         serveWaiting(context)
     }
@@ -122,22 +142,21 @@ extension RESPConnection {
     ///
     /// - Returns: False if the client was not blocked.
     func unblock(withError: Bool) -> Bool {
-        guard let waiter = blockedWaiter, let context = state.pointee.context else {
-            guard state.pointee.isBlocked else { return false }
-            state.pointee.isUnblockedWithError = withError
-            state.pointee.wait?.cancel()
+        guard let waiter = blockedWaiter, let context else {
+            guard blocked.unblock(withError: withError) else { return false }
+            blocked.task?.cancel()
             return true
         }
         if let reply = server.keyspace.suspend(waiter) {
             deliver(reply, context)
             return false
         }
-        thread.state.pointee.refresh(server, at: 0)
-        thread.state.pointee.reply.version = state.pointee.options.version
+        thread.refresh()
+        thread.reply.version = options.version
         if withError {
-            thread.state.pointee.reply.error(text: Self.unblockedError)
+            thread.reply.error(text: Self.unblockedError)
         } else {
-            thread.state.pointee.reply.nullArray()
+            thread.reply.nullArray()
         }
         finishWait(context)
         return true
@@ -145,33 +164,32 @@ extension RESPConnection {
 
     /// The reply is held and checked like that of a command which this thread has just executed.
     private func deliver(_ reply: [UInt8], _ context: ChannelHandlerContext) {
-        thread.state.pointee.refresh(server, at: 0)
+        thread.refresh()
         guard let lease = thread.waits.replyLease(of: self) else {
             return closeWithoutReply(context)
         }
-        thread.state.pointee.depend(on: lease)
+        thread.dependencies.depend(on: lease)
         reply.withUnsafeBytes { bytes in
-            thread.state.pointee.reply.raw(bytes)
-            if state.pointee.lastCommand.isWrite { noteWrite(bytes, since: 0) }
+            thread.reply.raw(bytes)
+            if lastCommand.isWrite { noteWrite(bytes, since: 0) }
         }
         finishWait(context)
     }
 
     /// The reply is composed.
     private func finishWait(_ context: ChannelHandlerContext) {
-        if let request = state.pointee.blocking?.waiter.request {
-            let reply = thread.state.pointee.reply.bytes
+        if let request = keyWait?.waiter.request {
+            let reply = thread.reply.bytes
             request.withFrame { countCall(request.command, $0, reply: reply, nanoseconds: 0) }
         }
-        thread.state.pointee.counters.add(1, to: .commands)
+        thread.counters.add(1, to: .commands)
         releaseWaiter()
-        state.pointee.phase = .serving
-        state.pointee.backlog.moveReaderIndex(forwardBy: state.pointee.postponedByteCount)
-        if state.pointee.backlog.readableBytes == 0 { state.pointee.backlog = ByteBuffer() }
-        countHeldInput(0)
+        backlog.moveReaderIndex(forwardBy: inbound.endWait())
+        if backlog.readableBytes == 0 { backlog = ByteBuffer() }
+        memory.holdInput(0)
         endAsking()
-        endReversedCaching(after: state.pointee.lastCommand)
-        keepOrDropReply(since: 0)
+        endReversedCaching(after: lastCommand)
+        keepOrDropReply(since: 0, in: &thread.reply)
         write(context)
         serveWaiting(context)
     }
@@ -179,16 +197,16 @@ extension RESPConnection {
     /// Later requests are dropped too, as in Redis. They could pop for a client that has gone.
     private func abandonWait() {
         releaseWaiter()
-        state.pointee.phase = .closing
+        inbound.close()
     }
 
     /// Does nothing unless a command has blocked.
     func releaseWaiter() {
-        guard let blocking = state.pointee.blocking, blocking.waiter.request != nil else { return }
-        server.keyspace.release(blocking.waiter)
-        blocking.timeout?.cancel()
-        state.pointee.blocking?.timeout = nil
-        state.pointee.waiterMemory.update(to: 0, in: server.heldBytes)
+        guard let wait = keyWait, wait.waiter.request != nil else { return }
+        server.keyspace.release(wait.waiter)
+        wait.timeout?.cancel()
+        keyWait?.timeout = nil
+        memory.holdWaiter(0)
         thread.waits.endWatch(of: self)
         setBlocked(false)
     }

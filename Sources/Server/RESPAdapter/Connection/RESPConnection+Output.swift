@@ -18,47 +18,39 @@ extension RESPConnection {
     /// Whether the client has room for more replies. Held replies take room, too.
     @inline(__always)
     func canWrite(_ context: ChannelHandlerContext) -> Bool {
-        context.channel.isWritable
-            && state.pointee.heldReplyBytes <= server.settings.outputPauseBytes
+        context.channel.isWritable && outbound.heldByteCount <= server.settings.outputPauseBytes
     }
 
     /// Hands what is composed to NIO, or holds it.
     @inline(__always)
     func write(_ context: ChannelHandlerContext) {
-        let count = thread.state.pointee.reply.count
+        let count = thread.reply.count
         guard count > 0 else { return }
         countOutput(count)
-        let output = thread.takeOutput(context.channel.allocator)
+        let output = thread.outputs.buffer(with: thread.reply.bytes, context.channel.allocator)
+        thread.reply.removeAll()
         let effects = server.serving.effects
-        guard effects.safeOffset == EffectProgress.unlimited, state.pointee.heldReplies == 0
-        else { return writeOrHold(output, context) }
-        if thread.state.pointee.dependsOnKeys {
-            noteDependencies(through: effects.writtenOffset)
-            if thread.state.pointee.acknowledgesWrite {
-                state.pointee.unsent.acknowledgesWrite = true
-            }
-            thread.state.pointee.dependsOnKeys = false
+        guard effects.safeOffset == EffectProgress.unlimited, !outbound.hasHeldReplies
+        else { return writeOrHold(output) }
+        if thread.dependencies.hasKeys {
+            outbound.write(
+                through: effects.writtenOffset, under: thread.dependencies.lease,
+                isOfWrite: thread.dependencies.hasWrite)
+            thread.dependencies.hasKeys = false
         }
         socket.write(output)
     }
 
-    @inline(__always)
-    private func noteDependencies(through offset: UInt64) {
-        state.pointee.unsent.offset = offset
-        if state.pointee.unsent.lease == nil {
-            state.pointee.unsent.lease = thread.state.pointee.replyLease
-        }
-    }
-
     /// Sends the written replies, if the kernel has their writes and this node has held the lease
     /// since it composed them. The clock is read again for that, because the process may have been
-    /// stopped in between. Only ``lendSocket(after:)`` is another way out.
+    /// stopped in between. Only ``delegateSend(after:)`` is another way out.
     ///
     /// - Returns: False if the connection was closed.
     @inline(__always) @discardableResult
     func release(_ context: ChannelHandlerContext) -> Bool {
-        if state.pointee.announcement != .done, awaitsAnnouncement() { return true }
-        let mayLeave = state.pointee.unsent.release(
+        if outbound.isAnnouncing, awaitsAnnouncement() { return true }
+        var unsent = outbound.takeUnsent()
+        let mayLeave = unsent.release(
             after: server.serving.effects, isCommitted: server.persistence?.commit() != false,
             clock: NodeClock.now, refreshedGate: refreshedGate)
         guard mayLeave else {
@@ -71,32 +63,33 @@ extension RESPConnection {
 
     /// Call it only between two batches.
     func refreshedGate() -> ServingGate {
-        thread.state.pointee.refresh(server, at: 0)
-        return thread.state.pointee.gate
+        thread.refresh()
+        return thread.gate
     }
 
     /// Replies that depend on no key leave at once, so that `PING` is answered while replicas are
     /// slow.
     @inline(never)
-    func writeOrHold(_ output: ByteBuffer, _ context: ChannelHandlerContext) {
-        defer { thread.state.pointee.dependsOnKeys = false }
-        guard thread.state.pointee.dependsOnKeys || state.pointee.heldReplies > 0 else {
+    func writeOrHold(_ output: ByteBuffer) {
+        defer { thread.dependencies.hasKeys = false }
+        guard thread.dependencies.hasKeys || outbound.hasHeldReplies else {
             return socket.write(output)
         }
+        outbound.hold(byteCount: output.readableBytes)
         countHeldReply(1, bytes: output.readableBytes)
         thread.held.hold(output, of: self)
         // The end of the turn checks which replies may leave.
-        thread.flushLater(self, on: context.eventLoop)
+        thread.flushLater(self)
+    }
+
+    private func endHold(of output: ByteBuffer) {
+        outbound.endHold(byteCount: output.readableBytes)
+        countHeldReply(-1, bytes: -output.readableBytes)
     }
 
     private func countHeldReply(_ count: Int, bytes: Int) {
-        state.pointee.heldReplies += count
-        state.pointee.heldReplyBytes += bytes
-        server.heldBytes.wrappingAdd(bytes, ordering: .relaxed)
+        server.memory.heldBytes.wrappingAdd(bytes, ordering: .relaxed)
         server.serving.effects.noteWaiting(count)
-        precondition(
-            state.pointee.heldReplies >= 0 && state.pointee.heldReplyBytes >= 0,
-            "\(state.pointee.heldReplies) held replies of \(state.pointee.heldReplyBytes) bytes")
     }
 
     /// Lets another thread send the only held reply, after the checks of ``release(_:)`` that need
@@ -104,40 +97,40 @@ extension RESPConnection {
     ///
     /// - Parameter offset: Of the last effect that the reply depends on.
     /// - Returns: A descriptor for the caller to close; nil if this thread has to send the reply.
-    func lendSocket(after offset: UInt64) -> NIOBSDSocket.Handle? {
-        guard state.pointee.phase == .serving, state.pointee.announcement == .done,
-            state.pointee.heldReplyBytes <= server.settings.outputPauseBytes,
-            !state.pointee.isOutputFull, !state.pointee.isBehind
+    func delegateSend(after offset: UInt64) -> NIOBSDSocket.Handle? {
+        guard inbound.keepsUp, !outbound.isAnnouncing,
+            outbound.heldByteCount <= server.settings.outputPauseBytes
         else { return nil }
         server.serving.effects.send(through: offset)
-        return server.persistence?.commit() == false ? nil : socket.lend()
+        return server.persistence?.commit() == false ? nil : socket.duplicateDescriptor()
     }
 
     /// The effects that the replies depend on are safe.
     ///
     /// - Parameter sentCount: Bytes that another thread has sent.
     func writeHeld(_ output: ByteBuffer, from sentCount: Int = 0, isOfWrite: Bool) {
-        countHeldReply(-1, bytes: -output.readableBytes)
-        guard let context = state.pointee.context else { return }
+        endHold(of: output)
+        guard context != nil else { return }
         if sentCount < output.readableBytes {
             var rest = output
             rest.moveReaderIndex(forwardBy: sentCount)
-            noteDependencies(through: server.serving.effects.writtenOffset)
-            if isOfWrite { state.pointee.unsent.acknowledgesWrite = true }
+            outbound.write(
+                through: server.serving.effects.writtenOffset, under: thread.dependencies.lease,
+                isOfWrite: isOfWrite)
             socket.write(rest)
         }
-        thread.flushLater(self, on: context.eventLoop)
+        thread.flushLater(self)
     }
 
     /// The replies must not leave. An error would be wrong too: the write may have happened.
     func closeWithoutReply(_ output: ByteBuffer) {
-        countHeldReply(-1, bytes: -output.readableBytes)
-        if let context = state.pointee.context { closeWithoutReply(context) }
+        endHold(of: output)
+        if let context { closeWithoutReply(context) }
     }
 
     @inline(never)
     func closeWithoutReply(_ context: ChannelHandlerContext) {
-        state.pointee.phase = .closing
+        inbound.close()
         server.logger.notice(
             "connection closed without a reply: the lease ended, or the write is not kept",
             metadata: ["client": "\(info.address)"])
@@ -148,93 +141,65 @@ extension RESPConnection {
     @inline(__always)
     func finishBatch(_ context: ChannelHandlerContext) {
         let isWritable = canWrite(context)
-        if isWritable, !state.pointee.isReadingPaused, state.pointee.phase == .serving {
-            state.pointee.isIdle = true
-            return countUnread(0)
+        switch inbound.endTurn(canWrite: isWritable) {
+        case .idle: memory.releaseOutput()
+        case .close: closeWhenWritten(context)
+        case .throttle: throttle(context, isWritable: isWritable)
         }
-        finishUnusualBatch(context, isWritable: isWritable)
     }
 
     @inline(never)
-    private func finishUnusualBatch(_ context: ChannelHandlerContext, isWritable: Bool) {
-        if state.pointee.phase == .closing {
-            // The last held reply calls this again.
-            return state.pointee.heldReplies == 0 ? closeWhenWritten(context) : ()
-        }
-        if isWritable { countUnread(0) } else if isOutputTooLarge(context) { return }
-        state.pointee.isOutputFull = !isWritable
+    private func throttle(_ context: ChannelHandlerContext, isWritable: Bool) {
+        if isWritable { memory.releaseOutput() } else if isOutputTooLarge(context) { return }
         let pauses = !mayReadAhead() || !isWritable && !mayHoldMore(context)
         // Behind bytes that are not read, the end of the connection may never arrive.
-        if blockedWaiter != nil, !mayReadAhead() { return cutOffBlocked(context) }
-        guard pauses != state.pointee.isReadingPaused else { return }
-        state.pointee.isReadingPaused = pauses
+        if blockedWaiter != nil, !mayReadAhead() {
+            warnOfClose(
+                "connection closed: too many requests wait behind a blocked command",
+                ["held_request_bytes": backlog.readableBytes])
+            return context.close(promise: nil)
+        }
+        guard inbound.throttle(isOutputFull: !isWritable, pausesReading: pauses) else { return }
         try? context.channel.syncOptions?.setOption(.autoRead, value: !pauses)
     }
 
     /// Whether requests are read while earlier ones wait. A wait that the client has asked for may
     /// never end, and only reading shows that the client has closed its socket.
     private func mayReadAhead() -> Bool {
-        let held = state.pointee.backlog.readableBytes
-        if state.pointee.phase == .serving { return true }
-        guard state.pointee.access.login != nil else { return false }
+        let held = backlog.readableBytes
+        if inbound.isServing { return true }
+        guard access.login != nil else { return false }
         if held <= Self.waitingInputLimit { return true }
-        guard state.pointee.phase == .waiting else { return false }
-        countHeldInput(held)
-        return held < server.settings.heldInputLimit && !isTotalUsedUp
+        guard inbound.isWaiting else { return false }
+        memory.holdInput(held)
+        return held < server.settings.heldInputLimit && !server.memory.isUsedUp
     }
 
     /// Closes the connection if too many replies wait for this client, or for all clients.
     func isOutputTooLarge(_ context: ChannelHandlerContext) -> Bool {
-        guard let options = context.channel.syncOptions,
-            let unread = try? options.getOption(.bufferedWritableBytes)
-        else { return false }
-        let waiting = unread + state.pointee.heldReplyBytes
-        let isNew = state.pointee.unreadOutput.bytes == 0
-        countUnread(waiting > server.uncountedReplyBytes ? waiting : 0)
-        let own = state.pointee.unreadOutput.bytes
-        let others = server.unreadBytes.load(ordering: .relaxed) - own
-        var limit = server.settings.outputByteLimit
-        if isNew, own > 0, others > 0, !isProtected {
-            limit = min(limit, server.settings.totalHeldInputLimit - others)
-        }
-        guard waiting > limit else { return false }
-        countUnread(0)
-        state.pointee.phase = .closing
-        server.logger.warning(
+        guard let unread = unreadBytes(context) else { return false }
+        let waiting = unread + outbound.heldByteCount
+        guard let limit = memory.holdOutput(waiting, isProtected: isProtected) else { return false }
+        inbound.close()
+        warnOfClose(
             "connection closed: more replies wait for the client than one may have",
-            metadata: [
-                "client": "\(info.address)", "name": "\(info.details.withLock { $0.name })",
-                "waiting_bytes": .stringConvertible(waiting),
-                "limit_bytes": .stringConvertible(limit),
-            ])
+            ["waiting_bytes": waiting, "limit_bytes": limit])
         context.close(promise: nil)
         return true
     }
 
-    /// Updates this connection's part of the server's total.
-    @inline(__always)
-    func countUnread(_ count: Int) {
-        state.pointee.unreadOutput.update(to: count, in: server.unreadBytes)
+    /// The bytes that wait in NIO; nil if the channel is closed.
+    func unreadBytes(_ context: ChannelHandlerContext) -> Int? {
+        try? context.channel.syncOptions?.getOption(.bufferedWritableBytes)
     }
 
+    @inline(never)
     private func closeWhenWritten(_ context: ChannelHandlerContext) {
-        guard release(context) else { return }
+        // The last held reply calls this again.
+        guard !outbound.hasHeldReplies, release(context) else { return }
         let channel = context.channel
         let written = context.eventLoop.makePromise(of: Void.self)
         written.futureResult.whenComplete { _ in channel.close(promise: nil) }
         context.writeAndFlush(Self.wrapOutboundOut(ByteBuffer()), promise: written)
-    }
-}
-
-extension ServerContext {
-    /// Unread replies of one client up to this size are not in ``unreadBytes``. A pipeline of small
-    /// replies stops below it.
-    fileprivate var uncountedReplyBytes: Int { 4 * settings.outputPauseBytes }
-
-    /// The largest reply that ``RESPConnection/isOutputTooLarge(_:)`` would let wait now.
-    var spareReplyBytes: Int {
-        let unread = unreadBytes.load(ordering: .relaxed)
-        let shared = unread > 0 ? settings.totalHeldInputLimit - unread : .max
-        return min(settings.outputByteLimit, max(uncountedReplyBytes, shared))
     }
 }

@@ -8,12 +8,37 @@ import NIOCore
 import RESPCodec
 import Synchronization
 
-/// The pushes that a client has not read.
+/// The pushes that a client has not read, and whether they are too many.
 struct UnreadPushes {
     /// An upper bound: replies may lie between them.
-    var byteCount = 0
+    private(set) var byteCount = 0
     /// Since when the client is above the soft limit.
-    var softSince: Instant?
+    private var softSince: Instant?
+
+    var isAboveSoftLimit: Bool { softSince != nil }
+
+    mutating func add(_ count: Int) { byteCount += count }
+
+    /// - Parameter waiting: Bytes of all output that has not left.
+    /// - Returns: Whether the client has read pushes since the last call.
+    mutating func shrink(to waiting: Int) -> Bool {
+        exchange(&byteCount, with: min(byteCount, waiting)) > waiting
+    }
+
+    /// - Parameter isHeld: Whether the client cannot read, because its confirmation waits for other
+    ///   nodes.
+    /// - Returns: Whether the client has passed a limit of its own.
+    mutating func exceeds(_ limits: PushLimits, isHeld: Bool, clock: () -> Instant) -> Bool {
+        let since = softSince.take()
+        guard !isHeld else { return byteCount > limits.ownLimit }
+        guard limits.admits(byteCount) else { return true }
+        let soft = limits.softBytes.load(ordering: .relaxed)
+        guard soft > 0, byteCount >= soft else { return false }
+        let now = clock()
+        softSince = since ?? now
+        let seconds = (since ?? now).duration(to: now).components.seconds
+        return seconds > limits.softSeconds.load(ordering: .relaxed)
+    }
 }
 
 /// A command that changes which pushes its client expects.
@@ -23,41 +48,73 @@ enum PushBoundary {
     case hello(RESPVersion)
 }
 
-/// The pushes that must not follow the reply of `EXEC`, as positions in the ``PushBuffer``. There
-/// is no position for them inside that reply.
-struct TransactionPushes {
-    /// The pushes up to here go before the reply.
-    var aheadEnd = 0
-    /// Those from there up to here are dropped: the client can read them on neither side.
-    var droppedEnd = 0
-    /// False once the client needs the reply to understand further pushes.
-    var mayGoAhead = true
+/// The order of pushes and replies within one request.
+///
+/// The reply of `EXEC` has no room for pushes. So those that must not follow it go before it, or
+/// are dropped if the client can read them on neither side.
+struct PushOrder {
+    /// As positions in the ``PushBuffer``.
+    private var aheadEnd = 0
+    private var droppedEnd = 0
+    /// False once the client needs the reply of `EXEC` to understand further pushes.
+    private var mayGoAhead = true
+    /// The present command has composed pushes up to here, which `CLIENT REPLY` must not drop.
+    private var composedEnd = 0
+
+    /// A command of a transaction is a boundary, and so many bytes of pushes wait.
+    mutating func cross(
+        _ boundary: PushBoundary, behind byteCount: Int, version: RESPVersion, isSubscribed: Bool,
+        isTracking: Bool
+    ) {
+        let goesAhead = mayGoAhead
+        var mayFollow = true
+        switch boundary {
+        case .subscribe: mayGoAhead = false
+        // In RESP2, a client without subscriptions would take a message for a reply.
+        case .unsubscribe: mayFollow = version == .three || isSubscribed
+        case .hello(version): return
+        case .hello:
+            mayFollow = false
+            mayGoAhead = false
+        }
+        // An invalidation must not overtake a read of the transaction.
+        if mayFollow, isTracking { return }
+        if goesAhead { aheadEnd = byteCount } else if !mayFollow { droppedEnd = byteCount }
+    }
+
+    /// - Returns: The bytes of pushes that go before the reply, and those to drop after them.
+    mutating func endTransaction() -> (ahead: Int, dropped: Int) {
+        defer { self = PushOrder(composedEnd: composedEnd) }
+        return (aheadEnd, max(0, droppedEnd - aheadEnd))
+    }
+
+    mutating func keepPushes(upTo end: Int) { composedEnd = end }
+
+    /// A command has composed from `mark` on. Returns where its pushes end.
+    mutating func startOfReply(since mark: Int) -> Int {
+        max(mark, exchange(&composedEnd, with: 0))
+    }
 }
 
 extension RESPConnection {
     /// Writes and flushes the pushes. Call it only between two batches.
     func flushPushes() {
-        guard let context = state.pointee.context else { return }
-        if state.pointee.heldReplies > 0 { thread.held.removeSentReply() }
+        guard let context else { return }
+        if outbound.hasHeldReplies { thread.held.removeSentReply() }
         // The client may have read everything since the last push.
-        if state.pointee.unreadPushes.softSince != nil { limitUnreadPushes(context) }
-        writePushes(context)
+        if unreadPushes.isAboveSoftLimit { limitUnreadPushes(context) }
+        writePushes()
         endTurn()
         limitUnreadPushes(context)
     }
 
     /// Hands the pushes to NIO, or holds them behind held replies.
     @inline(never)
-    func writePushes(_ context: ChannelHandlerContext) {
-        // A push may overtake the notice of a change of users.
-        if state.pointee.access.generation != server.access.gate.generation { renewLogin() }
+    func writePushes() {
+        renewLoginIfStale()
         takePushes { bytes in
             countOutput(bytes.readableBytes)
-            if state.pointee.heldReplies > 0 {
-                writeOrHold(bytes, context)
-            } else {
-                socket.write(bytes)
-            }
+            outbound.hasHeldReplies ? writeOrHold(bytes) : socket.write(bytes)
         }
     }
 
@@ -67,103 +124,65 @@ extension RESPConnection {
     func movePushes(
         _ byteCount: Int? = nil, before boundary: PushBoundary, into reply: inout ReplyWriter
     ) {
-        guard !state.pointee.isInExec else {
-            return insertPushes(byteCount ?? info.pushes.byteCount, before: boundary)
+        guard !isInExec else {
+            return pushOrder.cross(
+                boundary, behind: byteCount ?? info.pushes.byteCount, version: options.version,
+                isSubscribed: subscriptions.isActive,
+                isTracking: info.details.withLock { $0.tracking != nil })
         }
         guard !info.pushes.isEmpty else { return }
         takePushes(upTo: byteCount ?? .max) { $0.withUnsafeReadableBytes { reply.raw($0) } }
         keepAsPushes(reply)
     }
 
-    private func insertPushes(_ byteCount: Int, before boundary: PushBoundary) {
-        let (version, mayGoAhead) = (
-            state.pointee.options.version, state.pointee.execPushes.mayGoAhead
-        )
-        var mayFollow = true
-        switch boundary {
-        case .subscribe: state.pointee.execPushes.mayGoAhead = false
-        // In RESP2, a client without subscriptions would take a message for a reply.
-        case .unsubscribe: mayFollow = version == .three || state.pointee.isSubscribed
-        case .hello(version): return
-        case .hello: (mayFollow, state.pointee.execPushes.mayGoAhead) = (false, false)
-        }
-        // An invalidation must not overtake a read of the transaction.
-        if mayFollow, info.details.withLock({ $0.tracking != nil }) { return }
-        if mayGoAhead {
-            state.pointee.execPushes.aheadEnd = byteCount
-        } else if !mayFollow {
-            state.pointee.execPushes.droppedEnd = byteCount
-        }
-    }
-
     /// `EXEC` has written its reply from `mark` on.
     func movePushes(beforeExecAt mark: Int, in reply: inout ReplyWriter) {
-        let pushes = exchange(&state.pointee.execPushes, with: TransactionPushes())
-        if pushes.aheadEnd > 0 {
+        let (ahead, dropped) = pushOrder.endTransaction()
+        if ahead > 0 {
             let end = reply.count
-            takePushes(upTo: pushes.aheadEnd) { $0.withUnsafeReadableBytes { reply.raw($0) } }
+            takePushes(upTo: ahead) { $0.withUnsafeReadableBytes { reply.raw($0) } }
             reply.bringForward(from: end, to: mark)
-            if state.pointee.options.replyMode != .on {
-                state.pointee.pushEnd = mark + reply.count - end
-            }
+            if options.replyMode != .on { pushOrder.keepPushes(upTo: mark + reply.count - end) }
         }
-        if pushes.droppedEnd > pushes.aheadEnd {
-            takePushes(upTo: pushes.droppedEnd - pushes.aheadEnd) { _ in }
-        }
+        if dropped > 0 { takePushes(upTo: dropped) { _ in } }
     }
 
     /// Keeps what the present command has composed so far from `CLIENT REPLY`.
     func keepAsPushes(_ reply: borrowing ReplyWriter) {
-        guard state.pointee.options.replyMode != .on, !state.pointee.isInExec else { return }
-        state.pointee.pushEnd = reply.count
+        if options.replyMode != .on, !isInExec { pushOrder.keepPushes(upTo: reply.count) }
     }
 
     private func takePushes(upTo byteLimit: Int = .max, _ write: (ByteBuffer) -> Void) {
         let batch = info.pushes.take(upTo: byteLimit)
-        guard state.pointee.phase != .closing else { return }
+        guard !inbound.isClosing else { return }
         guard !batch.hasOverflowed else { return cutOffReader(unread: batch.byteCount) }
-        state.pointee.unreadPushes.byteCount += batch.byteCount
+        unreadPushes.add(batch.byteCount)
         batch.forEach(write)
     }
 
     private func limitUnreadPushes(_ context: ChannelHandlerContext) {
-        guard state.pointee.context != nil, state.pointee.phase != .closing else { return }
-        let queued =
-            socket.isQueueing
-            ? (try? context.channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0 : 0
-        let before = state.pointee.unreadPushes
-        let unread = min(before.byteCount, queued + state.pointee.heldReplyBytes)
-        state.pointee.unreadPushes = UnreadPushes(byteCount: unread)
-        guard unread > 0 else { return }
-        let limits = server.pushLimits
+        guard self.context != nil, !inbound.isClosing else { return }
+        let queued = socket.isQueueing ? unreadBytes(context) ?? 0 : 0
+        let hasRead = unreadPushes.shrink(to: queued + outbound.heldByteCount)
+        let (unread, limits) = (unreadPushes.byteCount, server.pushLimits)
         let isBehind = unread > server.settings.outputPauseBytes
-        let total = isBehind ? server.unreadBytes.load(ordering: .relaxed) : 0
+        let total = isBehind ? server.memory.unreadBytes.load(ordering: .relaxed) : 0
         let totalLimit = server.settings.totalHeldInputLimit
-        // The client cannot read while its confirmation waits for other nodes.
-        let isHeld = state.pointee.announcement != .done
-        guard isHeld ? unread <= limits.ownLimit : limits.admits(unread),
-            total <= totalLimit || isProtected
-        else { return cutOffReader(unread: unread) }
-        // Publishers wait only for clients that are reading.
-        if total > totalLimit / 4, unread < before.byteCount { limits.noteCongestion() }
-        let soft = limits.softBytes.load(ordering: .relaxed)
-        guard soft > 0, unread >= soft, !isHeld else { return }
-        let now = NodeClock.now()
-        let since = before.softSince ?? now
-        state.pointee.unreadPushes.softSince = since
-        let seconds = since.duration(to: now).components.seconds
-        if seconds > limits.softSeconds.load(ordering: .relaxed) { cutOffReader(unread: unread) }
+        if unreadPushes.exceeds(limits, isHeld: outbound.isAnnouncing, clock: NodeClock.now)
+            || total > totalLimit && !isProtected
+        {
+            cutOffReader(unread: unread)
+        } else if total > totalLimit / 4, hasRead {
+            // Publishers wait only for clients that are reading.
+            limits.noteCongestion()
+        }
     }
 
     private func cutOffReader(unread: Int) {
-        state.pointee.phase = .closing
+        inbound.close()
         server.pushLimits.disconnections.wrappingAdd(1, ordering: .relaxed)
-        server.logger.warning(
-            "connection closed: the client does not read its messages",
-            metadata: [
-                "client": "\(info.address)", "name": "\(info.details.withLock { $0.name })",
-                "unread_bytes": .stringConvertible(unread),
-            ])
+        warnOfClose(
+            "connection closed: the client does not read its messages", ["unread_bytes": unread])
         // A command of this connection may be running.
         thread.eventLoop.execute { [channel = info.channel] in channel.close(promise: nil) }
     }

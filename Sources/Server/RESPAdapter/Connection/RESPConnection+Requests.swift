@@ -12,56 +12,60 @@ import RESPCodec
 import Synchronization
 
 extension RESPConnection {
+    /// Why a batch has ended.
+    enum BatchEnd {
+        case inputUsed, outputFull, turnOver, phaseChanged
+    }
+
     /// Executes the complete requests at the start of `input`, with their replies composed. The
     /// caller has just checked the clocks.
     ///
     /// Clocks, lease and routing are checked again after every command that may have taken long, so
     /// that a long batch stops when the lease ends, or when the turn is over.
     func serveBatch(
-        _ input: UnsafeRawBufferPointer, until end: Instant
-    ) -> (consumed: Int, pause: ConnectionState.Pause) {
-        let connection = state
-        let shared = thread.state
-        if connection.pointee.access.generation != server.access.gate.generation { renewLogin() }
-        let isLoggedIn = connection.pointee.access.permissions != nil
+        _ input: UnsafeRawBufferPointer, until end: Instant, into reply: inout ReplyWriter
+    ) -> (consumed: Int, pause: BatchEnd) {
+        renewLoginIfStale()
+        let isLoggedIn = access.permissions != nil
         let outputLimit =
             isLoggedIn ? server.settings.outputPauseBytes : Self.unauthenticatedBatchLimit
-        shared.pointee.reply.version = connection.pointee.options.version
+        reply.version = options.version
+        reply.byteLimit = server.replyByteLimit.load(ordering: .relaxed)
         var consumed = 0
         var commands = 0
-        var pause = ConnectionState.Pause.inputUsed
+        var pause = BatchEnd.inputUsed
         reading: while consumed < input.count {
             let rest = UnsafeRawBufferPointer(rebasing: input[consumed...])
-            switch connection.pointee.parser.next(rest) {
+            switch parser.next(rest) {
             case .request(let frame, let count):
-                let mark = shared.pointee.reply.count
-                let id = resolve(frame, since: mark)
-                if let id { dispatch(id, frame) }
-                if connection.pointee.phase != .serving, connection.pointee.isPostponed {
-                    connection.pointee.isPostponed = false
-                    connection.pointee.postponedByteCount = count
-                    if !isLoggedIn, refusesToHold(rest.count) { consumed = input.count }
+                let mark = reply.count
+                let id = resolve(frame, into: &reply)
+                if let id { dispatch(id, frame, into: &reply) }
+                guard inbound.consumeRequest(of: count) else {
+                    if !isLoggedIn, refusesToHold(rest.count, into: &reply) {
+                        consumed = input.count
+                    }
                     pause = .phaseChanged
                     break reading
                 }
                 consumed &+= count
                 commands &+= 1
-                if shared.pointee.reply.hasOverflowed { replaceOverflow(since: mark) }
-                countCall(id, frame, since: mark, connection, shared)
-                if connection.pointee.options.isCachingReversed { endReversedCaching(after: id) }
-                if connection.pointee.options.replyMode != .on { keepOrDropReply(since: mark) }
-                if connection.pointee.phase != .serving {
+                if reply.hasOverflowed { replaceOverflow(since: mark, in: &reply) }
+                countRequest(id, frame, reply.bytes, since: mark, nanoseconds: thread.timer.lap())
+                if options.isCachingReversed { endReversedCaching(after: id) }
+                if options.replyMode != .on { keepOrDropReply(since: mark, in: &reply) }
+                if !inbound.isServing {
                     pause = .phaseChanged
                     break reading
                 }
-                if shared.pointee.reply.count > outputLimit {
+                if reply.count > outputLimit {
                     pause = .outputFull
                     break reading
                 }
-                let progress = consumed &+ shared.pointee.reply.count
-                if progress >= shared.pointee.gate.nextRefresh {
-                    shared.pointee.refresh(server, at: progress)
-                    if shared.pointee.gate.refreshedAt >= end, consumed < input.count {
+                let progress = consumed &+ reply.count
+                if progress >= thread.gate.nextRefresh {
+                    thread.refresh(at: progress)
+                    if thread.gate.refreshedAt >= end, consumed < input.count {
                         pause = .turnOver
                         break reading
                     }
@@ -69,42 +73,42 @@ extension RESPConnection {
             case .blank(let count): consumed &+= count
             case .incomplete: break reading
             case .invalid(let error):
-                refuse(error)
+                refuse(error, into: &reply)
                 consumed = input.count
                 pause = .phaseChanged
             }
         }
-        if !isLoggedIn, !countUnauthenticatedReplies() { pause = .phaseChanged }
+        if !isLoggedIn, !countUnauthenticatedReplies(reply.count) { pause = .phaseChanged }
         server.keyEvents.deliver(in: server)
-        shared.pointee.counters.add(commands, to: .commands)
-        info.touch(connection.pointee.lastCommand, at: shared.pointee.gate.refreshedAt)
+        thread.counters.add(commands, to: .commands)
+        info.touch(lastCommand, at: thread.gate.refreshedAt)
         return (consumed, pause)
     }
 
     // MARK: Names
 
-    /// The command of a request. Nil after an error, which is written from `mark` on.
+    /// The command of a request. Nil after an error, which is written.
     @inline(__always)
-    func resolve(_ frame: CommandFrame, since mark: Int) -> CommandID? {
-        let shared = thread.state
-        guard let id = shared.pointee.commands.resolve(frame, into: &shared.pointee.reply) else {
-            return resolveUnlisted(frame, since: mark)
+    func resolve(_ frame: CommandFrame, into reply: inout ReplyWriter) -> CommandID? {
+        let mark = reply.count
+        guard let id = thread.commands.resolve(frame, into: &reply) else {
+            return resolveUnlisted(frame, since: mark, in: &reply)
         }
-        state.pointee.lastCommand = id
+        lastCommand = id
         return id
     }
 
     /// The table has written an error. It is taken back if the request is an unlisted command.
     @inline(never)
-    private func resolveUnlisted(_ frame: CommandFrame, since mark: Int) -> CommandID? {
-        let (shared, client) = (thread.state, Client(self))
+    private func resolveUnlisted(
+        _ frame: CommandFrame, since mark: Int, in reply: inout ReplyWriter
+    ) -> CommandID? {
+        let client = Client(self)
         if ServerCommand.table.command(named: frame[0]) == .exec {
-            shared.pointee.reply.truncate(to: mark)
+            reply.truncate(to: mark)
             let reason = "wrong number of arguments for 'exec' command"
-            client.withSession {
-                $0.refuseExec(because: reason, client, into: &shared.pointee.reply)
-            }
-        } else if state.pointee.isInTransaction {
+            client.withSession { $0.refuseExec(because: reason, client, into: &reply) }
+        } else if isInTransaction {
             client.withSession { $0.abort() }
         }
         endAsking()
@@ -112,22 +116,20 @@ extension RESPConnection {
             closeHTTP()
         }
         guard let spec = ServerCommand.table.unlistedCommand(frame),
-            !state.pointee.isInTransaction || spec.inTransaction == .immediate,
+            !isInTransaction || spec.inTransaction == .immediate,
             ServerCommand.all[spec.id.serverIndex].accepts(sizeOf: frame)
         else { return nil }
-        shared.pointee.reply.truncate(to: mark)
-        state.pointee.lastCommand = spec.id
+        reply.truncate(to: mark)
+        lastCommand = spec.id
         return spec.id
     }
 
     /// A web page can make a browser post to this port. As in Redis, the lines of its body must not
     /// be executed as commands.
     private func closeHTTP() {
-        state.pointee.phase = .closing
+        inbound.close()
         // A load balancer may send HTTP checks to this port every second, so log lines are limited.
-        let count = server.httpRequests.withLock {
-            $0.happened(at: thread.state.pointee.gate.refreshedAt)
-        }
+        let count = server.httpRequests.withLock { $0.happened(at: thread.gate.refreshedAt) }
         guard let count else { return }
         server.logger.warning(
             "connection closed: it speaks HTTP, perhaps on behalf of a web page",
@@ -142,92 +144,95 @@ extension RESPConnection {
     /// command passes again. A queued one passes when it is queued; `EXEC` checks its permissions
     /// again.
     @inline(__always)
-    func dispatch(_ id: CommandID, _ frame: CommandFrame) {
-        guard state.pointee.access.isUnrestricted || permits(id, frame) else {
-            state.pointee.takenNameCount = 0
+    func dispatch(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
+        guard access.isUnrestricted || permits(id, frame, into: &reply) else {
+            subscriptions.resumeNames(after: 0)
             return releaseWaiter()
         }
-        if state.pointee.isInTransaction || state.pointee.options.asking != nil
-            || state.pointee.isSubscribed || thread.state.pointee.pause != nil
+        if isInTransaction || options.asking != nil || subscriptions.isActive || thread.pause != nil
         {
-            executeInContext(id, frame)
-        } else if id.isKeyed {
-            if id.mayBlock { executeBlocking(id, frame) } else { executeKeyed(id, frame) }
+            executeInContext(id, frame, into: &reply)
         } else {
-            executeOther(id, frame)
-        }
-    }
-
-    /// A command behind `MULTI`, `ASKING`, `SUBSCRIBE` or `CLIENT PAUSE`.
-    @inline(never)
-    private func executeInContext(_ id: CommandID, _ frame: CommandFrame) {
-        if state.pointee.isSubscribed, refusesAsSubscriber(id) { return }
-        if mustPause(id, frame) { return wait(for: .pause) }
-        if state.pointee.isInTransaction {
-            executeInTransaction(id, frame)
-        } else if id.isKeyed {
-            if id.mayBlock { executeBlocking(id, frame) } else { executeKeyed(id, frame) }
-        } else {
-            executeOther(id, frame)
-        }
-        if id != .asking, !state.pointee.isPostponed { endAsking() }
-    }
-
-    /// `ASKING` counts for one command. As in Redis, a transaction is one command.
-    func endAsking() {
-        if !state.pointee.isInTransaction { state.pointee.options.asking = nil }
-    }
-
-    private func executeInTransaction(_ id: CommandID, _ frame: CommandFrame) {
-        let (shared, client) = (thread.state, Client(self))
-        guard ServerCommand.table[id].inTransaction != .immediate else {
-            client.execute(id, frame, into: &shared.pointee.reply)
-            // Short requests that may execute many commands, or release many keys.
-            shared.pointee.gate.nextRefresh = 0
-            return
-        }
-        let room = isTotalUsedUp ? 0 : server.settings.heldInputLimit
-        client.withSession {
-            $0.queue(id, frame, byteLimit: room, client, into: &shared.pointee.reply)
+            execute(id, frame, into: &reply)
         }
     }
 
     @inline(__always)
-    func executeKeyed(_ id: CommandID, _ frame: CommandFrame) {
-        let shared = thread.state
-        guard case .slot(let slot) = shared.pointee.commands.routing(of: frame, for: id) else {
-            return admitAndExecute(id, frame, at: nil)
+    private func execute(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
+        guard id.isKeyed else { return executeOther(id, frame, into: &reply) }
+        guard !id.mayBlock else { return executeBlocking(id, frame, into: &reply) }
+        executeKeyed(id, frame, into: &reply)
+    }
+
+    /// A command behind `MULTI`, `ASKING`, `SUBSCRIBE` or `CLIENT PAUSE`.
+    @inline(never)
+    private func executeInContext(
+        _ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter
+    ) {
+        if subscriptions.isActive, refusesAsSubscriber(id, into: &reply) { return }
+        if mustPause(id, frame) { return wait(for: .pause) }
+        if isInTransaction {
+            executeInTransaction(id, frame, into: &reply)
+        } else {
+            execute(id, frame, into: &reply)
+        }
+        if id != .asking, !inbound.isPostponed { endAsking() }
+    }
+
+    /// `ASKING` counts for one command. As in Redis, a transaction is one command.
+    func endAsking() {
+        if !isInTransaction { options.asking = nil }
+    }
+
+    private func executeInTransaction(
+        _ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter
+    ) {
+        let client = Client(self)
+        guard ServerCommand.table[id].inTransaction != .immediate else {
+            client.execute(id, frame, into: &reply)
+            // Short requests that may execute many commands, or release many keys.
+            thread.gate.nextRefresh = 0
+            return
+        }
+        let room = server.memory.isUsedUp ? 0 : server.settings.heldInputLimit
+        client.withSession { $0.queue(id, frame, byteLimit: room, client, into: &reply) }
+    }
+
+    @inline(__always)
+    func executeKeyed(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
+        guard case .slot(let slot) = thread.commands.routing(of: frame, for: id) else {
+            return admitAndExecute(id, frame, at: nil, into: &reply)
         }
         // The usual case of `gate.admit`. A short `RESTORE` can have a large value.
-        guard shared.pointee.gate.isClear, shared.pointee.gate.routing.isOwnedHere(slot),
+        guard thread.gate.isClear, thread.gate.routing.isOwnedHere(slot),
             !id.isKeyspaceWrite
-                || frame.byteCount < shared.pointee.gate.writeByteLimit && !id.mayTakeLong
-        else { return admitAndExecute(id, frame, at: .slot(slot)) }
-        executeInKeyspace(makeCall(id, frame, slot, shared.pointee.gate.writeByteLimit))
+                || frame.byteCount < thread.gate.writeByteLimit && !id.mayTakeLong
+        else { return admitAndExecute(id, frame, at: .slot(slot), into: &reply) }
+        executeInKeyspace(makeCall(id, frame, slot, thread.gate.writeByteLimit), into: &reply)
         // `APPEND` sometimes copies the whole value, even for a few new bytes.
-        if id.mayTakeLong { shared.pointee.gate.nextRefresh = 0 }
+        if id.mayTakeLong { thread.gate.nextRefresh = 0 }
     }
 
     /// Any command of the keyspace. A request that names the number of its keys wrongly has none,
     /// and gets the error of its command.
     @inline(never)
-    private func admitAndExecute(_ id: CommandID, _ frame: CommandFrame, at known: KeyRouting?) {
-        let (shared, options) = (thread.state, state.pointee.options)
-        let routing = known ?? shared.pointee.commands.routing(of: frame, for: id)
-        let verdict = shared.pointee.gate.admit(
+    private func admitAndExecute(
+        _ id: CommandID, _ frame: CommandFrame, at known: KeyRouting?, into reply: inout ReplyWriter
+    ) {
+        let routing = known ?? thread.commands.routing(of: frame, for: id)
+        let verdict = thread.gate.admit(
             ServingGate.Request(id, frame, at: routing, readsCopies: options.readsCopies))
         let call = makeCall(
-            id, frame, routing.slot ?? HashSlot(0)!, shared.pointee.gate.diskByteLimit(for: id))
-        if id.mayTakeLong || !id.isKeyed { shared.pointee.gate.nextRefresh = 0 }
+            id, frame, routing.slot ?? HashSlot(0)!, thread.gate.diskByteLimit(for: id))
+        if id.mayTakeLong || !id.isKeyed { thread.gate.nextRefresh = 0 }
         // This way is compiled for the locks of the node.
-        if case .serve = verdict { return executeInKeyspace(call) }
-        let (gate, mark) = (shared.pointee.gate, shared.pointee.reply.count)
+        if case .serve = verdict { return executeInKeyspace(call, into: &reply) }
+        let (gate, mark) = (thread.gate, reply.count)
         let reason = gate.execute(
-            call, by: verdict, asking: options.asking, in: server.keyspace,
-            into: &shared.pointee.reply)
+            call, by: verdict, asking: options.asking, in: server.keyspace, into: &reply)
         if let reason { return wait(for: reason) }
-        if verdict.dependsOnKeys { shared.pointee.dependsOnKeys = true }
-        if id.isWrite { noteWrite(shared.pointee.reply.bytes, since: mark) }
+        if verdict.dependsOnKeys { thread.dependencies.hasKeys = true }
+        if id.isWrite { noteWrite(reply.bytes, since: mark) }
     }
 
     @inline(__always)
@@ -235,34 +240,32 @@ extension RESPConnection {
         _ id: CommandID, _ frame: CommandFrame, _ slot: HashSlot, _ diskByteLimit: Int
     ) -> KeyspaceCall {
         var call = KeyspaceCall(
-            id, frame, slot: slot, now: thread.state.pointee.wallMilliseconds,
-            diskByteLimit: diskByteLimit)
-        call.waiter = state.pointee.waiter
-        call.tracker = state.pointee.options.tracker
+            id, frame, slot: slot, now: thread.wallMilliseconds, diskByteLimit: diskByteLimit)
+        call.waiter = waiter
+        call.tracker = options.tracker
         return call
     }
 
     @inline(__always)
-    private func executeInKeyspace(_ call: KeyspaceCall) {
-        let shared = thread.state
-        shared.pointee.dependsOnKeys = true
-        let mark = shared.pointee.reply.count
-        if !server.keyspace.executeWithinShare(call, into: &shared.pointee.reply) {
-            executeBeyondShare(call)
+    private func executeInKeyspace(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        thread.dependencies.hasKeys = true
+        let mark = reply.count
+        if !server.keyspace.executeWithinShare(call, into: &reply) {
+            executeBeyondShare(call, into: &reply)
         }
-        if call.command.isKeyspaceWrite, !shared.pointee.acknowledgesWrite {
-            noteWrite(shared.pointee.reply.bytes, since: mark)
+        if call.command.isKeyspaceWrite, !thread.dependencies.hasWrite {
+            noteWrite(reply.bytes, since: mark)
         }
     }
 
     /// The write may have to evict keys first, or wait for that.
     @inline(never)
-    private func executeBeyondShare(_ call: KeyspaceCall) {
-        let (shared, gate) = (thread.state, thread.state.pointee.gate)
-        if !gate.executeBeyondShare(call, in: server.keyspace, into: &shared.pointee.reply) {
+    private func executeBeyondShare(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        let gate = thread.gate
+        if !gate.executeBeyondShare(call, in: server.keyspace, into: &reply) {
             wait(for: .service)
         }
-        shared.pointee.gate.nextRefresh = 0
+        thread.gate.nextRefresh = 0
         // The write may have passed the limit.
         thread.evictSoon()
     }
@@ -276,59 +279,49 @@ extension RESPConnection {
     /// The reply leaves only if the write is kept.
     @inline(__always)
     func acknowledgeWrite() {
-        let shared = thread.state
-        shared.pointee.acknowledgesWrite = true
-        state.pointee.writeLease = shared.pointee.replyLease ?? shared.pointee.gate.replyLease
+        thread.dependencies.hasWrite = true
+        outbound.acknowledgeWrite(under: thread.dependencies.lease ?? thread.gate.replyLease)
     }
 
     /// Everything without keys of its own.
     @inline(never)
-    private func executeOther(_ id: CommandID, _ frame: CommandFrame) {
-        let shared = thread.state
-        let mark = shared.pointee.reply.count
-        defer { auditFlush(id, reply: .init(rebasing: shared.pointee.reply.bytes.dropFirst(mark))) }
-        guard !id.isExecutedByKeyspace else { return admitAndExecute(id, frame, at: .anywhere) }
-        Client(self).execute(id, frame, into: &shared.pointee.reply)
+    private func executeOther(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter)
+    {
+        let mark = reply.count
+        defer { auditFlush(id, reply: .init(rebasing: reply.bytes.dropFirst(mark))) }
+        guard !id.isExecutedByKeyspace else {
+            return admitAndExecute(id, frame, at: .anywhere, into: &reply)
+        }
+        Client(self).execute(id, frame, into: &reply)
         // `INFO` and others read all partitions or members.
-        if id != .ping { shared.pointee.gate.nextRefresh = 0 }
+        if id != .ping { thread.gate.nextRefresh = 0 }
     }
 
     // MARK: Replies
 
     @inline(never)
-    private func replaceOverflow(since mark: Int) {
-        thread.state.pointee.reply.replaceOverflow(
-            since: mark, isOfWrite: state.pointee.lastCommand.isWrite)
-        thread.state.pointee.gate.nextRefresh = 0
+    private func replaceOverflow(since mark: Int, in reply: inout ReplyWriter) {
+        reply.replaceOverflow(since: mark, isOfWrite: lastCommand.isWrite)
+        thread.gate.nextRefresh = 0
     }
 
     @inline(never)
-    func refuse(_ error: ProtocolError) {
-        thread.state.pointee.reply.error(text: error.text)
+    func refuse(_ error: ProtocolError, into reply: inout ReplyWriter) {
+        reply.error(text: error.text)
         server.statistics.countError(code: "ERR")
-        state.pointee.phase = .closing
+        inbound.close()
         server.logger.debug(
             "protocol error", metadata: ["client": "\(info.address)", "error": "\(error.text)"])
     }
 
     /// Carries out `CLIENT REPLY` on what was composed since `mark`.
     @inline(never)
-    func keepOrDropReply(since mark: Int) {
-        let mark = min(max(mark, state.pointee.pushEnd), thread.state.pointee.reply.count)
-        state.pointee.pushEnd = 0
+    func keepOrDropReply(since mark: Int, in reply: inout ReplyWriter) {
+        let mark = min(pushOrder.startOfReply(since: mark), reply.count)
         // A reply that is dropped has taken its time, too.
-        thread.state.pointee.gate.nextRefresh &-= thread.state.pointee.reply.count &- mark
-        switch state.pointee.options.replyMode {
-        case .on: break
-        case .off: thread.state.pointee.reply.truncate(to: mark)
-        case .skipNext:
-            thread.state.pointee.reply.truncate(to: mark)
-            state.pointee.options.replyMode = .skipThis
-        case .skipThis:
-            // A command that answers later is the one whose reply is left out.
-            guard state.pointee.phase != .waiting else { break }
-            thread.state.pointee.reply.truncate(to: mark)
-            state.pointee.options.replyMode = .on
+        thread.gate.nextRefresh &-= reply.count &- mark
+        if options.replyMode.dropsReply(answersLater: inbound.isWaiting) {
+            reply.truncate(to: mark)
         }
     }
 }

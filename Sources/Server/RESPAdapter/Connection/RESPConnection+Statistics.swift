@@ -11,12 +11,44 @@ import NIOCore
 import RESPCodec
 import Synchronization
 
-/// A command that answers later. It is counted when it has its reply.
-struct LateCall {
-    let id: CommandID
-    let startedAt: Instant
-    /// For `SLOWLOG`. The request is gone by then.
-    let arguments: [[UInt8]]
+/// What the statistics and the monitors know of the present command before it has its reply.
+struct CallState {
+    /// A command that answers later. It is counted when it has its reply.
+    struct LateCall {
+        let id: CommandID
+        let startedAt: Instant
+        /// For `SLOWLOG`. The request is gone by then.
+        let arguments: [[UInt8]]
+    }
+
+    private var isErrorCounted = false
+    private var isMonitored = false
+    private var late: LateCall?
+    private var lateCommands: [CommandID] = []
+
+    /// The error of the present script is one that its command has counted.
+    mutating func noteErrorCounted() { isErrorCounted = true }
+
+    /// The command ends with an error. Returns whether that is counted already.
+    mutating func takeCountedError() -> Bool { exchange(&isErrorCounted, with: false) }
+
+    /// Monitors have seen the command when it blocked.
+    mutating func noteMonitored() { isMonitored = true }
+
+    /// The command ends. Returns whether monitors have seen it.
+    mutating func takeMonitored(_ id: CommandID) -> Bool {
+        exchange(&isMonitored, with: false) && id.mayBlock
+    }
+
+    mutating func beginLate(_ call: LateCall) { late = call }
+
+    /// The command is part of a transaction that answers later.
+    mutating func addLateCommand(_ id: CommandID) { lateCommands.append(id) }
+
+    /// - Returns: The call, and the commands of its transaction; nil if none answers later.
+    mutating func endLate() -> (call: LateCall, commands: [CommandID])? {
+        late.take().map { ($0, exchange(&lateCommands, with: [])) }
+    }
 }
 
 extension RESPConnection {
@@ -24,22 +56,19 @@ extension RESPConnection {
 
     @inline(__always)
     func countInput(_ byteCount: Int) {
-        let counters = thread.state.pointee.counters
-        counters.add(1, to: .reads)
-        counters.add(byteCount, to: .inputBytes)
-        counters.note(
-            byteCount &+ state.pointee.backlog.readableBytes, in: .input,
-            at: thread.state.pointee.gate.refreshedAt)
+        thread.counters.add(1, to: .reads)
+        thread.counters.add(byteCount, to: .inputBytes)
+        thread.counters.note(
+            byteCount &+ backlog.readableBytes, in: .input, at: thread.gate.refreshedAt)
     }
 
     @inline(__always)
     func countOutput(_ byteCount: Int) {
-        let counters = thread.state.pointee.counters
-        counters.add(1, to: .writes)
-        counters.add(byteCount, to: .outputBytes)
-        counters.note(
-            byteCount &+ state.pointee.heldReplyBytes &+ state.pointee.unreadOutput.bytes,
-            in: .output, at: thread.state.pointee.gate.refreshedAt)
+        thread.counters.add(1, to: .writes)
+        thread.counters.add(byteCount, to: .outputBytes)
+        thread.counters.note(
+            byteCount &+ outbound.heldByteCount &+ memory.outputBytes,
+            in: .output, at: thread.gate.refreshedAt)
     }
 
     // MARK: Commands
@@ -48,32 +77,31 @@ extension RESPConnection {
     ///
     /// - Parameter id: Nil if the request fits no row of the table.
     @inline(__always)
-    func countCall(
-        _ id: CommandID?, _ frame: CommandFrame, since mark: Int,
-        _ connection: UnsafeMutablePointer<ConnectionState>,
-        _ shared: UnsafeMutablePointer<IOThread.State>
+    func countRequest(
+        _ id: CommandID?, _ frame: CommandFrame, _ replies: UnsafeRawBufferPointer, since mark: Int,
+        nanoseconds: Int64
     ) {
-        let nanoseconds = shared.pointee.timer.lap()
-        let reply = shared.pointee.reply.bytes
-        guard let id, nanoseconds < shared.pointee.slowNanoseconds, reply.count > mark,
-            reply[mark] != UInt8(ascii: "-"), !connection.pointee.isInTransaction
-        else { return countUnusualCall(id, frame, since: mark, nanoseconds: nanoseconds) }
-        shared.pointee.counters.addCall(of: id, nanoseconds: nanoseconds)
+        guard let id, nanoseconds < thread.slowNanoseconds, replies.count > mark,
+            replies[mark] != UInt8(ascii: "-"), !isInTransaction
+        else {
+            let reply = UnsafeRawBufferPointer(rebasing: replies[mark...])
+            return countUnusualCall(id, frame, reply: reply, nanoseconds: nanoseconds)
+        }
+        thread.counters.addCall(of: id, nanoseconds: nanoseconds)
     }
 
     @inline(never)
     private func countUnusualCall(
-        _ id: CommandID?, _ frame: CommandFrame, since mark: Int, nanoseconds: Int64
+        _ id: CommandID?, _ frame: CommandFrame, reply: UnsafeRawBufferPointer, nanoseconds: Int64
     ) {
-        let reply = UnsafeRawBufferPointer(rebasing: thread.state.pointee.reply.bytes[mark...])
         guard let id else { return countRejection(of: Self.command(named: frame), reply) }
-        if state.pointee.isInTransaction, ServerCommand.table[id].inTransaction != .immediate {
+        if isInTransaction, ServerCommand.table[id].inTransaction != .immediate {
             countRejection(of: id, reply)
-        } else if state.pointee.phase == .waiting, !state.pointee.isBlocked {
+        } else if inbound.isWaiting, !blocked.isBlocked {
             showToMonitors(id, frame)
-            state.pointee.lateCall = LateCall(
-                id: id, startedAt: NodeClock.now().advanced(by: .nanoseconds(-nanoseconds)),
-                arguments: SlowLog.arguments(of: id, frame))
+            let start = NodeClock.now().advanced(by: .nanoseconds(-nanoseconds))
+            calls.beginLate(
+                .init(id: id, startedAt: start, arguments: SlowLog.arguments(of: id, frame)))
         } else {
             countCall(id, frame, reply: reply, nanoseconds: nanoseconds)
         }
@@ -84,28 +112,28 @@ extension RESPConnection {
         _ id: CommandID, _ frame: CommandFrame, reply: UnsafeRawBufferPointer, nanoseconds: Int64
     ) {
         var code = Self.errorCode(of: reply)
-        if code != nil, exchange(&state.pointee.isErrorCounted, with: false) {
-            thread.state.pointee.counters.increment(.failed, of: id)
+        if code != nil, calls.takeCountedError() {
+            thread.counters.increment(.failed, of: id)
             code = nil
         }
         if let code, Self.isRejection(code, reply) {
             // Monitors have seen `MULTI`, so they see the end of the transaction too.
             if id == .exec, code != "NOAUTH" { showToMonitors(id, frame) }
-            state.pointee.isMonitoredEarly = false
+            _ = calls.takeMonitored(id)
             return countRejection(of: id, reply)
         }
         showToMonitors(id, frame)
         countExecution(of: id, nanoseconds: nanoseconds, errorCode: code)
-        if nanoseconds >= thread.state.pointee.slowNanoseconds {
+        if nanoseconds >= thread.slowNanoseconds {
             countSlowCall(id, frame, nanoseconds: nanoseconds)
         }
     }
 
     /// Counts a command that a script has executed.
     func countScripted(_ id: CommandID, _ frame: CommandFrame, reply: UnsafeRawBufferPointer) {
-        let nanoseconds = thread.state.pointee.timer.endCall()
+        let nanoseconds = thread.timer.endCall()
         countExecution(of: id, nanoseconds: nanoseconds, errorCode: Self.errorCode(of: reply))
-        guard nanoseconds >= thread.state.pointee.slowNanoseconds else { return }
+        guard nanoseconds >= thread.slowNanoseconds else { return }
         server.monitors.show(id, frame, from: "lua")
         countSlowCall(id, frame, nanoseconds: nanoseconds)
     }
@@ -119,17 +147,15 @@ extension RESPConnection {
     }
 
     private func showToMonitors(_ id: CommandID, _ frame: CommandFrame) {
-        let isShown = exchange(&state.pointee.isMonitoredEarly, with: false) && id.mayBlock
-        guard !isShown, !thread.state.pointee.commands.flags(of: id).contains(.skipMonitor) else {
-            return
-        }
+        guard !calls.takeMonitored(id), !thread.commands.flags(of: id).contains(.skipMonitor)
+        else { return }
         server.monitors.show(id, frame, from: info.address)
     }
 
     private func countExecution(of id: CommandID, nanoseconds: Int64, errorCode: String?) {
-        thread.state.pointee.counters.addCall(of: id, nanoseconds: nanoseconds)
+        thread.counters.addCall(of: id, nanoseconds: nanoseconds)
         guard let errorCode else { return }
-        thread.state.pointee.counters.increment(.failed, of: id)
+        thread.counters.increment(.failed, of: id)
         server.statistics.countError(code: errorCode)
     }
 
@@ -137,17 +163,16 @@ extension RESPConnection {
     func countRejection(of id: CommandID?, _ reply: UnsafeRawBufferPointer) {
         guard let code = Self.errorCode(of: reply) else { return }
         server.statistics.countError(code: code)
-        if let id { thread.state.pointee.counters.increment(.rejected, of: id) }
+        if let id { thread.counters.increment(.rejected, of: id) }
     }
 
     // MARK: Commands that answer later
 
     /// The time in which a client is blocked is not that of its command, as in Redis.
-    func setBlocked(_ isBlocked: Bool) {
-        guard isBlocked != state.pointee.isBlocked else { return }
-        state.pointee.isBlocked = isBlocked
+    func setBlocked(_ isBlocked: Bool, on task: Task<Void, Never>? = nil) {
+        guard blocked.update(isBlocked: isBlocked, on: task) else { return }
         // The wait does not count as idle time.
-        info.touch(state.pointee.lastCommand, at: NodeClock.now())
+        info.touch(lastCommand, at: NodeClock.now())
         info.isBlocked.store(isBlocked, ordering: .relaxed)
         server.statistics.blockedClients.wrappingAdd(isBlocked ? 1 : -1, ordering: .relaxed)
     }
@@ -158,17 +183,16 @@ extension RESPConnection {
     /// - Parameter result: Nil if the client has left before it.
     func endLateCall(with result: Result<LateReply, ClusterError>?) {
         setBlocked(false)
-        guard let call = state.pointee.lateCall.take() else { return }
+        guard let (call, commands) = calls.endLate() else { return }
         let nanoseconds = call.startedAt.duration(to: NodeClock.now()).wholeNanoseconds
         countExecution(
             of: call.id, nanoseconds: nanoseconds, errorCode: result.flatMap(Self.errorCode))
         server.slowLog.add(call.id, nanoseconds: nanoseconds, from: info) { call.arguments }
         if case .success(.several(let results)) = result {
-            for (id, result) in zip(state.pointee.lateCommands, results) {
+            for (id, result) in zip(commands, results) {
                 countExecution(of: id, nanoseconds: nanoseconds, errorCode: Self.errorCode(result))
             }
         }
-        state.pointee.lateCommands = []
     }
 
     // MARK: Errors
@@ -184,8 +208,7 @@ extension RESPConnection {
     /// The errors of the checks before an execution: routing, access, memory, disk and replicas.
     private static let rejectionCodes: Set<String> = [
         "ASK", "BUSY", "CLUSTERDOWN", "CROSSSLOT", "LOADING", "MISCONF", "MOVED", "NOAUTH",
-        "NOPERM",
-        "NOREPLICAS", "OOM", "TRYAGAIN",
+        "NOPERM", "NOREPLICAS", "OOM", "TRYAGAIN",
     ]
 
     private static func isRejection(_ code: String, _ reply: UnsafeRawBufferPointer) -> Bool {

@@ -37,10 +37,10 @@ struct ClientRights: Sendable {
 extension RESPConnection {
     /// The connection has got other permissions.
     func checkStreams() {
-        let permissions = state.pointee.access.permissions
+        let permissions = access.permissions
         guard permissions?.isUnrestricted != true else { return }
         let (isMonitor, tracks) = info.details.withLock { ($0.isMonitor, $0.tracking != nil) }
-        guard isMonitor || tracks || state.pointee.isSubscribed else { return }
+        guard isMonitor || tracks || subscriptions.isActive else { return }
         guard let permissions, !isMonitor || permissions.allows(.monitor, words("monitor")),
             !tracks || permissions.allowsTracking, Subscriber(self).isPermitted(by: permissions)
         else { return revoke() }
@@ -50,11 +50,9 @@ extension RESPConnection {
 
     /// Whether `SYNC` is sending the keys to a client that could not ask for them now.
     var hasLostRightToCopy: Bool {
-        guard state.pointee.lastCommand == .sync, state.pointee.phase == .waiting else {
-            return false
-        }
+        guard lastCommand == .sync, inbound.isWaiting else { return false }
         return Client(self).role != .admin
-            || state.pointee.access.permissions?.allows(.sync, words("sync")) != true
+            || access.permissions?.allows(.sync, words("sync")) != true
     }
 }
 

@@ -27,8 +27,5 @@ extension ServerContext {
 }
 
 extension RESPConnection {
-    fileprivate var owesReply: Bool {
-        state.pointee.phase != .serving || state.pointee.heldReplies > 0
-            || state.pointee.isOutputFull
-    }
+    fileprivate var owesReply: Bool { !inbound.acceptsRequests || outbound.hasHeldReplies }
 }

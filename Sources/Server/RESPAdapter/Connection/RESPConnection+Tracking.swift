@@ -12,14 +12,12 @@ extension RESPConnection {
     /// - Parameter id: Of the command that has ended; nil for an unknown one.
     @inline(never)
     func endReversedCaching(after id: CommandID?) {
-        guard state.pointee.options.isCachingReversed, !state.pointee.isInTransaction else {
-            return
-        }
+        guard options.isCachingReversed, !isInTransaction else { return }
         if let id, id == .asking || ServerCommand.table[id].container?.description == "client" {
             return
         }
-        state.pointee.options.isCachingReversed = false
-        state.pointee.options.tracker.cachesReads.toggle()
+        options.isCachingReversed = false
+        options.tracker.cachesReads.toggle()
     }
 }
 
@@ -30,15 +28,14 @@ extension IOThread {
     /// Checks the lease from now on, for as long as clients of this node cache keys. Each thread
     /// with such clients does that, because another thread may be stuck.
     func watchLease(in server: ServerContext) {
-        server.keyEvents.noteLease(isHeld: state.pointee.gate.holdsLease, in: server)
-        guard !state.pointee.isLeaseCheckDue else { return }
-        state.pointee.isLeaseCheckDue = true
-        let gate = state.pointee.gate
+        server.keyEvents.noteLease(isHeld: gate.holdsLease, in: server)
+        guard !isLeaseCheckDue else { return }
+        isLeaseCheckDue = true
         let rest = gate.replyLease.map { gate.refreshedAt.duration(to: $0.until) }
         let delay = min(rest ?? Self.leaseCheckInterval, Self.leaseCheckInterval)
         eventLoop.scheduleTask(in: .nanoseconds(delay.wholeNanoseconds)) { [self] in
-            state.pointee.isLeaseCheckDue = false
-            state.pointee.refresh(server, at: 0)
+            isLeaseCheckDue = false
+            refresh()
             if server.keyEvents.readTable({ $0.clientCount }) > 0 { watchLease(in: server) }
         }
     }

@@ -52,8 +52,7 @@ extension RESPConnection {
     /// The present request stays in the input, and is executed again when the reason may be gone.
     @inline(never)
     func wait(for reason: RequestWait) {
-        state.pointee.phase = .yielding
-        state.pointee.isPostponed = true
+        inbound.postpone()
         switch reason {
         case .service: thread.waits.resumeWhenServing(self)
         case .links: thread.waits.resumeWhenUnthrottled(self)
@@ -61,10 +60,16 @@ extension RESPConnection {
         }
     }
 
+    /// The present request is executed again after other clients have had their turn.
+    func continueInNextTurn() {
+        inbound.postpone()
+        thread.waits.resumeLater(self)
+    }
+
     /// Whether `CLIENT PAUSE` holds the command back. As in Redis, it holds back no redirect.
     func mustPause(_ id: CommandID, _ frame: CommandFrame) -> Bool {
-        guard let scope = thread.state.pointee.pause else { return false }
-        let transaction = id == .exec ? state.pointee.session?.transaction : nil
+        guard let scope = thread.pause else { return false }
+        let transaction = id == .exec ? session?.transaction : nil
         let isWrite = transaction?.hasWrites ?? id.isWrite
         guard isWrite || scope == .all || transaction?.contains(\.mayReplicate) ?? id.mayReplicate
         else {
@@ -74,8 +79,8 @@ extension RESPConnection {
         if id == .unpause || ServerCommand.table[id].flags.contains(.noAuth) { return false }
         let route = transaction?.routing ?? ServerCommand.table.routing(of: frame, for: id)
         let request = ServingGate.Request(
-            route, isWrite: isWrite, readsCopies: state.pointee.options.readsCopies)
-        guard case .slot = route, case .refuse = thread.state.pointee.gate.admit(request) else {
+            route, isWrite: isWrite, readsCopies: options.readsCopies)
+        guard case .slot = route, case .refuse = thread.gate.admit(request) else {
             return true
         }
         return false
@@ -89,8 +94,8 @@ extension RESPConnection {
     /// - Returns: The work, to cancel it. Nil if the connection is gone, or within `EXEC`.
     @discardableResult
     func answerLater(_ pending: PendingReply) -> Task<Void, Never>? {
-        guard let context = state.pointee.context, !state.pointee.isInExec else { return nil }
-        state.pointee.phase = .waiting
+        guard let context, !isInExec else { return nil }
+        inbound.beginWait(keepsRequest: false)
         let (executor, service) = (thread.executor, service)
         let connection = NIOLoopBound(self, eventLoop: context.eventLoop)
         return Task(executorPreference: executor) {
@@ -106,46 +111,40 @@ extension RESPConnection {
 
     private func finish(_ result: Result<LateReply, ClusterError>) {
         // A subscriber that does not read may have been cut off meanwhile.
-        guard let context = state.pointee.context, context.channel.isActive,
-            state.pointee.phase != .closing
-        else { return }
-        precondition(
-            state.pointee.phase == .waiting, "a late reply in phase \(state.pointee.phase)")
-        state.pointee.phase = .serving
-        thread.state.pointee.reply.version = state.pointee.options.version
-        let result =
-            state.pointee.isUnblockedWithError ? .success(.error(Self.unblockedError)) : result
-        state.pointee.isUnblockedWithError = false
-        compose(result)
+        guard let context, context.channel.isActive, !inbound.isClosing else { return }
+        inbound.endWait()
+        thread.reply.version = options.version
+        let result = blocked.endsWithError ? .success(.error(Self.unblockedError)) : result
+        compose(result, into: &thread.reply)
         endLateCall(with: result)
-        keepOrDropReply(since: 0)
-        if case .success(.end) = result { state.pointee.phase = .closing }
+        keepOrDropReply(since: 0, in: &thread.reply)
+        if case .success(.end) = result { inbound.close() }
         write(context)
         serveWaiting(context)
     }
 
-    private func compose(_ result: Result<LateReply, ClusterError>) {
+    private func compose(_ result: Result<LateReply, ClusterError>, into reply: inout ReplyWriter) {
         switch result {
-        case .success(.ok): thread.state.pointee.reply.ok()
+        case .success(.ok): reply.ok()
         case .success(.written):
-            thread.state.pointee.refresh(server, at: 0)
-            thread.state.pointee.dependsOnKeys = true
+            thread.refresh()
+            thread.dependencies.hasKeys = true
             acknowledgeWrite()
-            thread.state.pointee.reply.ok()
-        case .success(.integer(let value)): thread.state.pointee.reply.integer(value)
+            reply.ok()
+        case .success(.integer(let value)): reply.integer(value)
         case .success(.copies(let count)):
-            let isKept = state.pointee.writeLease?.isUnbroken(at: NodeClock.now(), refreshedGate)
-            thread.state.pointee.reply.integer(isKept == false ? 0 : count)
-        case .success(.text(let text)): thread.state.pointee.reply.simple(text: text)
-        case .success(.bulk(let text)): thread.state.pointee.reply.bulk(text: text)
+            let isKept = outbound.writeLease?.isUnbroken(at: NodeClock.now(), refreshedGate)
+            reply.integer(isKept == false ? 0 : count)
+        case .success(.text(let text)): reply.simple(text: text)
+        case .success(.bulk(let text)): reply.bulk(text: text)
         case .success(.several(let results)):
-            thread.state.pointee.reply.array(results.count)
-            for result in results { compose(result) }
-        case .success(.error(let line)): thread.state.pointee.reply.error(text: line)
+            reply.array(results.count)
+            for result in results { compose(result, into: &reply) }
+        case .success(.error(let line)): reply.error(text: line)
         case .success(.end): break
         case .failure(let error):
             if case .forbidden = error { recordMissingRole() }
-            thread.state.pointee.reply.error(text: RESPErrorTable.line(for: error))
+            reply.error(text: RESPErrorTable.line(for: error))
         }
     }
 
@@ -156,29 +155,23 @@ extension RESPConnection {
 
     /// The client sends nothing more. `WAIT` answers now, and every other wait gets a time limit.
     func endWaits(_ context: ChannelHandlerContext) {
-        state.pointee.wait?.cancel()
+        blocked.task?.cancel()
         closeIfStillWaiting(context)
     }
 
     /// A change that has begun goes on without its client, as in Redis.
     private func closeIfStillWaiting(_ context: ChannelHandlerContext) {
         guard context.channel.isActive else { return }
-        let unexecuted = state.pointee.backlog.readableBytes
+        let unexecuted = backlog.readableBytes
         let timeout = TimeAmount.nanoseconds(server.settings.halfClosedTimeout.wholeNanoseconds)
         context.eventLoop.assumeIsolated().scheduleTask(in: timeout) { [weak self] in
-            guard let self, let context = state.pointee.context else { return }
-            guard isWaiting, state.pointee.backlog.readableBytes == unexecuted else {
+            guard let self, let context = self.context else { return }
+            // Otherwise this node waits for the client to read.
+            let isWaiting = inbound.isSuspended || outbound.hasHeldReplies
+            guard isWaiting, backlog.readableBytes == unexecuted else {
                 return closeIfStillWaiting(context)
             }
             context.close(promise: nil)
-        }
-    }
-
-    /// Whether the client waits for this node. Otherwise this node waits for it to read.
-    private var isWaiting: Bool {
-        switch state.pointee.phase {
-        case .waiting, .yielding: true
-        case .serving, .closing: state.pointee.heldReplies > 0
         }
     }
 }

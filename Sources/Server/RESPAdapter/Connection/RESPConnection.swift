@@ -15,6 +15,10 @@ import TransportSecurity
 
 /// Reads requests, executes them, and writes the replies in the order of the requests.
 ///
+/// The state is in small machines without I/O. The handler reports events to them, and carries out
+/// what they return. ``BusyResponder`` may read them from within any command, so none of their
+/// methods calls back into a connection.
+///
 /// Backpressure: while a client leaves ``RESPServerSettings/outputPauseBytes`` of replies unread,
 /// its further requests are not executed. They are still read, up to a limit, because some clients
 /// write all requests before they read; see `RESPConnection+Backpressure.swift`.
@@ -30,7 +34,39 @@ final class RESPConnection: ChannelInboundHandler {
     let info: ClientInfo
     let thread: IOThread
     let socket: SocketOutput
-    let state: UnsafeMutablePointer<ConnectionState>
+    /// Nil before the connection is active and after it is gone.
+    private(set) var context: ChannelHandlerContext?
+    var parser: RequestParser
+    /// Input that waits: an unfinished request, or requests behind one that answers later.
+    var backlog = ByteBuffer()
+
+    var inbound = InboundState()
+    var outbound = OutboundState()
+    var memory: MemoryAccount
+    var stall = StallDetector()
+    var access = ConnectionAccess()
+    var blocked = BlockedState()
+    var calls = CallState()
+    var subscriptions = Subscriptions()
+    var unreadPushes = UnreadPushes()
+    var pushOrder = PushOrder()
+
+    var options = ClientOptions()
+    var lastCommand = CommandID.hello
+    /// Transaction and watched keys. Nil until the client needs one.
+    var session: ClientSession?
+    /// Whether commands are queued and not executed.
+    var isInTransaction = false
+    /// Set while `EXEC` executes a command of the server. Such a command cannot answer later.
+    var isInExec = false
+    /// The messages of a script or a transaction share them.
+    var publishBudgets = PublishBudgets(steps: 0)
+    /// Nil until the client sends a command that may wait for keys.
+    var keyWait: KeyWait?
+    /// The waiter of ``keyWait``. Each call carries it, without counting references.
+    var waiter: Unmanaged<Waiter>?
+    /// Closes an unauthenticated connection. Nil for all others.
+    var loginDeadline: Scheduled<Void>?
 
     init(_ server: ServerContext, info: ClientInfo, thread: IOThread) {
         self.server = server
@@ -39,31 +75,26 @@ final class RESPConnection: ChannelInboundHandler {
         socket = SocketOutput(info.channel)
         // Every byte must pass the handler that seals it.
         if info.isTLS { socket.share() }
-        state = .allocate(capacity: 1)
-        state.initialize(to: ConnectionState(limits: server.settings.requestLimits))
-        state.pointee.isTLS = info.isTLS
-    }
-
-    deinit {
-        state.deinitialize(count: 1)
-        state.deallocate()
+        parser = RequestParser(limits: server.settings.requestLimits)
+        memory = MemoryAccount(server.memory)
     }
 
     // MARK: Events
 
     func handlerAdded(context: ChannelHandlerContext) {
-        state.pointee.context = context
+        self.context = context
         thread.pushes.add(self)
         renewLogin()
     }
 
     func handlerRemoved(context: ChannelHandlerContext) {
-        state.pointee.context = nil
-        if state.pointee.heldReplies > 0 { thread.held.endLoan() }
-        state.pointee.wait?.cancel()
+        self.context = nil
+        if outbound.hasHeldReplies { thread.held.endDelegation() }
+        blocked.task?.cancel()
         releaseWaiter()
         // The waiter refers to this connection.
-        (state.pointee.waiter, state.pointee.blocking) = (nil, nil)
+        waiter = nil
+        keyWait = nil
         endLateCall(with: nil)
         endLimits()
         Client(self).endSession()
@@ -71,45 +102,40 @@ final class RESPConnection: ChannelInboundHandler {
         thread.pushes.remove(self)
         server.registry.remove(info)
         // A list of waiting connections may keep this object for a while.
-        state.pointee.backlog = ByteBuffer()
-        countHeldInput(0)
-        state.pointee.incompleteInput.update(to: 0, in: server.incompleteBytes)
-        countUnread(0)
+        backlog = ByteBuffer()
+        memory.holdInput(0)
+        memory.holdIncomplete(0, isProtected: false)
+        memory.releaseOutput()
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         var input = Self.unwrapInboundIn(data)
         countInput(input.readableBytes)
-        if state.pointee.backlog.readableBytes == 0, state.pointee.phase == .serving,
-            !state.pointee.isOutputFull
-        {
+        if backlog.readableBytes == 0, inbound.acceptsRequests {
             serve(&input, context)
-            if input.readableBytes > 0 { state.pointee.backlog = input }
-        } else if state.pointee.phase != .closing {
+            if input.readableBytes > 0 { backlog = input }
+        } else if !inbound.isClosing {
             // Moving the unread bytes is worth the cost only when they are the smaller part.
-            if state.pointee.backlog.readerIndex > state.pointee.backlog.readableBytes {
-                state.pointee.backlog.discardReadBytes()
-            }
-            state.pointee.backlog.writeBuffer(&input)
+            if backlog.readerIndex > backlog.readableBytes { backlog.discardReadBytes() }
+            backlog.writeBuffer(&input)
             serveBacklog(context)
         }
     }
 
     func channelReadComplete(context: ChannelHandlerContext) {
-        thread.flushLater(self, on: context.eventLoop)
+        thread.flushLater(self)
     }
 
     /// The loop has executed everything that was ready.
     func endTurn() {
-        guard let context = state.pointee.context else { return }
+        guard let context else { return }
         flush(context)
         finishBatch(context)
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
-        guard canWrite(context), !state.pointee.isBusy else { return }
-        countUnread(0)
-        state.pointee.isOutputFull = false
+        guard canWrite(context), inbound.outputDrained() else { return }
+        memory.releaseOutput()
         serveBacklog(context)
         flush(context)
         finishBatch(context)
@@ -130,13 +156,9 @@ final class RESPConnection: ChannelInboundHandler {
         guard isInputClosed || event is ServerStopping else {
             return context.fireUserInboundEventTriggered(event)
         }
-        state.pointee.closesWhenServed = true
         // The last reply closes the connection, so this thread has to send it.
-        if state.pointee.heldReplies > 0 { thread.held.endLoan() }
-        if state.pointee.phase == .serving, !isInputClosed || !state.pointee.isBehind {
-            state.pointee.phase = .closing
-            finishBatch(context)
-        }
+        if outbound.hasHeldReplies { thread.held.endDelegation() }
+        if inbound.drain(isInputClosed: isInputClosed) { finishBatch(context) }
         resumeWait()
         if isInputClosed { endWaits(context) }
     }
@@ -152,50 +174,35 @@ final class RESPConnection: ChannelInboundHandler {
     // MARK: Steps
 
     private func serveBacklog(_ context: ChannelHandlerContext) {
-        guard state.pointee.phase == .serving, state.pointee.backlog.readableBytes > 0 else {
-            return
-        }
-        guard canWrite(context) else {
-            state.pointee.isBehind = true
-            return
-        }
-        state.pointee.isOutputFull = false
-        var input = state.pointee.backlog
-        state.pointee.backlog = ByteBuffer()
+        guard backlog.readableBytes > 0, inbound.resumeBacklog(canWrite: canWrite(context))
+        else { return }
+        var input = exchange(&backlog, with: ByteBuffer())
         serve(&input, context)
-        if input.readableBytes > 0 { state.pointee.backlog = input }
-        let isHeld = state.pointee.isOutputFull || state.pointee.phase != .serving
-        countHeldInput(isHeld ? input.readableBytes : 0)
+        if input.readableBytes > 0 { backlog = input }
+        let isHeld = !inbound.acceptsRequests
+        memory.holdInput(isHeld ? input.readableBytes : 0)
         limitIncomplete(isHeld ? 0 : input.readableBytes, context)
-        state.pointee.stall?.since = thread.state.pointee.gate.refreshedAt
+        stall.noteProgress(at: thread.gate.refreshedAt)
     }
 
     /// Executes what has waited, and writes the replies at once.
     func serveWaiting(_ context: ChannelHandlerContext) {
         serveBacklog(context)
-        endIfServed()
+        inbound.closeIfServed()
         flush(context)
         finishBatch(context)
     }
 
-    /// Writes the replies. If the client takes them at once, its further requests still wait until
-    /// other connections have had their turn.
     @inline(__always)
     private func flush(_ context: ChannelHandlerContext) {
-        state.pointee.isBusy = true
+        inbound.beginFlush()
         release(context)
-        state.pointee.isBusy = false
-        guard state.pointee.isBehind, state.pointee.phase == .serving, canWrite(context)
-        else { return }
-        state.pointee.isOutputFull = false
-        giveWay()
+        if inbound.endFlush(canWrite: canWrite(context)) { thread.waits.resumeLater(self) }
     }
 
     /// The other connections have had their turn.
     func takeTurn() {
-        guard let context = state.pointee.context, state.pointee.phase == .yielding else { return }
-        state.pointee.phase = .serving
-        serveWaiting(context)
+        if let context, inbound.takeTurn() { serveWaiting(context) }
     }
 
     /// Executes the complete requests in the buffer for as long as the client takes the replies.
@@ -203,64 +210,58 @@ final class RESPConnection: ChannelInboundHandler {
     private func serve(_ input: inout ByteBuffer, _ context: ChannelHandlerContext) {
         // Otherwise this client would get the replies of another one.
         precondition(
-            thread.state.pointee.reply.isEmpty,
-            "\(thread.state.pointee.reply.count) bytes of another connection are left")
-        state.pointee.isIdle = false
-        if state.pointee.heldReplies > 0 { thread.held.removeSentReply() }
-        thread.state.pointee.refresh(server, at: 0)
-        thread.state.pointee.gate.isClientTLS = state.pointee.isTLS
-        state.pointee.isBusy = true
-        state.pointee.isBehind = false
+            thread.reply.isEmpty, "\(thread.reply.count) bytes of another connection are left")
+        inbound.beginBatch()
+        if outbound.hasHeldReplies { thread.held.removeSentReply() }
+        thread.refresh()
+        thread.gate.isClientTLS = info.isTLS
         // Another thread may have acknowledged a write whose events still wait.
         server.keyEvents.deliver(in: server)
-        if !info.pushes.isEmpty { writePushes(context) }
-        let start = thread.state.pointee.gate.refreshedAt.nanoseconds
+        if !info.pushes.isEmpty { writePushes() }
+        let start = thread.gate.refreshedAt.nanoseconds
         let end = Instant(nanoseconds: start &+ Self.turnNanoseconds)
         // A batch that pauses may not have read the clock after its last command.
         var isClockStale = false
         while true {
-            let (consumed, pause) = input.withUnsafeReadableBytes { serveBatch($0, until: end) }
+            let (consumed, pause) = input.withUnsafeReadableBytes {
+                serveBatch($0, until: end, into: &thread.reply)
+            }
             input.moveReaderIndex(forwardBy: consumed)
             write(context)
             if pause == .turnOver { giveWay() }
             if pause != .inputUsed { isClockStale = true }
-            guard pause == .outputFull else { break }
-            guard release(context) else { break }
+            guard pause == .outputFull, release(context) else { break }
             guard canWrite(context) else {
-                state.pointee.isBehind = input.readableBytes > 0
-                state.pointee.isOutputFull = true
+                inbound.outputFilled(hasMoreInput: input.readableBytes > 0)
                 // Now, because many connections may each compose a large reply in this turn.
                 _ = isOutputTooLarge(context)
                 break
             }
-            thread.state.pointee.refresh(server, at: 0)
-            if thread.state.pointee.gate.refreshedAt >= end, input.readableBytes > 0 {
+            thread.refresh()
+            if thread.gate.refreshedAt >= end, input.readableBytes > 0 {
                 giveWay()
                 break
             }
         }
         // The slow requests of many clients in one turn do not make this thread a stuck one.
-        let now = isClockStale ? NodeClock.now() : thread.state.pointee.gate.refreshedAt
-        if now >= end { thread.refresh() }
-        state.pointee.isBusy = false
-        endIfServed()
-        state.pointee.isIdle = state.pointee.phase == .serving
+        let now = isClockStale ? NodeClock.now() : thread.gate.refreshedAt
+        if now >= end { thread.acknowledgeRound() }
+        inbound.endBatch()
     }
 
     /// The rest of the input waits until other connections have had their turn.
     @inline(never)
-    func giveWay() {
-        state.pointee.phase = .yielding
+    private func giveWay() {
+        inbound.yield()
         thread.waits.resumeLater(self)
     }
 
-    /// The rest of the backlog is not a complete request.
-    @inline(__always)
-    private func endIfServed() {
-        guard state.pointee.closesWhenServed, state.pointee.phase == .serving,
-            !state.pointee.isBehind
-        else { return }
-        state.pointee.phase = .closing
+    /// Logs why this node closes the connection, with the sizes that have led to it.
+    func warnOfClose(_ message: Logger.Message, _ byteCounts: [String: Int]) {
+        var metadata: Logger.Metadata = byteCounts.mapValues { .stringConvertible($0) }
+        metadata["client"] = "\(info.address)"
+        metadata["name"] = "\(info.details.withLock { $0.name })"
+        server.logger.warning(message, metadata: metadata)
     }
 }
 

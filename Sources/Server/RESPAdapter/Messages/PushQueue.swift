@@ -64,7 +64,7 @@ final class PushQueue: @unchecked Sendable {
         let isDropping = !moved.isEmpty
         // What is left from an earlier topology is found again, unless its slot is back.
         moved = connections.compactMap { id, connection in
-            guard connection.state.pointee.isSubscribed else { return nil }
+            guard connection.subscriptions.isActive else { return nil }
             let channels = Subscriber(connection).movedChannels(gate)
             return channels.isEmpty ? nil : (id, channels[...])
         }

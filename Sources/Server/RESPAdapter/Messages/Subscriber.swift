@@ -6,7 +6,55 @@ import NIOCore
 import RESPCodec
 import Synchronization
 
-/// The subscriptions of one connection, and their confirmations.
+/// The topics of one connection.
+struct Subscriptions {
+    private(set) var topics = TopicTable<Void>()
+    /// Set a moment before the first topic is added, and until the last one is removed.
+    private(set) var isActive = false
+    /// The sum of the costs of ``topics``.
+    private var cost = 0
+    /// The names of the present request that earlier turns have subscribed or unsubscribed.
+    private var takenNameCount = 0
+
+    var counts: SubscriptionCounts {
+        SubscriptionCounts(
+            channels: topics.count(of: .channel), patterns: topics.count(of: .pattern),
+            shardChannels: topics.count(of: .shardChannel))
+    }
+
+    /// The topics that are not subscribed yet, each once; nil if they cost too much.
+    func additions(among wanted: [Topic]) -> [Topic]? {
+        var seen = Set<Topic>()
+        let new = wanted.filter { topics[$0] == nil && seen.insert($0).inserted }
+        return new.reduce(cost) { $0 + $1.cost } <= Subscriber.costLimit ? new : nil
+    }
+
+    mutating func add(_ topic: Topic) {
+        guard topics[topic] == nil else { return }
+        topics.insert((), for: topic)
+        cost += topic.cost
+    }
+
+    /// - Returns: False if the topic was not subscribed.
+    mutating func remove(_ topic: Topic) -> Bool {
+        guard topics.remove(topic) else { return false }
+        cost -= topic.cost
+        return true
+    }
+
+    /// - Returns: Whether ``isActive`` has changed.
+    mutating func setActive(_ isSo: Bool) -> Bool { exchange(&isActive, with: isSo) != isSo }
+
+    /// The positions of a request's names for this turn. The next request begins anew.
+    mutating func takeNames(ofRequestWith count: Int) -> Range<Int> {
+        (1 + exchange(&takenNameCount, with: 0)..<count).prefix(Subscriber.namesPerTurn)
+    }
+
+    /// The request is executed again, without its first names.
+    mutating func resumeNames(after count: Int) { takenNameCount = count }
+}
+
+/// Changes the subscriptions of one connection, and confirms that.
 ///
 /// Valid on the event loop of the connection only.
 struct Subscriber {
@@ -25,7 +73,8 @@ struct Subscriber {
     )
 
     private let connection: RESPConnection
-    private var state: UnsafeMutablePointer<ConnectionState> { connection.state }
+    private var subscribed: TopicTable<Void> { connection.subscriptions.topics }
+    private var isSubscribed: Bool { connection.subscriptions.isActive }
     private var broker: Broker { connection.server.broker }
     private var pushes: PushBuffer { connection.info.pushes }
 
@@ -40,34 +89,31 @@ struct Subscriber {
     func takeNames(
         of request: Request, by step: (Range<Int>) throws(CommandError) -> Bool
     ) throws(CommandError) {
-        let done = exchange(&state.pointee.takenNameCount, with: 0)
-        let positions = (1 + done..<request.count).prefix(Self.namesPerTurn)
+        let positions = connection.subscriptions.takeNames(ofRequestWith: request.count)
         let isLast = positions.upperBound == request.count
-        guard isLast || !state.pointee.isInExec else { throw Self.transactionError }
-        guard try step(positions) else {
-            if state.pointee.isPostponed { state.pointee.takenNameCount = done }
-            return
+        guard isLast || !connection.isInExec else { throw Self.transactionError }
+        if try step(positions) {
+            guard !isLast else { return }
+            connection.subscriptions.resumeNames(after: positions.upperBound - 1)
+            connection.continueInNextTurn()
+        } else if connection.inbound.isPostponed {
+            connection.subscriptions.resumeNames(after: positions.lowerBound - 1)
         }
-        guard !isLast else { return }
-        state.pointee.takenNameCount = done + positions.count
-        continueInNextTurn()
     }
 
     /// The topics have one kind. The confirmations leave when the other nodes know them.
     func subscribe(to topics: [Topic], into reply: inout ReplyWriter) throws(CommandError) {
-        var seen = Set<Topic>()
-        let new = topics.filter { state.pointee.topics[$0] == nil && seen.insert($0).inserted }
-        let cost = new.reduce(state.pointee.topicCost) { $0 + $1.cost }
-        guard cost <= Self.costLimit else { throw Self.limitError }
+        guard let new = connection.subscriptions.additions(among: topics) else {
+            throw Self.limitError
+        }
         // Messages for the new topics come after their confirmations, and older ones before.
         connection.movePushes(before: .subscribe, into: &reply)
         setSubscribed(true)
         defer { publishCounts() }
         try broker.subscribe(pushes, to: new)
-        state.pointee.topicCost = cost
-        state.pointee.announcement = .due
+        connection.outbound.confirmSubscription()
         for topic in topics {
-            if state.pointee.topics[topic] == nil { state.pointee.topics.insert((), for: topic) }
+            connection.subscriptions.add(topic)
             confirm(topic.name, topic.kind, isSubscription: true, into: &reply)
         }
         connection.keepAsPushes(reply)
@@ -85,12 +131,12 @@ struct Subscriber {
     }
 
     func unsubscribe(fromAll kind: Topic.Kind, into reply: inout ReplyWriter) throws(CommandError) {
-        guard !state.pointee.isInExec || state.pointee.topics.count(of: kind) <= Self.namesPerTurn
+        guard !connection.isInExec || subscribed.count(of: kind) <= Self.namesPerTurn
         else { throw Self.transactionError }
-        let topics = state.pointee.isInExec ? topics(of: kind) : topicsOfTurn(kind)
+        let topics = connection.isInExec ? topics(of: kind) : topicsOfTurn(kind)
         if topics.isEmpty { confirm(nil, kind, isSubscription: false, into: &reply) }
         unsubscribe(from: topics, into: &reply)
-        if state.pointee.topics.count(of: kind) > 0, !reply.hasOverflowed { continueInNextTurn() }
+        if subscribed.count(of: kind) > 0, !reply.hasOverflowed { connection.continueInNextTurn() }
     }
 
     /// `RESET` ends all subscriptions without a confirmation.
@@ -98,14 +144,14 @@ struct Subscriber {
     /// - Returns: False if some are left, and the command is executed again.
     func reset() -> Bool {
         removeSome()
-        if state.pointee.isSubscribed { continueInNextTurn() }
-        return !state.pointee.isSubscribed
+        if isSubscribed { connection.continueInNextTurn() }
+        return !isSubscribed
     }
 
     /// The client gets no pushes any more.
     func close() {
         removeSome()
-        guard state.pointee.isSubscribed else { return }
+        guard isSubscribed else { return }
         // A task that is due at once would run before the sockets are read.
         connection.thread.eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(1)) { close() }
     }
@@ -119,8 +165,8 @@ struct Subscriber {
 
     /// Ends such subscriptions, and notifies the client. Call it only between two batches.
     func drop(_ moved: some Sequence<Topic>) {
-        var notices = ReplyWriter(version: state.pointee.options.version)
-        for topic in moved where state.pointee.topics[topic] != nil {
+        var notices = ReplyWriter(version: connection.options.version)
+        for topic in moved where subscribed[topic] != nil {
             remove(topic)
             confirm(topic.name, .shardChannel, isSubscription: false, into: &notices)
         }
@@ -131,7 +177,7 @@ struct Subscriber {
     /// Whether the rules allow the commands that would make all these subscriptions.
     func isPermitted(by permissions: Permissions) -> Bool {
         Topic.Kind.allCases.allSatisfy { kind in
-            guard state.pointee.topics.count(of: kind) > 0 else { return true }
+            guard subscribed.count(of: kind) > 0 else { return true }
             let name = Self.command(for: kind).description
             let (id, word) = (CommandID.named(name), Array(name.utf8))
             return topics(of: kind).allSatisfy { permissions.allows(id, [word, $0.name]) }
@@ -149,13 +195,13 @@ struct Subscriber {
     }
 
     private func topics(of kind: Topic.Kind) -> [Topic] {
-        state.pointee.topics.entries(of: kind).map(\.topic)
+        subscribed.entries(of: kind).map(\.topic)
     }
 
     /// The subscriptions that end in one turn. Their confirmations fit into one batch of replies.
     private func topicsOfTurn(_ kind: Topic.Kind) -> [Topic] {
         var room = connection.server.settings.outputPauseBytes
-        let entries = state.pointee.topics.entries(of: kind).prefix(Self.removalsPerTurn).prefix {
+        let entries = subscribed.entries(of: kind).prefix(Self.removalsPerTurn).prefix {
             let fits = room > 0
             room -= $0.topic.cost
             return fits
@@ -164,23 +210,15 @@ struct Subscriber {
     }
 
     private func removeSome() {
-        guard state.pointee.isSubscribed else { return }
+        guard isSubscribed else { return }
         for kind in Topic.Kind.allCases {
             for topic in topicsOfTurn(kind) { remove(topic) }
         }
         publishCounts()
     }
 
-    /// The present command is executed again after other clients have had their turn.
-    private func continueInNextTurn() {
-        state.pointee.isPostponed = true
-        connection.giveWay()
-    }
-
     private func remove(_ topic: Topic) {
-        guard state.pointee.topics.remove(topic) else { return }
-        state.pointee.topicCost -= topic.cost
-        broker.unsubscribe(pushes, from: topic)
+        if connection.subscriptions.remove(topic) { broker.unsubscribe(pushes, from: topic) }
     }
 
     /// As in Redis, sharded channels have a count of their own.
@@ -196,27 +234,19 @@ struct Subscriber {
         reply.push(3)
         reply.bulk(verb)
         if let name { name.withUnsafeBytes { reply.bulk($0) } } else { reply.null() }
-        let counts = counts
+        let counts = connection.subscriptions.counts
         reply.integer(
             kind == .shardChannel ? counts.shardChannels : counts.channels + counts.patterns)
     }
 
-    private var counts: SubscriptionCounts {
-        SubscriptionCounts(
-            channels: state.pointee.topics.count(of: .channel),
-            patterns: state.pointee.topics.count(of: .pattern),
-            shardChannels: state.pointee.topics.count(of: .shardChannel))
-    }
-
     private func publishCounts() {
-        let counts = counts
+        let counts = connection.subscriptions.counts
         connection.info.details.withLock { $0.subscriptions = counts }
-        setSubscribed(!state.pointee.topics.isEmpty)
+        setSubscribed(!subscribed.isEmpty)
     }
 
     private func setSubscribed(_ isSubscribed: Bool) {
-        guard isSubscribed != state.pointee.isSubscribed else { return }
-        state.pointee.isSubscribed = isSubscribed
+        guard connection.subscriptions.setActive(isSubscribed) else { return }
         broker.clientCount.wrappingAdd(isSubscribed ? 1 : -1, ordering: .relaxed)
     }
 }

@@ -27,7 +27,7 @@ final class BusyResponder {
     private static let acceptLimit = 64
 
     private let server: ServerContext
-    /// The thread's writer may hold half a reply. It trades places with this one.
+    /// The thread's writer holds half a reply, and its command has exclusive access to it.
     private var reply = ReplyWriter(capacity: 256)
     private var nextPoll = Instant.zero
     /// The last scripts of this thread that have stalled the others, and that have made it busy.
@@ -109,13 +109,10 @@ final class BusyResponder {
             connection.mayServeWhileBusy
                 ? RawSocket(connection.info.channel).map { (connection, $0) } : nil
         }
-        let timer = thread.state.pointee.timer
-        swap(&thread.state.pointee.reply, &reply)
         for ((connection, socket), hasInput) in zip(idle, RawSocket.haveInput(idle.map(\.1))) {
-            connection.serveWhileBusy(from: hasInput ? socket : nil, error: script.busyError)
+            connection.serveWhileBusy(
+                from: hasInput ? socket : nil, error: script.busyError, into: &reply)
         }
-        swap(&thread.state.pointee.reply, &reply)
-        thread.state.pointee.timer = timer
     }
 }
 

@@ -14,8 +14,8 @@ extension Client: ScriptThread {
     private var server: ServerContext { connection.server }
 
     var scriptRunner: ScriptRunner { thread.scripts }
-    var userName: String { connection.state.pointee.access.login?.principal.name ?? "" }
-    var pausesWrites: Bool { thread.state.pointee.pause != nil }
+    var userName: String { connection.access.login?.principal.name ?? "" }
+    var pausesWrites: Bool { thread.pause != nil }
 
     func readClock() -> Instant { NodeClock.now() }
 
@@ -28,23 +28,23 @@ extension Client: ScriptThread {
 
     func acknowledgeWrite() { connection.acknowledgeWrite() }
 
-    func repeatError() { connection.state.pointee.isErrorCounted = true }
+    func repeatError() { connection.calls.noteErrorCounted() }
 
     // MARK: Commands of a script
 
     func permits(_ id: CommandID, _ frame: CommandFrame) -> Bool {
-        connection.state.pointee.access.permissions.map { $0.denial(of: id, frame) == nil } == true
+        connection.access.permissions.map { $0.denial(of: id, frame) == nil } == true
     }
 
     func refusal(ofScripted id: CommandID, _ frame: CommandFrame) -> String? {
-        connection.refusal(ofScripted: id, frame)
+        connection.refusal(of: id, frame, isInScript: true)
     }
 
     func willRun(_ id: CommandID, _ frame: CommandFrame) {
         server.monitors.show(id, frame, from: connection.info.address)
     }
 
-    func willCall() { thread.state.pointee.timer.beginCall() }
+    func willCall() { thread.timer.beginCall() }
 
     func didCall(_ id: CommandID, _ frame: CommandFrame, reply: UnsafeRawBufferPointer) {
         connection.countScripted(id, frame, reply: reply)
@@ -64,10 +64,11 @@ extension Client: ScriptThread {
         var request = request(id, frame)
         request.holdsKeys = holdsKeys
         // As in Redis, `READONLY` and `ASKING` do not outlast the call.
-        let (state, saved) = (connection.state, options)
-        let wasInExec = exchange(&state.pointee.isInExec, with: true)
+        let saved = options
+        let wasInExec = exchange(&connection.isInExec, with: true)
         command.execute(request, for: self, into: &reply)
-        (state.pointee.isInExec, options) = (wasInExec, saved)
+        connection.isInExec = wasInExec
+        options = saved
         if reply.isEmpty, !reply.hasOverflowed {
             reply.error("ERR This Redis command is not allowed from script")
         }
@@ -84,7 +85,7 @@ extension Client: ScriptThread {
     func receiverCount(_ id: CommandID, _ frame: CommandFrame) -> Int {
         server.broker.receiverCount(
             of: Message(frame[2], on: frame[1], isSharded: id == .shardPublish),
-            within: &connection.state.pointee.publishBudgets)
+            within: &connection.publishBudgets)
     }
 
     func publish(_ id: CommandID, _ frame: CommandFrame) {

@@ -22,75 +22,79 @@ extension RESPConnection {
     /// Whether the connection owes its client no reply that needs the lease, the disk or replicas.
     /// One that watches keys is left out, because the end of a watch locks a partition.
     var mayServeWhileBusy: Bool {
-        guard let context = state.pointee.context, context.channel.isActive else { return false }
-        return state.pointee.isIdle && state.pointee.phase == .serving && !state.pointee.isBusy
-            && state.pointee.heldReplies == 0 && state.pointee.unsent.lease == nil
-            && state.pointee.announcement == .done && !state.pointee.isBehind
-            && state.pointee.session?.isWatching != true && canWrite(context)
-            && state.pointee.backlog.readableBytes < Self.busyBacklogLimit
+        guard let context, context.channel.isActive else { return false }
+        return inbound.isIdle && outbound.isIdle && session?.isWatching != true && canWrite(context)
+            && backlog.readableBytes < Self.busyBacklogLimit
     }
 
     /// Reads from the socket, if it is given, and answers the complete requests.
-    func serveWhileBusy(from input: RawSocket?, error: @autoclosure () -> String) {
+    ///
+    /// - Parameter reply: Empty before and after. The thread's own writer is in use.
+    func serveWhileBusy(
+        from input: RawSocket?, error: @autoclosure () -> String, into reply: inout ReplyWriter
+    ) {
+        // A change of writability must not begin a batch now. The turn that follows catches up.
+        inbound.beginFlush()
+        defer { _ = inbound.endFlush(canWrite: false) }
         if let input {
             // In this phase the bytes only pass TLS, and go into the backlog.
-            state.pointee.phase = .yielding
+            inbound.yield()
             input.read(upTo: Self.busyReadSize, into: info.channel)
-            guard state.pointee.phase == .yielding, info.channel.isActive else { return }
-            state.pointee.phase = .serving
-            answerBacklog(error: error())
+            guard info.channel.isActive, inbound.takeTurn() else { return }
+            answerBacklog(error: error(), into: &reply)
         }
         socket.flush()
     }
 
-    private func answerBacklog(error: String) {
-        let shared = thread.state
-        if state.pointee.access.generation != server.access.gate.generation { renewLogin() }
-        shared.pointee.reply.version = state.pointee.options.version
-        let backlog = state.pointee.backlog
-        let consumed = backlog.withUnsafeReadableBytes { answer($0, error: error) }
-        state.pointee.backlog.moveReaderIndex(forwardBy: consumed)
-        _ = countUnauthenticatedReplies()
-        guard !shared.pointee.reply.isEmpty else { return }
-        countOutput(shared.pointee.reply.count)
-        socket.write(ByteBuffer(bytes: shared.pointee.reply.bytes))
-        shared.pointee.reply.removeAll()
+    private func answerBacklog(error: String, into reply: inout ReplyWriter) {
+        renewLoginIfStale()
+        reply.version = options.version
+        let input = backlog
+        let consumed = input.withUnsafeReadableBytes { answer($0, error: error, into: &reply) }
+        backlog.moveReaderIndex(forwardBy: consumed)
+        _ = countUnauthenticatedReplies(reply.count)
+        guard !reply.isEmpty else { return }
+        countOutput(reply.count)
+        socket.write(ByteBuffer(bytes: reply.bytes))
+        reply.removeAll()
     }
 
     /// - Returns: The number of bytes of the requests that have their replies.
-    private func answer(_ input: UnsafeRawBufferPointer, error: String) -> Int {
+    private func answer(
+        _ input: UnsafeRawBufferPointer, error: String, into reply: inout ReplyWriter
+    ) -> Int {
         var consumed = 0
-        while consumed < input.count, state.pointee.phase == .serving {
-            switch state.pointee.parser.next(UnsafeRawBufferPointer(rebasing: input[consumed...])) {
+        while consumed < input.count, inbound.isServing {
+            switch parser.next(UnsafeRawBufferPointer(rebasing: input[consumed...])) {
             case .request(let frame, let count):
-                answer(frame, error: error)
-                if !exchange(&state.pointee.isPostponed, with: false) { consumed += count }
+                answer(frame, error: error, into: &reply)
+                if inbound.consumeRequest(of: count) { consumed += count }
             case .blank(let count): consumed += count
             case .incomplete: return consumed
             case .invalid(let error):
-                refuse(error)
+                refuse(error, into: &reply)
                 return input.count
             }
         }
         return consumed
     }
 
-    private func answer(_ frame: CommandFrame, error: String) {
-        let shared = thread.state
-        let mark = shared.pointee.reply.count
-        shared.pointee.timer.restart()
-        let id = resolve(frame, since: mark)
+    private func answer(_ frame: CommandFrame, error: String, into reply: inout ReplyWriter) {
+        let mark = reply.count
+        // The thread's timer measures the script.
+        var timer = CommandTimer()
+        timer.restart()
+        let id = resolve(frame, into: &reply)
         if let id, Self.busyCommands.contains(id) {
-            dispatch(id, frame)
-        } else if let id, shared.pointee.commands.flags(of: id).contains(.allowBusy) {
-            state.pointee.isPostponed = true
-            giveWay()
-        } else if let id, state.pointee.access.isUnrestricted || permits(id, frame) {
-            refuse(id, error)
+            dispatch(id, frame, into: &reply)
+        } else if let id, thread.commands.flags(of: id).contains(.allowBusy) {
+            continueInNextTurn()
+        } else if let id, access.isUnrestricted || permits(id, frame, into: &reply) {
+            refuse(id, error, into: &reply)
         }
-        guard !state.pointee.isPostponed else { return }
-        countCall(id, frame, since: mark, state, shared)
+        guard !inbound.isPostponed else { return }
+        countRequest(id, frame, reply.bytes, since: mark, nanoseconds: timer.lap())
         endReversedCaching(after: id)
-        if state.pointee.options.replyMode != .on { keepOrDropReply(since: mark) }
+        if options.replyMode != .on { keepOrDropReply(since: mark, in: &reply) }
     }
 }

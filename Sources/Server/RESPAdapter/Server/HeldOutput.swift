@@ -7,12 +7,11 @@ import Synchronization
 /// The replies of one I/O thread that wait until their effects are safe. `HeldReplies` decides
 /// which may leave; this type hands them to their connections.
 ///
-/// A reply that waits alone is lent to the thread that will make its effects safe: the data
+/// A reply that waits alone is delegated to the thread that will make its effects safe: the data
 /// thread, or that of the key log. That thread sends it, which saves waking this one. Several
 /// replies share the cost of a wake-up.
 ///
-/// Owner: the event loop (hence unchecked). Only ``wake()`` runs on other threads. The state of the
-/// thread is used only while a reply is held, whose connection keeps it alive.
+/// Owner: the event loop (hence unchecked). Only ``wake()`` runs on other threads.
 final class HeldOutput: @unchecked Sendable {
     /// Replies of one connection.
     private struct Output {
@@ -21,7 +20,7 @@ final class HeldOutput: @unchecked Sendable {
         let isOfWrite: Bool
     }
 
-    private enum Loan {
+    private enum Delegation {
         /// The descriptor is a duplicate, because NIO may close its own at any time.
         case unsent(ByteBuffer, ReplyCondition, socket: NIOBSDSocket.Handle)
         /// The kernel has taken so many bytes of the reply.
@@ -34,20 +33,17 @@ final class HeldOutput: @unchecked Sendable {
     private let server: ServerContext
     private let eventLoop: any EventLoop
     private let executor: EventLoopExecutor
-    private let state: UnsafeMutablePointer<IOThread.State>
     private var replies = HeldReplies<Output>()
     /// Of the first reply. Until that is removed, its connection writes nothing.
-    private let loan = Mutex<Loan?>(nil)
+    private let delegation = Mutex<Delegation?>(nil)
     private var isCheckDue = false
     /// Whether the next release of effects has to wake the loop.
     private let awaitsRelease = Atomic<Bool>(false)
 
-    init(
-        _ server: ServerContext, on eventLoop: any EventLoop, executor: EventLoopExecutor,
-        state: UnsafeMutablePointer<IOThread.State>
-    ) {
-        (self.server, self.eventLoop) = (server, eventLoop)
-        (self.executor, self.state) = (executor, state)
+    init(_ server: ServerContext, on eventLoop: any EventLoop, executor: EventLoopExecutor) {
+        self.server = server
+        self.eventLoop = eventLoop
+        self.executor = executor
     }
 
     private var effects: EffectProgress { server.serving.effects }
@@ -57,39 +53,39 @@ final class HeldOutput: @unchecked Sendable {
         eventLoop.preconditionInEventLoop()
         // Other threads may have written since. Their effects are a little later than needed, but a
         // reply never waits for too few.
-        let offset = state.pointee.dependsOnKeys ? effects.writtenOffset : 0
-        let isOfWrite = state.pointee.dependsOnKeys && state.pointee.acknowledgesWrite
+        let needs = connection.thread.dependencies
+        let isOfWrite = needs.hasKeys && needs.hasWrite
         replies.hold(
-            Output(connection: connection, bytes: bytes, isOfWrite: isOfWrite), until: offset,
-            isOfWrite: isOfWrite, primarySince: state.pointee.primarySince,
-            at: state.pointee.gate.refreshedAt)
+            Output(connection: connection, bytes: bytes, isOfWrite: isOfWrite),
+            until: needs.hasKeys ? effects.writtenOffset : 0, isOfWrite: isOfWrite,
+            primarySince: needs.primarySince, at: connection.thread.gate.refreshedAt)
     }
 
     /// Writes the held replies that may leave now, and closes the connections of those that never
     /// may. Everything else stays, and the next release calls again.
-    func writeReleased() {
+    func writeReleased(on thread: IOThread) {
         guard !replies.isEmpty else { return }
         var marks: ReleaseMarks
         repeat {
-            endLoan()
+            endDelegation()
             marks = effects.marks
-            state.pointee.refresh(server, at: 0)
-            takeReleased(by: marks)
+            thread.refresh()
+            takeReleased(by: marks, on: thread)
             guard !replies.isEmpty else { return awaitsRelease.store(false, ordering: .relaxed) }
-            lendOnlyReply()
+            delegateOnlyReply()
             awaitsRelease.store(true, ordering: .sequentiallyConsistent)
         } while effects.safeOffset != marks.safe
         guard !isCheckDue else { return }
         isCheckDue = true
         eventLoop.assumeIsolated().scheduleTask(in: Self.checkInterval) {
             self.isCheckDue = false
-            self.writeReleased()
+            self.writeReleased(on: thread)
         }
     }
 
-    private func takeReleased(by marks: ReleaseMarks) {
+    private func takeReleased(by marks: ReleaseMarks, on thread: IOThread) {
         while true {
-            switch replies.next(marks, state.pointee.gate) {
+            switch replies.next(marks, thread.gate) {
             case .write(let output):
                 output.connection.writeHeld(output.bytes, isOfWrite: output.isOfWrite)
             case .close(let output): output.connection.closeWithoutReply(output.bytes)
@@ -98,22 +94,24 @@ final class HeldOutput: @unchecked Sendable {
         }
     }
 
-    private func lendOnlyReply() {
+    private func delegateOnlyReply() {
         guard let (output, condition) = replies.only,
-            let socket = output.connection.lendSocket(after: condition.offset)
+            let socket = output.connection.delegateSend(after: condition.offset)
         else { return }
-        loan.withLock { $0 = .unsent(output.bytes, condition, socket: socket) }
+        delegation.withLock { $0 = .unsent(output.bytes, condition, socket: socket) }
     }
 
-    /// Removes the lent reply if it has left. The loop is not woken for that, so a connection calls
-    /// this before it asks whether it still has held replies.
+    /// Removes the delegated reply if it has left. The loop is not woken for that, so a connection
+    /// calls this before it asks whether it still has held replies.
     func removeSentReply() {
-        if loan.withLock({ if case .sent? = $0 { true } else { false } }) { endLoan() }
+        if delegation.withLock({ if case .sent? = $0 { true } else { false } }) {
+            endDelegation()
+        }
     }
 
-    /// Takes the lent reply back, or removes it if it has left. A loan keeps its socket open.
-    func endLoan() {
-        switch loan.withLock({ $0.take() }) {
+    /// Takes the delegated reply back, or removes it if it has left. Until then its socket is open.
+    func endDelegation() {
+        switch delegation.withLock({ $0.take() }) {
         case .unsent(_, _, let socket)?: closeSocket(socket)
         case .sent(let count)?:
             let output = replies.removeFirst()
@@ -126,18 +124,20 @@ final class HeldOutput: @unchecked Sendable {
 
     /// Called on any thread, after effects were released.
     func wake() {
-        guard awaitsRelease.load(ordering: .sequentiallyConsistent), !serveLoan(),
+        guard awaitsRelease.load(ordering: .sequentiallyConsistent), !sendDelegated(),
             awaitsRelease.exchange(false, ordering: .sequentiallyConsistent)
         else { return }
-        executor.execute { self.writeReleased() }
+        executor.execute { IOThread.current.map(self.writeReleased) }
     }
 
-    /// Sends the lent reply if it may leave.
+    /// Sends the delegated reply if it may leave.
     ///
     /// - Returns: Whether the loop may sleep on. It removes a sent reply with its next turn.
-    private func serveLoan() -> Bool {
-        loan.withLock { loan in
-            guard case .unsent(let bytes, let condition, let socket)? = loan else { return false }
+    private func sendDelegated() -> Bool {
+        delegation.withLock { delegation in
+            guard case .unsent(let bytes, let condition, let socket)? = delegation else {
+                return false
+            }
             let marks = effects.marks
             switch condition.verdict(marks, ServingGate(server.serving, at: NodeClock.now())) {
             case .awaitEffects: return true
@@ -145,7 +145,7 @@ final class HeldOutput: @unchecked Sendable {
             case .write:
                 let count = bytes.withUnsafeReadableBytes { sendWithoutBlocking($0, on: socket) }
                 closeSocket(socket)
-                loan = .sent(count: count)
+                delegation = .sent(count: count)
                 return count == bytes.readableBytes
             }
         }

@@ -99,7 +99,7 @@ package final class RESPServer: Sendable {
     package var connections: Int { context.registry.count }
 
     /// Memory of the large replies that clients have not read.
-    package var unreadByteCount: Int { context.unreadBytes.load(ordering: .relaxed) }
+    package var unreadByteCount: Int { context.memory.unreadBytes.load(ordering: .relaxed) }
 
     /// The most connections that the server takes.
     package var connectionLimit: Int { context.settings.connectionLimit }
@@ -108,7 +108,7 @@ package final class RESPServer: Sendable {
     package var blockedConnections: Int { context.statistics.waitingClients }
 
     /// Bytes of requests that are kept for clients which do not read their replies.
-    package var heldBytes: Int { context.heldBytes.load(ordering: .relaxed) }
+    package var heldBytes: Int { context.memory.heldBytes.load(ordering: .relaxed) }
 
     /// The work of the server since its start. This locks all partitions.
     package var totals: RESPServerTotals { context.statistics.totals(of: context.keyspace) }

@@ -43,17 +43,7 @@ final class ServerContext: Sendable {
     let replyByteLimit = Atomic<Int>(.max)
     let defragmenter: Defragmenter
     let topology = TopologyReplies()
-    let clusterInfo = PreparedText { view, published in
-        Array(clusterInfoText(view, isOK: published.isOK(view)).utf8)
-    }
-    let identityInfo = PreparedText { view, _ in RESPAdapter.identityInfo(view) }
-    /// Bytes that wait in memory for clients: requests of those that do not read their replies, and
-    /// replies whose effects are not safe yet.
-    let heldBytes = Atomic<Int>(0)
-    /// Bytes of large replies that clients have not read yet.
-    let unreadBytes = Atomic<Int>(0)
-    /// Bytes of large requests that have not arrived whole.
-    let incompleteBytes = Atomic<Int>(0)
+    let memory: ClientMemory
     private let lastMemory = Mutex<ProcessMemory?>(nil)
     let startedAt = NodeClock.now()
     let httpRequests = Mutex(Recurrence())
@@ -76,6 +66,7 @@ final class ServerContext: Sendable {
         slowLog = SlowLog(threshold: settings.slowLogMicroseconds, limit: settings.slowLogLimit)
         latency = LatencyMonitor(threshold: Int(settings.latencyThreshold.wholeMilliseconds))
         defragmenter = Defragmenter(keyspace.partitions)
+        memory = ClientMemory(settings)
         pushLimits = PushLimits(settings)
         broker = Broker(service.published.serving.messages, limits: pushLimits, logger: logger)
         access = ServerAccess(service.published.access)

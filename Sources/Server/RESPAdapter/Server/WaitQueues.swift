@@ -7,8 +7,7 @@ import Synchronization
 
 /// The connections of one I/O thread whose requests wait, and the timers that resume them.
 ///
-/// Owner: the event loop. A timer runs only while its queue has a connection, and that connection
-/// keeps the state of the thread alive.
+/// Owner: the event loop. A timer runs only while its queue has a connection.
 final class WaitQueues {
     /// Long enough to lie in the future when NIO checks for further tasks.
     private static let turnPause = TimeAmount.microseconds(100)
@@ -19,7 +18,6 @@ final class WaitQueues {
 
     private let server: ServerContext
     private let eventLoop: any EventLoop
-    private let state: UnsafeMutablePointer<IOThread.State>
     /// Connections with more requests than fit one turn, in the order in which they resume.
     private var yielding: [RESPConnection] = []
     /// Connections that wait for a lease, for slots that change hands, or for room.
@@ -35,25 +33,22 @@ final class WaitQueues {
     /// lease, for room on the disk, or for eviction.
     private var routingOfWait: RoutingSnapshot?
 
-    init(
-        _ server: ServerContext, on eventLoop: any EventLoop,
-        state: UnsafeMutablePointer<IOThread.State>
-    ) {
-        (self.server, self.eventLoop, self.state) = (server, eventLoop, state)
+    init(_ server: ServerContext, on eventLoop: any EventLoop) {
+        self.server = server
+        self.eventLoop = eventLoop
     }
 
     /// Whether nothing has changed for ``waiting``. The keys of an open slot come and go under the
     /// same routing.
-    private var waitGoesOn: Bool {
-        let gate = state.pointee.gate
-        return gate.mustWait
+    private func waitGoesOn(at gate: ServingGate) -> Bool {
+        gate.mustWait
             || gate.holdsLease && gate.routing === routingOfWait && !gate.routing.hasOpenSlots
     }
 
     /// Clients that have left must not pile up during a long wait.
     private func dropClosed(from connections: inout [RESPConnection]) {
         guard connections.count > server.registry.count else { return }
-        connections.removeAll { $0.state.pointee.context == nil }
+        connections.removeAll { $0.context == nil }
     }
 
     /// Resumes the connection after the loop has polled its sockets.
@@ -78,21 +73,23 @@ final class WaitQueues {
 
     /// Resumes the connection when this node has a lease, or knows who has it.
     func resumeWhenServing(_ connection: RESPConnection) {
-        let gate = state.pointee.gate
+        let gate = connection.thread.gate
         waiting.append(connection)
         if gate.mustWait || gate.disk.isRewriting || !gate.hasPausedSlots {
             routingOfWait = nil
         } else if waiting.count == 1 {
             routingOfWait = gate.routing
         }
-        if waiting.count == 1 { pollForService() }
+        if waiting.count == 1 { pollForService(on: connection.thread) }
     }
 
-    private func pollForService() {
+    private func pollForService(on thread: IOThread) {
         eventLoop.assumeIsolated().scheduleTask(in: Self.waitInterval) {
-            self.state.pointee.refresh(self.server, at: 0)
+            thread.refresh()
             self.dropClosed(from: &self.waiting)
-            guard self.waiting.isEmpty || !self.waitGoesOn else { return self.pollForService() }
+            guard self.waiting.isEmpty || !self.waitGoesOn(at: thread.gate) else {
+                return self.pollForService(on: thread)
+            }
             let connections = self.waiting
             self.waiting = []
             for connection in connections { connection.takeTurn() }
@@ -104,20 +101,20 @@ final class WaitQueues {
         paused.append(connection)
         connection.info.isPaused.store(true, ordering: .relaxed)
         server.statistics.pausedClients.wrappingAdd(1, ordering: .relaxed)
-        if paused.count == 1 { pollPause(state.pointee.pause, state.pointee.gate.routing) }
+        if paused.count == 1 { pollPause(on: connection.thread) }
     }
 
-    private func pollPause(_ scope: ClientPause.Scope?, _ routing: RoutingSnapshot) {
+    private func pollPause(on thread: IOThread) {
+        let (scope, routing) = (thread.pause, thread.gate.routing)
         eventLoop.assumeIsolated().scheduleTask(in: Self.pauseInterval) {
-            self.state.pointee.refresh(self.server, at: 0)
-            let isSame =
-                self.state.pointee.pause == scope && self.state.pointee.gate.routing === routing
+            thread.refresh()
+            let isSame = thread.pause == scope && thread.gate.routing === routing
             // Clients that have left must not pile up during a long pause.
             let connections = self.paused
-            self.paused = isSame ? connections.filter { $0.state.pointee.context != nil } : []
+            self.paused = isSame ? connections.filter { $0.context != nil } : []
             self.server.statistics.pausedClients.wrappingSubtract(
                 connections.count - self.paused.count, ordering: .relaxed)
-            guard self.paused.isEmpty else { return self.pollPause(scope, routing) }
+            guard self.paused.isEmpty else { return self.pollPause(on: thread) }
             for connection in connections {
                 connection.info.isPaused.store(false, ordering: .relaxed)
                 connection.takeTurn()
@@ -127,56 +124,56 @@ final class WaitQueues {
 
     /// Resumes a blocked connection when its slot is not served here as before.
     func watchRouting(of connection: RESPConnection, in slot: HashSlot, readsCopy: Bool) {
-        blocked.add(
-            connection, id: connection.info.id, in: slot, readsCopy: readsCopy, state.pointee.gate)
-        pollBlocked()
+        let thread = connection.thread
+        blocked.add(connection, id: connection.info.id, in: slot, readsCopy: readsCopy, thread.gate)
+        pollBlocked(on: thread)
     }
 
     func endWatch(of connection: RESPConnection) { blocked.remove(id: connection.info.id) }
 
     /// See ``BlockedClients/replyLease(id:_:)``.
     func replyLease(of connection: RESPConnection) -> ReplyLease? {
-        blocked.replyLease(id: connection.info.id, state.pointee.gate)
+        blocked.replyLease(id: connection.info.id, connection.thread.gate)
     }
 
     /// Call it only between two batches.
-    func checkBlocked() {
+    func checkBlocked(on thread: IOThread) {
         guard !blocked.isEmpty else { return }
-        state.pointee.refresh(server, at: 0)
-        for connection in blocked.displaced(by: state.pointee.gate) { connection.resumeWait() }
+        thread.refresh()
+        for connection in blocked.displaced(by: thread.gate) { connection.resumeWait() }
     }
 
-    private func pollBlocked() {
+    private func pollBlocked(on thread: IOThread) {
         guard !isBlockedCheckDue, !blocked.isEmpty else { return }
         isBlockedCheckDue = true
         let interval = BlockedClients<RESPConnection>.checkInterval.wholeNanoseconds
         eventLoop.assumeIsolated().scheduleTask(in: .nanoseconds(interval)) {
             self.isBlockedCheckDue = false
-            self.checkBlocked()
-            self.pollBlocked()
+            self.checkBlocked(on: thread)
+            self.pollBlocked(on: thread)
         }
     }
 
     /// Resumes the connection when the links have sent more.
     func resumeWhenUnthrottled(_ connection: RESPConnection) {
         throttled.append(connection)
-        if throttled.count == 1 { pollThrottle() }
+        if throttled.count == 1 { pollThrottle(on: connection.thread) }
     }
 
     /// A connection that uses the room up goes to the end of the list, so that all get their turn.
-    private func pollThrottle() {
+    private func pollThrottle(on thread: IOThread) {
         eventLoop.assumeIsolated().scheduleTask(in: Self.waitInterval) {
             // They stay in the list meanwhile, so that no second timer is set.
             var count = 0
             for connection in self.throttled {
-                self.state.pointee.refresh(self.server, at: 0)
-                guard !self.state.pointee.gate.isThrottled else { break }
+                thread.refresh()
+                guard !thread.gate.isThrottled else { break }
                 connection.takeTurn()
                 count += 1
             }
             self.throttled.removeFirst(count)
             self.dropClosed(from: &self.throttled)
-            if !self.throttled.isEmpty { self.pollThrottle() }
+            if !self.throttled.isEmpty { self.pollThrottle(on: thread) }
         }
     }
 }
