@@ -23,8 +23,9 @@ package struct Caller: Sendable {
         self.init(principal: login.principal, address: address, action: action, reason: reason)
         self.login = login
     }
+
     /// Whether no client has asked.
-    var isNode: Bool { address.isEmpty }
+    package var isNode: Bool { address.isEmpty }
 
     /// The node, for what it does by itself.
     package static let node = Caller(

@@ -35,63 +35,25 @@ package struct HTTPRouter<Failure: HTTPFailure>: HTTPApplication {
     /// All routes in the order of registration.
     package private(set) var routes: [Route] = []
     private var tree = RouteTree()
-    private let configure: @Sendable (inout Definition) -> Void
 
-    /// An operation while it is being added.
-    package struct Definition: Sendable {
-        package let method: HTTPMethod
-        package let template: String
-        package let operationID: String
-        package let isPrepared: Bool
-        package var deadline: Duration?
-        package var handler: Route.Choosing
-    }
-
-    /// - Parameter configure: Gives each operation what it shares with others of its kind.
-    package init(configuring configure: @escaping @Sendable (inout Definition) -> Void = { _ in }) {
-        self.configure = configure
-    }
+    package init() {}
 
     // MARK: Registration
 
-    /// Adds an operation that is answered at once, on the server's own thread.
-    /// - Parameter prepared: see `HTTPEndpoint.prepared`; it must say what `handler` would.
-    package mutating func on(
-        _ method: HTTPMethod, _ template: String, _ operationID: String,
-        body: HTTPEndpoint.Body = .none, prepared: (@Sendable () -> HTTPResponse?)? = nil,
-        immediate handler: @escaping Route.Immediate
-    ) {
-        let choosing: Route.Choosing = { request throws(Failure) in .ready(try handler(request)) }
-        on(method, template, operationID, body: body, prepared: prepared, choosing: choosing)
-    }
-
-    /// Adds an operation that always has to wait; `deadline` nil means the server's setting.
-    package mutating func on(
-        _ method: HTTPMethod, _ template: String, _ operationID: String,
-        body: HTTPEndpoint.Body = .none, deadline: Duration? = nil,
-        deferred handler: @escaping Route.Deferred
-    ) {
-        let choosing: Route.Choosing = { request in
-            .later { () async throws(Failure) in try await handler(request) }
-        }
-        on(method, template, operationID, body: body, deadline: deadline, choosing: choosing)
-    }
-
     /// Adds an operation whose handler decides, request by request, whether it has to wait. The
     /// handler runs on the server's own thread.
+    ///
+    /// - Parameters:
+    ///   - deadline: Nil means the server's setting.
+    ///   - prepared: See `HTTPEndpoint.prepared`; it must say what `handler` would.
     package mutating func on(
         _ method: HTTPMethod, _ template: String, _ operationID: String,
         body: HTTPEndpoint.Body = .none, deadline: Duration? = nil,
         prepared: (@Sendable () -> HTTPResponse?)? = nil, choosing handler: @escaping Route.Choosing
     ) {
-        var definition = Definition(
-            method: method, template: template, operationID: operationID,
-            isPrepared: prepared != nil,
-            deadline: deadline, handler: handler)
-        configure(&definition)
         let endpoint = HTTPEndpoint(
-            template: template, body: body, deadline: definition.deadline, prepared: prepared
-        ) { [handler = definition.handler] request in
+            template: template, body: body, deadline: deadline, prepared: prepared
+        ) { request in
             let answer: Route.Answer
             do throws(Failure) { answer = try handler(request) } catch {
                 return .ready(error.response(request.requestID))

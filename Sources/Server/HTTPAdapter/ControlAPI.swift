@@ -95,15 +95,16 @@ package final class ControlAPI: Sendable {
         usage: @escaping NodeUsage.Source = { NodeUsage() }
     ) {
         service.keepEvents()
-        let forwarder = Forwarder(service)
-        let router = Self.router(service, settings, metrics, forwarder, usage)
-        service.published.answerForwarded(with: forwarder.answer)
+        let handlers = Self.handlers(service, settings, metrics, usage)
+        let rows = handlers.routes
+        let router = handlers.router(of: rows)
+        service.published.answerForwarded(with: handlers.forwarder.answer)
         metrics.http.expect(router.routes)
         metrics.add(sources)
         let policy = AccessPolicy(
-            router.routes, service,
+            rows, in: router, service,
             hosts: HostPolicy(allowed: settings.allowedHosts, own: settings.ownHosts),
-            hasPublicMetrics: settings.hasPublicMetrics)
+            metrics: handlers.metricsAccess)
         service.published.access.onChange { [weak self] in
             self?.server.withLock { $0 }?.endRevokedRequests()
         }
@@ -126,19 +127,18 @@ package final class ControlAPI: Sendable {
 
     /// The routes, as the contract test compares them with the OpenAPI document.
     package static func router(_ service: ClusterService, about: Settings.About) -> Router {
-        router(service, Settings(about: about), MetricsCollector(), Forwarder(service)) {
-            NodeUsage()
-        }
+        let handlers = handlers(service, Settings(about: about), MetricsCollector()) { NodeUsage() }
+        return handlers.router(of: handlers.routes)
     }
 
-    private static func router(
+    private static func handlers(
         _ service: ClusterService, _ settings: Settings, _ metrics: MetricsCollector,
-        _ forwarder: Forwarder, _ usage: @escaping NodeUsage.Source
-    ) -> Router {
+        _ usage: @escaping NodeUsage.Source
+    ) -> ControlHandlers {
         ControlHandlers(
             service: service, about: settings.about, polls: LongPolls(service),
-            forwarder: forwarder, metrics: metrics, usage: usage, log: settings.log
-        ).router
+            forwarder: Forwarder(service), metrics: metrics, usage: usage, log: settings.log,
+            metricsAccess: settings.hasPublicMetrics ? .none : .viewer)
     }
 }
 

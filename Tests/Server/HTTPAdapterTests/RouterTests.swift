@@ -9,7 +9,8 @@ private func router(_ routes: (HTTPMethod, String, String)...) -> Router {
     for (method, template, id) in routes {
         router.on(method, template, id) { request in
             let parameters = request.parameters.sorted { $0.key < $1.key }
-            return .text(([id] + parameters.map { "\($0)=\($1)" }).joined(separator: " "))
+            let words = [id] + parameters.map { "\($0)=\($1)" }
+            return .ready(.text(words.joined(separator: " ")))
         }
     }
     return router

@@ -19,8 +19,7 @@ extension ControlHandlers {
     /// The name under which nodes offer ``reportPlace(_:)`` to each other.
     private static let placeReport = "reportPlace"
 
-    func addBackups(to router: inout Router) {
-        router.on(.get, "/v1/shards/{id}/rdb", "getShardRDB", deferred: getShardRDB)
+    func offerPlaceReport() {
         forwarder.offer(Self.placeReport) { request in
             .later { () async throws(Problem) in try await reportPlace(request) }
         }

@@ -1,5 +1,5 @@
-// Every operation passes through here, by being in the router. A change gets `dry_run`, `If-Match`,
-// `Idempotency-Key` and the audit (DESIGN D9). Its handler is written for the real change alone.
+// Every change passes through here, by its row. It gets `dry_run`, `If-Match`, `Idempotency-Key`
+// and the audit (DESIGN D9).
 
 import APIDocuments
 import ClusterEngine
@@ -7,45 +7,30 @@ import ClusterService
 import EmberCluster
 import HTTPServer
 
-/// The service of the handlers. During a change it acts for that client, and on its terms.
-@propertyWrapper
-struct RequestScoped: Sendable {
-    @TaskLocal fileprivate static var current: ClusterService?
-
-    /// Whether this task runs a change under a client's terms.
-    static var isActive: Bool { current != nil }
-
-    private let shared: ClusterService
-
-    init(wrappedValue: ClusterService) { shared = wrappedValue }
-
-    var wrappedValue: ClusterService { Self.current ?? shared }
-}
-
 extension ControlHandlers {
-    /// The handler with the rules that all operations share.
-    func withTerms(
-        _ method: HTTPMethod, _ template: String, _ handler: @escaping Route.Choosing
-    ) -> Route.Choosing {
-        { request throws(Problem) in
-            try request.checkSafetyHeaders()
-            if method.isRead { return try handler(request) }
-            return .later { () async throws(Problem) in
-                try await change(request, at: template, by: handler)
-            }
+    /// A method that is not bound yet, because each change has a service of its own.
+    typealias ChangeHandler = @Sendable (ControlHandlers) -> Route.Deferred
+
+    func changing(_ subject: RouteRow.Subject, by handler: @escaping ChangeHandler)
+        -> Route.Choosing
+    {
+        { request in
+            .later { () async throws(Problem) in try await change(subject, request, by: handler) }
         }
     }
 
     private func change(
-        _ request: HTTPRequest, at template: String, by handler: Route.Choosing
+        _ subject: RouteRow.Subject, _ request: HTTPRequest, by handler: ChangeHandler
     ) async throws(Problem) -> HTTPResponse {
         var caller = try caller(of: request)
         caller.reason = try request.reason
-        let terms = try terms(of: request, at: template, by: caller)
+        let terms = try terms(of: request, about: subject, by: caller)
         let outcome: RequestOutcome<Result<HTTPResponse, Problem>>
         do throws(ClusterError) {
             outcome = try await service.acting(for: caller).change(on: terms) { service in
-                await RequestScoped.$current.withValue(service) { await run(handler, request) }
+                var handlers = self
+                handlers.service = service
+                return await run(handler(handlers), request)
             }
         } catch {
             throw problem(error)
@@ -66,20 +51,17 @@ extension ControlHandlers {
     }
 
     private func run(
-        _ handler: Route.Choosing, _ request: HTTPRequest
+        _ handler: Route.Deferred, _ request: HTTPRequest
     ) async -> Result<HTTPResponse, Problem> {
         do throws(Problem) {
-            switch try handler(request) {
-            case .ready(let response): return .success(response)
-            case .later(let work): return .success(try await work())
-            }
+            return .success(try await handler(request))
         } catch {
             return .failure(error)
         }
     }
 
     private func terms(
-        of request: HTTPRequest, at template: String, by caller: Caller
+        of request: HTTPRequest, about subject: RouteRow.Subject, by caller: Caller
     ) throws(Problem) -> ChangeTerms {
         var terms = ChangeTerms(of: .topology)
         terms.isDryRun = try QueryParameters(request.queryItems).flag("dry_run")
@@ -89,7 +71,7 @@ extension ControlHandlers {
         // A repeat has no condition, and its subject may be gone.
         let receipt = terms.key.flatMap { service.view.state.receipt(for: $0.text) }
         if receipt == nil, terms.isDryRun || terms.revisions != nil {
-            terms.subject = try subject(of: request, at: template)
+            terms.subject = try resolve(subject, in: request)
         }
         return terms
     }
@@ -107,26 +89,18 @@ extension ControlHandlers {
         return codes
     }
 
-    /// The object whose revision `If-Match` names: the one in the path, or in the body.
-    private func subject(
-        of request: HTTPRequest, at template: String
+    private func resolve(
+        _ subject: RouteRow.Subject, in request: HTTPRequest
     ) throws(Problem) -> Precondition.Subject {
-        let collection = template.split(separator: "/").dropFirst().first ?? ""
-        switch (collection, request.parameters.first?.value) {
-        case ("nodes", _?): return .node(try nodeID(in: request))
-        case ("shards", _?): return .shard(try shardID(in: request))
-        case ("operations", _?), ("failovers", _?), ("imports", _?), ("key_operations", _?):
-            return .job(try jobID(in: request))
-        case ("users", let name?): return .user(name)
-        case ("tokens", let name?): return .token(name)
-        case ("functions", let name?): return .library(name)
-        case ("failovers", nil):
-            let shard = try request.json(FailoverRequestDocument.self).shard_id
-            return .shard(try shardID(shard, at: "/shard_id"))
-        case ("drains", nil):
-            let node = try request.json(DrainRequestDocument.self).node_id
-            return .node(try nodeID(node, at: "/node_id"))
-        default: return .topology
+        switch subject {
+        case .topology: .topology
+        case .node: .node(try nodeID(in: request))
+        case .shard: .shard(try shardID(in: request))
+        case .job: .job(try jobID(in: request))
+        case .user: .user(request.parameter("name"))
+        case .token: .token(request.parameter("name"))
+        case .library: .library(request.parameter("name"))
+        case .inBody(let find): try find(request)
         }
     }
 }

@@ -1,5 +1,4 @@
-// What operations get by being added to the router: the terms of changes, the way to the node that
-// has their answer, and long polls.
+// Makes an endpoint of each row of the route table.
 
 import ClusterEngine
 import ClusterService
@@ -7,50 +6,83 @@ import EmberCluster
 import HTTPServer
 
 extension ControlHandlers {
-    /// Every operation named `list…` is a collection. It takes `since` and `wait`, as prepared
-    /// reads do.
-    func configure(_ route: inout Router.Definition) {
-        route.handler = withTerms(route.method, route.template, route.handler)
-        addForwarding(to: &route)
-        requireMembership(for: &route)
-        guard route.operationID.hasPrefix("list") || route.isPrepared else { return }
-        route.handler = polls.polling(route.handler)
-        route.deadline = Self.waitDeadline
+    /// A router with these routes, in their order.
+    func router(of rows: [RouteRow]) -> Router {
+        offerReports()
+        var router = Router()
+        for row in rows { add(row, to: &router) }
+        return router
     }
 
-    /// Adds a read that grows with the cluster, and shows only the content of the view.
-    func addPrepared(_ path: String, _ id: String, _ read: @escaping Read, to router: inout Router)
-    {
-        let prepared = PreparedRead(path, of: service, read)
+    /// A request passes the layers in reverse: long poll, membership, forwarding, safety headers.
+    private func add(_ row: RouteRow, to router: inout Router) {
+        var body = HTTPEndpoint.Body.none
+        var prepared: (@Sendable () -> HTTPResponse?)?
+        var handler: Route.Choosing
+        switch row.handler {
+        case .now(let answer):
+            handler = { request throws(Problem) in .ready(try answer(request)) }
+        case .later(let answer):
+            handler = { request in .later { () async throws(Problem) in try await answer(request) }
+            }
+        case .read(let read): handler = reading(read)
+        case .waitingRead(let read): handler = reading(read)
+        case .prepared(let read):
+            let cache = PreparedRead(row.path, of: service, read)
+            prepared = cache.plainResponse
+            handler = reading(cache.response)
+        case .change(let change, let subject, let accepted):
+            body = accepted
+            handler = changing(subject, by: change)
+        }
+        handler = forwarding(row, checkingSafetyHeaders(handler))
+        if !row.traits.contains(.standalone) { handler = requiringMembership(handler) }
+        if row.traits.contains(.polls) { handler = polls.polling(handler) }
+        let deadline = row.traits.isDisjoint(with: [.polls, .waits]) ? nil : Self.waitDeadline
         router.on(
-            .get, path, id, prepared: prepared.plainResponse, choosing: reading(prepared.response))
+            row.method, row.path, row.id, body: body, deadline: deadline, prepared: prepared,
+            choosing: handler)
+    }
+
+    private func checkingSafetyHeaders(_ handler: @escaping Route.Choosing) -> Route.Choosing {
+        { request throws(Problem) in
+            try request.checkSafetyHeaders()
+            return try handler(request)
+        }
+    }
+
+    private func requiringMembership(_ handler: @escaping Route.Choosing) -> Route.Choosing {
+        { request throws(Problem) in
+            if service.view.membership == .member { return try handler(request) }
+            return .later { () async throws(Problem) in
+                try await result(of: await service.requireMembership())
+                return try await handler(request).response
+            }
+        }
     }
 
     // MARK: Who has the answer
 
-    private func addForwarding(to route: inout Router.Definition) {
-        switch route.operationID {
-        case "getShardReplication": forwarder.add(&route, at: primaryOfShard)
-        case "verifyShard": forwarder.add(&route, at: primaryOfShard, within: .seconds(70))
-        case "listSlotKeys": forwarder.add(&route, at: primaryOfSlot)
-        case "listSlotStatistics": forwarder.add(&route, at: askedNode)
-        case "getNodeHealth", "getNodeVersion", "getNodeMetrics", "listNodeLogs":
-            forwarder.add(&route, at: nodeInPath)
-        case "listRaftMembers", "getRaftMember": forwarder.add(&route, at: leader, isOptional: true)
-        case "getCluster", "getRaft", "listGossipMembers", "getSlot", "listSetAside",
-            "removeSetAside":
-            route.handler = { [handler = route.handler] request throws(Problem) in
+    private func forwarding(_ row: RouteRow, _ handler: @escaping Route.Choosing) -> Route.Choosing
+    {
+        switch row.node {
+        case .local: handler
+        case .inPath: forwarder.route(row, to: nodeInPath, handler)
+        case .inQuery:
+            forwarder.route(row, to: nodeInQuery) { request throws(Problem) in
                 var request = request
                 request.queryItems.removeAll { $0.name == "node_id" }
                 return try handler(request)
             }
-            forwarder.add(&route, at: askedNode)
-        default: break
+        case .inQueryOrAll: forwarder.route(row, to: nodeInQuery, handler)
+        case .leader: forwarder.route(row, to: leader, isOptional: true, handler)
+        case .primaryOfShard(let timeout):
+            forwarder.route(row, to: primaryOfShard, within: timeout, handler)
+        case .primaryOfSlot: forwarder.route(row, to: primaryOfSlot, handler)
         }
     }
 
-    /// The node in `?node_id=`, or this one.
-    private func askedNode(_ request: HTTPRequest) throws(Problem) -> NodeID {
+    private func nodeInQuery(_ request: HTTPRequest) throws(Problem) -> NodeID {
         var own = request
         own.queryItems.removeAll { $0.name != "node_id" }
         let text = try own.query("node_id").text("node_id")

@@ -10,225 +10,25 @@ import HostSystem
 import JSONCoding
 
 struct ControlHandlers: Sendable {
-    @RequestScoped var service: ClusterService
+    /// During a change it acts for the client, and on its terms.
+    var service: ClusterService
     let about: ControlAPI.Settings.About
     let polls: LongPolls
     let forwarder: Forwarder
     let metrics: MetricsCollector
     let usage: NodeUsage.Source
     let log: RecentLog
+    /// Who may read `/metrics`.
+    let metricsAccess: AccessRequirement
 
     /// Long polls end before the connection's deadline, and before common proxies time out.
     static let waitLimit = Duration.seconds(60)
     static let waitDeadline = Duration.seconds(75)
-    /// Ten thousand nodes are a megabyte or two of state, and functions take up to five more.
-    /// Base64 takes a third more.
-    static let snapshotLimit = 16 << 20
-    /// Enough for 16,384 ranges of one slot each, as JSON objects with much white space.
-    private static let rangesLimit = 2 << 20
-    /// A request with a few short fields.
-    private static let smallBody = HTTPEndpoint.Body.json(limit: 4 * 1024)
 
-    /// The route table.
-    var router: Router {
-        var router = Router(configuring: configure)
+    func offerReports() {
         forwarder.offer(Self.importReport) { request throws(Problem) in
             .ready(try reportImport(request))
         }
-        addReads(to: &router)
-        addChanges(to: &router)
-        addOperationKinds(to: &router)
-        addKeyOperations(to: &router)
-        addOperations(to: &router)
-        addSetAside(to: &router)
-        addBackups(to: &router)
-        addStatistics(to: &router)
-        addKeys(to: &router)
-        addUsers(to: &router)
-        addFunctions(to: &router)
-        addTokens(to: &router)
-        addProbes(to: &router)
-        addMonitoring(to: &router)
-        addPages(to: &router)
-        return router
-    }
-
-    private func addReads(to router: inout Router) {
-        addPrepared("/v1/cluster", "getCluster", getCluster, to: &router)
-        router.on(.get, "/v1/cluster/config", "getConfig", choosing: reading(getConfig))
-        router.on(.get, "/v1/cluster/pauses", "listPauses", choosing: reading(listPauses))
-        router.on(.get, "/v1/cluster/pauses/{scope}", "getPause", choosing: reading(getPause))
-        addPrepared("/v1/topology", "getTopology", getTopology, to: &router)
-        addPrepared("/v1/nodes", "listNodes", listNodes, to: &router)
-        router.on(.get, "/v1/nodes/{id}", "getNode", choosing: reading(getNode))
-        router.on(.get, "/v1/nodes/{id}/health", "getNodeHealth", immediate: getNodeHealth)
-        router.on(.get, "/v1/nodes/{id}/version", "getNodeVersion", immediate: getNodeVersion)
-        addPrepared("/v1/shards", "listShards", listShards, to: &router)
-        router.on(.get, "/v1/shards/{id}", "getShard", choosing: reading(getShard))
-        router.on(
-            .get, "/v1/shards/{id}/replication", "getShardReplication",
-            immediate: getShardReplication)
-        router.on(
-            .get, "/v1/shards/{id}/failover_preview", "getFailoverPreview",
-            choosing: reading(getFailoverPreview))
-        router.on(
-            .get, "/v1/slots/assignments", "listSlotAssignments",
-            choosing: reading(listSlotAssignments))
-        router.on(.get, "/v1/slots", "listSlots", choosing: reading(listSlots))
-        router.on(.get, "/v1/slots/stats", "listSlotStatistics", deferred: listSlotStatistics)
-        router.on(.get, "/v1/slots/{slot}", "getSlot", choosing: reading(getSlot))
-        router.on(.get, "/v1/slots/{slot}/keys", "listSlotKeys", deferred: listSlotKeys)
-        router.on(.get, "/v1/keyslot", "getKeySlot", choosing: reading(getKeySlot))
-        router.on(.get, "/v1/raft", "getRaft", immediate: getRaft)
-        router.on(.get, "/v1/raft/members", "listRaftMembers", immediate: listRaftMembers)
-        router.on(.get, "/v1/raft/members/{id}", "getRaftMember", immediate: getRaftMember)
-        router.on(
-            .get, "/v1/raft/snapshot", "getSnapshot", choosing: reading(getSnapshot))
-        router.on(.get, "/v1/gossip/members", "listGossipMembers", immediate: listGossipMembers)
-        router.on(.get, "/v1/audit", "listAuditRecords", choosing: reading(listAuditRecords))
-        router.on(.get, "/v1/events", "watchEvents", immediate: watchEvents)
-    }
-
-    private func addChanges(to router: inout Router) {
-        router.on(
-            .post, "/v1/cluster/bootstrap", "bootstrapCluster", body: .json(),
-            deadline: Self.waitDeadline, deferred: bootstrapCluster)
-        router.on(
-            .post, "/v1/cluster/restore", "restoreCluster",
-            body: .json(limit: Self.snapshotLimit), deadline: Self.waitDeadline,
-            deferred: restoreCluster)
-        router.on(
-            .post, "/v1/cluster/restore_users", "restoreUsers",
-            body: .json(limit: Self.snapshotLimit), deferred: restoreUsers)
-        router.on(
-            .post, "/v1/nodes", "addNode", body: Self.smallBody,
-            deadline: Self.waitDeadline, deferred: addNode)
-        router.on(.delete, "/v1/nodes/{id}", "removeNode", deferred: removeNode)
-        router.on(
-            .patch, "/v1/nodes/{id}", "updateNode", body: Self.smallBody,
-            deferred: updateNode)
-        router.on(
-            .put, "/v1/cluster/pauses/{scope}", "pauseAutomation", body: Self.smallBody,
-            deferred: pauseAutomation)
-        router.on(
-            .delete, "/v1/cluster/pauses/{scope}", "resumeAutomation", deferred: resumeAutomation)
-        router.on(
-            .post, "/v1/shards/{id}/verify", "verifyShard", deadline: Self.waitDeadline,
-            deferred: verifyShard)
-        router.on(
-            .put, "/v1/nodes/{id}/replication", "setReplication", body: Self.smallBody,
-            deferred: setReplication)
-        router.on(.delete, "/v1/cluster/join", "withdrawJoin", deferred: withdrawJoin)
-        router.on(
-            .get, "/v1/cluster/feature_level", "getFeatureLevel", deferred: getFeatureLevel)
-        router.on(
-            .put, "/v1/cluster/feature_level", "setFeatureLevel", body: Self.smallBody,
-            deferred: setFeatureLevel)
-        router.on(
-            .patch, "/v1/cluster/config", "updateConfig", body: Self.smallBody,
-            deferred: updateConfig)
-        router.on(
-            .put, "/v1/nodes/{id}/voting", "setVoting", body: Self.smallBody,
-            deferred: setVoting)
-        router.on(
-            .post, "/v1/raft/transfer_leadership", "transferLeadership",
-            body: Self.smallBody, deferred: transferLeadership)
-        router.on(
-            .put, "/v1/slots/assignments", "assignSlots", body: .json(limit: Self.rangesLimit),
-            deferred: assignSlots)
-        router.on(.delete, "/v1/slots/assignments", "unassignSlots", deferred: unassignSlots)
-    }
-
-    private func addSetAside(to router: inout Router) {
-        router.on(.get, "/v1/set_aside", "listSetAside", deferred: listSetAside)
-        router.on(.delete, "/v1/set_aside/{id}", "removeSetAside", deferred: removeSetAside)
-    }
-
-    /// An operation is made and read in the collection of its kind.
-    private func addOperationKinds(to router: inout Router) {
-        router.on(
-            .post, "/v1/failovers", "startFailover", body: Self.smallBody,
-            deadline: Self.waitDeadline, deferred: startFailover)
-        router.on(.get, "/v1/failovers", "listFailovers", choosing: reading(listFailovers))
-        router.on(
-            .get, "/v1/failovers/{id}", "getFailover", deadline: Self.waitDeadline,
-            choosing: reading(getFailover))
-        router.on(
-            .post, "/v1/failovers/{id}/acknowledge", "acknowledgeFailover",
-            deferred: acknowledgeFailover)
-        router.on(
-            .post, "/v1/migrations", "startMigration", body: .json(limit: Self.rangesLimit),
-            deadline: Self.waitDeadline, deferred: startMigration)
-        router.on(.get, "/v1/migrations", "listMigrations", choosing: reading(listMigrations))
-        router.on(
-            .get, "/v1/migrations/{id}", "getMigration", deadline: Self.waitDeadline,
-            choosing: reading(getMigration))
-        router.on(
-            .post, "/v1/rebalances", "startRebalance", body: .json(limit: Self.rangesLimit),
-            deadline: Self.waitDeadline, deferred: startRebalance)
-        router.on(
-            .post, "/v1/drains", "startDrain", body: Self.smallBody, deadline: Self.waitDeadline,
-            deferred: startDrain)
-        router.on(
-            .post, "/v1/imports", "startImport", body: .json(limit: Self.rangesLimit),
-            deadline: Self.waitDeadline, deferred: startImport)
-        router.on(
-            .put, "/v1/imports/{id}/data", "uploadImportData",
-            body: .bytes(limit: UploadDocument.pieceByteLimit), deferred: uploadImportData)
-        router.on(.get, "/v1/rebalances", "listRebalances", choosing: reading(listRebalances))
-        router.on(
-            .get, "/v1/rebalances/{id}", "getRebalance", deadline: Self.waitDeadline,
-            choosing: reading(getRebalance))
-        router.on(.get, "/v1/drains", "listDrains", choosing: reading(listDrains))
-        router.on(
-            .get, "/v1/drains/{id}", "getDrain", deadline: Self.waitDeadline,
-            choosing: reading(getDrain))
-        router.on(.get, "/v1/imports", "listImports", choosing: reading(listImports))
-        router.on(
-            .get, "/v1/imports/{id}", "getImport", deadline: Self.waitDeadline,
-            choosing: reading(getImport))
-    }
-
-    private func addOperations(to router: inout Router) {
-        router.on(.get, "/v1/operations", "listOperations", choosing: reading(listOperations))
-        router.on(
-            .get, "/v1/operations/{id}", "getOperation", deadline: Self.waitDeadline,
-            choosing: reading(getOperation))
-        router.on(
-            .get, "/v1/operations/{id}/slots", "listOperationSlots",
-            choosing: reading(listOperationSlots))
-        router.on(
-            .patch, "/v1/operations/{id}", "updateOperation", body: Self.smallBody,
-            deferred: updateOperation)
-        router.on(.post, "/v1/operations/{id}/pause", "pauseOperation", deferred: pauseOperation)
-        router.on(.post, "/v1/operations/{id}/resume", "resumeOperation", deferred: resumeOperation)
-        router.on(
-            .post, "/v1/operations/{id}/cutover", "cutOverOperation", deadline: Self.waitDeadline,
-            deferred: cutOverOperation)
-        router.on(
-            .post, "/v1/operations/{id}/cancel", "cancelOperation", deferred: cancelOperation)
-    }
-
-    private func addProbes(to router: inout Router) {
-        router.on(.get, "/livez", "getLiveness", immediate: getLiveness)
-        router.on(.get, "/readyz", "getReadiness", immediate: getReadiness)
-        router.on(.get, "/role/primary", "getPrimaryRole", immediate: getPrimaryRole)
-        router.on(.get, "/role/replica", "getReplicaRole", immediate: getReplicaRole)
-        router.on(.get, "/role/leader", "getLeaderRole", immediate: getLeaderRole)
-        router.on(.get, "/version", "getVersion", immediate: getVersion)
-        router.on(.get, "/metrics", "getMetrics", immediate: getMetrics)
-    }
-
-    private func addMonitoring(to router: inout Router) {
-        router.on(.get, "/v1/cluster/problems", "listProblems", deferred: listProblems)
-        router.on(.get, "/v1/nodes/{id}/logs", "listNodeLogs", immediate: listNodeLogs)
-        router.on(.get, "/v1/nodes/{id}/metrics", "getNodeMetrics", immediate: getNodeMetrics)
-        router.on(
-            .get, "/v1/discovery/prometheus", "getScrapeTargets",
-            immediate: getScrapeTargets)
-    }
-
-    private func addStatistics(to router: inout Router) {
         forwarder.offer(Self.usageReport) { request throws(Problem) in
             .ready(try reportUsage(request))
         }
@@ -236,16 +36,9 @@ struct ControlHandlers: Sendable {
             .ready(try reportMemory(request))
         }
         service.published.surveyMemory(with: memory)
-        router.on(.get, "/v1/nodes/stats", "listNodeStatistics", deferred: listNodeStatistics)
-        router.on(.get, "/v1/slots/weights", "getSlotWeights", deferred: getSlotWeights)
-    }
-
-    private func addPages(to router: inout Router) {
-        router.on(.get, "/", "getIndex", immediate: getIndex)
-        router.on(.get, "/console/{file}", "getConsoleFile", immediate: getConsoleFile)
-        router.on(.get, "/docs", "getDocs", immediate: getDocs)
-        router.on(.get, "/docs/{file}", "getDocsFile", immediate: getDocsFile)
-        router.on(.get, "/openapi.json", "getOpenAPI", immediate: getOpenAPI)
+        offerPlaceReport()
+        offerKeyReport()
+        offerHotKeyReport()
     }
 }
 

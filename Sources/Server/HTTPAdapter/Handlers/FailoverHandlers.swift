@@ -51,6 +51,10 @@ extension ControlHandlers {
         try await submit(failoverJob(in: request), by: request)
     }
 
+    func shardToFailOver(_ request: HTTPRequest) throws(Problem) -> Precondition.Subject {
+        .shard(try shardID(request.json(FailoverRequestDocument.self).shard_id, at: "/shard_id"))
+    }
+
     private func failoverJob(in request: HTTPRequest) throws(Problem) -> JobRequest {
         let body = try request.json(FailoverRequestDocument.self)
         var order = FailoverOrder(

@@ -32,16 +32,16 @@ final class Forwarder: Sendable {
 
     // MARK: Asking
 
-    /// Makes the operation run at the node that `locate` finds.
+    /// Makes the handler of the row run at the node that `locate` finds.
     ///
     /// - Parameter isOptional: This node answers by itself if the other one does not.
-    func add(
-        _ route: inout Router.Definition, at locate: @escaping Locator,
-        within timeout: Duration = Forwarder.timeout, isOptional: Bool = false
-    ) {
-        let (id, handler) = (route.operationID, route.handler)
-        offer(id, method: route.method, handler)
-        route.handler = { [self] request throws(Problem) in
+    func route(
+        _ row: RouteRow, to locate: @escaping Locator, within timeout: Duration = Forwarder.timeout,
+        isOptional: Bool = false, _ handler: @escaping Route.Choosing
+    ) -> Route.Choosing {
+        let id = row.id
+        offer(id, method: row.method, handler)
+        return { [self] request throws(Problem) in
             let node = try locate(request)
             guard node != service.view.selfID else { return try handler(request) }
             return .later { () async throws(Problem) in

@@ -7,21 +7,6 @@ import EmberCluster
 import HTTPServer
 
 extension ControlHandlers {
-    /// JSON escapes each line end, tab and quote of the code.
-    private static let libraryBody = HTTPEndpoint.Body.json(
-        limit: 2 * FunctionLibrary.codeByteLimit + 1_024)
-
-    func addFunctions(to router: inout Router) {
-        let path = "/v1/functions/{name}"
-        router.on(.get, "/v1/functions", "listLibraries", choosing: reading(listLibraries))
-        router.on(.get, path, "getLibrary", choosing: reading(getLibrary))
-        router.on(.put, path, "setLibrary", body: Self.libraryBody, deferred: setLibrary)
-        router.on(.delete, path, "deleteLibrary", deferred: deleteLibrary)
-        router.on(
-            .post, "/v1/cluster/restore_functions", "restoreFunctions",
-            body: .json(limit: Self.snapshotLimit), deferred: restoreFunctions)
-    }
-
     func listLibraries(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
         _ = try request.listQuery("consistency")
         let libraries = reading.view.state.functions.libraries.elements

@@ -13,18 +13,16 @@ extension ControlHandlers {
     /// The name under which nodes offer ``ownHotKeys(_:)`` to each other.
     private static let hotKeyReport = "reportHotKeys"
 
-    func addHotKeys(to router: inout Router) {
+    func offerHotKeyReport() {
         forwarder.offer(Self.hotKeyReport) { request throws(Problem) in
             let measurement = try HotKeyMeasurement(request)
             return .later { () async throws(Problem) in
                 try await reply(ownHotKeys(measurement), from: localReading)
             }
         }
-        router.on(
-            .get, "/v1/keys/hot", "getHotKeys", deadline: Self.waitDeadline, deferred: getHotKeys)
     }
 
-    private func getHotKeys(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func getHotKeys(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         if let refusal = service.view.refusalOfKeys { throw problem(refusal) }
         let measurement = try HotKeyMeasurement(request)
         let reading = localReading

@@ -16,15 +16,13 @@ extension ControlHandlers {
     /// Bytes of the names in a page. JSON can take six times as many, and must cross the bus.
     private static let pageByteLimit = 256 << 10
 
-    func addKeys(to router: inout Router) {
+    func offerKeyReport() {
         forwarder.offer(Self.keyReport) { request in
             .later { () async throws(Problem) in try await reportKeys(request) }
         }
-        router.on(.get, "/v1/keys", "listKeys", deferred: listKeys)
-        addHotKeys(to: &router)
     }
 
-    private func listKeys(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func listKeys(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let filter = try KeyFilter(request.listQuery("pattern", "type"))
         let budget = KeyScan.Budget(
             visits: Self.visitLimit, keys: try request.pageSize, bytes: Self.pageByteLimit)

@@ -9,51 +9,31 @@ import HTTPServer
 import JSONCoding
 
 extension ControlHandlers {
-    func addKeyOperations(to router: inout Router) {
-        // A pattern of 1 KiB may be six times as long in JSON.
-        let body = HTTPEndpoint.Body.json(limit: 8 << 10)
-        router.on(
-            .post, "/v1/key_operations", "startKeyOperation", body: body,
-            deadline: Self.waitDeadline,
-            deferred: startKeyOperation)
-        router.on(
-            .get, "/v1/key_operations", "listKeyOperations", choosing: reading(listKeyOperations))
-        router.on(
-            .get, "/v1/key_operations/{id}", "getKeyOperation", deadline: Self.waitDeadline,
-            choosing: reading(getKeyOperation))
-        router.on(
-            .patch, "/v1/key_operations/{id}", "updateKeyOperation", body: body,
-            deferred: updateKeyOperation)
-        router.on(
-            .get, "/v1/key_operations/{id}/result", "getKeyOperationResult",
-            choosing: reading(getKeyOperationResult))
-    }
-
-    private func startKeyOperation(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func startKeyOperation(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         try await submit(
             .keyJob(request.json(KeyOperationRequestDocument.self).checked()), by: request)
     }
 
-    private func listKeyOperations(_ request: HTTPRequest, _ reading: Reading) throws(Problem)
+    func listKeyOperations(_ request: HTTPRequest, _ reading: Reading) throws(Problem)
         -> HTTPResponse
     {
         try list(.keyOperation, request, reading)
     }
 
-    private func getKeyOperation(_ request: HTTPRequest, _ reading: Reading) throws(Problem)
+    func getKeyOperation(_ request: HTTPRequest, _ reading: Reading) throws(Problem)
         -> Route.Answer
     {
         try read(.keyOperation, request, reading)
     }
 
-    private func updateKeyOperation(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func updateKeyOperation(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         _ = try request.query()
         let rate = try checkedRate(request.json(KeyOperationChangeDocument.self).keys_per_second)
         let id = try jobID(in: request)
         return try operation(await result(of: await service.limitKeyJob(id, to: rate)))
     }
 
-    private func getKeyOperationResult(_ request: HTTPRequest, _ reading: Reading) throws(Problem)
+    func getKeyOperationResult(_ request: HTTPRequest, _ reading: Reading) throws(Problem)
         -> HTTPResponse
     {
         _ = try request.query("consistency")

@@ -49,6 +49,10 @@ extension ControlHandlers {
         return try await submit(.drain(nodeID(node, at: "/node_id")), by: request)
     }
 
+    func nodeToDrain(_ request: HTTPRequest) throws(Problem) -> Precondition.Subject {
+        .node(try nodeID(request.json(DrainRequestDocument.self).node_id, at: "/node_id"))
+    }
+
     func listDrains(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
         try list(.drain, request, reading)
     }

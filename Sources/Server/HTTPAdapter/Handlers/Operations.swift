@@ -31,8 +31,7 @@ extension ControlHandlers {
             document.key_operation = view.state.keyJobs[job.id].map {
                 KeyOperationDocument($0, of: job, in: view.state)
             }
-            let client =
-                RequestScoped.isActive ? service.caller.principal : reader?.login?.principal
+            let client = service.caller.isNode ? reader?.login?.principal : service.caller.principal
             if client?.role != .admin { document.request?.key_operation?.redactPattern() }
         }
         return document

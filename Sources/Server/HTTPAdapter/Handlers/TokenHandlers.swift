@@ -9,14 +9,6 @@ import HostSystem
 import SecretHashing
 
 extension ControlHandlers {
-    func addTokens(to router: inout Router) {
-        router.on(.get, "/v1/tokens", "listTokens", choosing: reading(listTokens))
-        router.on(
-            .post, "/v1/tokens", "createToken", body: .json(limit: 4 << 10), deferred: createToken)
-        router.on(.get, "/v1/tokens/{name}", "getToken", choosing: reading(getToken))
-        router.on(.delete, "/v1/tokens/{name}", "deleteToken", deferred: deleteToken)
-    }
-
     func listTokens(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
         let user = try request.listQuery("consistency", "user").text("user")
         let tokens = reading.view.state.tokens.filter { user.admits(name: $0.user) }

@@ -10,19 +10,6 @@ import HostSystem
 import SecretHashing
 
 extension ControlHandlers {
-    /// Enough for the longest rules and all passwords of a user.
-    private static let userBody = HTTPEndpoint.Body.json(limit: 32 << 10)
-
-    func addUsers(to router: inout Router) {
-        router.on(.get, "/v1/whoami", "getIdentity", immediate: getIdentity)
-        router.on(.get, "/v1/users", "listUsers", choosing: reading(listUsers))
-        router.on(.get, "/v1/users/{name}", "getUser", choosing: reading(getUser))
-        router.on(.put, "/v1/users/{name}", "setUser", body: Self.userBody, deferred: setUser)
-        router.on(
-            .patch, "/v1/users/{name}", "updateUser", body: Self.userBody, deferred: updateUser)
-        router.on(.delete, "/v1/users/{name}", "deleteUser", deferred: deleteUser)
-    }
-
     func getIdentity(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         _ = try request.query()
         guard let login = request.login else { throw problem(.unauthenticated) }

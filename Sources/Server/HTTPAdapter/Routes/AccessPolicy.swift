@@ -14,30 +14,10 @@ enum AccessRequirement: Hashable, Sendable {
     case login
     case role(AccessRole)
 
-    /// These manage credentials, show who has acted, or reach the keys.
-    private static let adminOperations: Set = [
-        "listUsers", "getUser", "setUser", "updateUser", "deleteUser", "listTokens", "getToken",
-        "createToken", "deleteToken", "listAuditRecords", "getSnapshot", "restoreCluster",
-        "startImport", "uploadImportData", "restoreUsers", "listSlotKeys", "listKeys", "getHotKeys",
-        "getLibrary", "setLibrary", "deleteLibrary", "restoreFunctions", "removeSetAside",
-        "listNodeLogs", "getShardRDB",
-        "startKeyOperation", "updateKeyOperation", "getKeyOperationResult",
-    ]
-
-    init(_ route: Route, metrics: AccessRequirement) {
-        if route.operationID == "getMetrics" {
-            self = metrics
-        } else if route.operationID == "getIdentity" {
-            self = .login
-        } else if Self.adminOperations.contains(route.operationID) {
-            self = .role(.admin)
-        } else if !route.method.isRead {
-            self = .role(.operator)
-        } else {
-            // Probes, the contract and its pages stand outside of `/v1`.
-            self = route.endpoint.template.hasPrefix("/v1/") ? .role(.viewer) : .none
-        }
-    }
+    static let viewer = role(.viewer)
+    static let `operator` = role(.operator)
+    /// For operations that manage credentials, show who has acted, or reach the keys.
+    static let admin = role(.admin)
 
     func isMet(by login: Login?) -> Bool {
         switch self {
@@ -74,15 +54,18 @@ final class AccessPolicy: Sendable {
     /// By endpoint. The others only say 404 or 405, which the public contract says too.
     private let requirements: [ObjectIdentifier: AccessRequirement]
 
-    init(_ routes: [Route], _ service: ClusterService, hosts: HostPolicy, hasPublicMetrics: Bool) {
+    /// - Parameter router: Made of the rows.
+    init(
+        _ rows: [RouteRow], in router: Router, _ service: ClusterService, hosts: HostPolicy,
+        metrics: AccessRequirement
+    ) {
         self.service = service
         self.hosts = hosts
-        gate = service.published.access
-        let metrics = hasPublicMetrics ? AccessRequirement.none : .role(.viewer)
         self.metrics = metrics
+        gate = service.published.access
         requirements = Dictionary(
-            uniqueKeysWithValues: routes.map {
-                (ObjectIdentifier($0.endpoint), AccessRequirement($0, metrics: metrics))
+            uniqueKeysWithValues: zip(router.routes, rows).map {
+                (ObjectIdentifier($0.endpoint), $1.access)
             })
     }
 

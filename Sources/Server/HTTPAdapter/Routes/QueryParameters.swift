@@ -74,7 +74,7 @@ extension HTTPRequest {
     }
 
     func query(allowing allowed: [String]) throws(Problem) -> QueryParameters {
-        let allowed = RequestScoped.isActive ? allowed + ["dry_run", "override"] : allowed
+        let allowed = method.isRead ? allowed : allowed + ["dry_run", "override"]
         var faults: [FaultDocument] = []
         var seen: Set<String> = []
         for item in queryItems {

@@ -11,7 +11,10 @@ struct ServerCommand: Sendable {
         /// Answers at once.
         case now(@Sendable (Request, inout ReplyWriter) throws(CommandError) -> Void)
         /// Checks the arguments, and returns the work that ends with the reply.
-        case later(@Sendable (Request) throws(CommandError) -> PendingReply)
+        ///
+        /// The service checks the role again. But a missing role comes before all other errors, and
+        /// before any work on the arguments.
+        case later(@Sendable (Request) throws(CommandError) -> PendingReply, role: AccessRole?)
         /// Reads or changes the state of the connection.
         case client(@Sendable (Request, Client, inout ReplyWriter) throws(CommandError) -> Void)
 
@@ -64,16 +67,6 @@ struct ServerCommand: Sendable {
         carriesData || frame.byteCount <= Self.controlByteLimit
     }
 
-    /// The role for a command that waits for the log. The service checks it again, but a missing
-    /// role comes before all other errors, and before any work on the arguments.
-    private var roleOfChange: AccessRole? {
-        switch spec.container?.description {
-        case "cluster": .operator
-        case "function": .admin
-        default: nil
-        }
-    }
-
     /// Runs the handler. The table has checked the number of arguments.
     func execute(_ request: Request, for client: Client, into reply: inout ReplyWriter) {
         guard accepts(sizeOf: request.frame) else {
@@ -83,8 +76,8 @@ struct ServerCommand: Sendable {
         do throws(CommandError) {
             switch handler {
             case .now(let answer): try answer(request, &reply)
-            case .later(let begin):
-                if let role = roleOfChange { try client.authorize(role) }
+            case .later(let begin, let role):
+                if let role { try client.authorize(role) }
                 client.answerLater(try begin(request))
             case .client(let answer): try answer(request, client, &reply)
             }

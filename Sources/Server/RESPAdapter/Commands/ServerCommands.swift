@@ -96,7 +96,7 @@ extension ServerCommand {
             .client(ClientCommands.monitor)),
         Row(
             "save", 1, [.admin, .noScript, .noAsyncLoading, .noMulti], .slowAdmin,
-            .later(FileCommands.save)),
+            .later(FileCommands.save, role: nil)),
         Row(
             "bgsave", -1, [.admin, .noScript, .noAsyncLoading], .slowAdmin,
             .client(FileCommands.saveInBackground)),
@@ -131,7 +131,7 @@ extension ServerCommand {
         Row("cat", -2, [.noScript, .always], .slow, .now(ACLCommands.categories)),
         Row(
             "deluser", -3, [.admin, .noScript, .always], .slowAdmin, inTransaction: .refused,
-            .later(ACLCommands.deleteUsers)),
+            .later(ACLCommands.deleteUsers, role: nil)),
         Row("dryrun", -4, [.admin, .noScript, .always], .slowAdmin, .now(ACLCommands.dryRun)),
         Row("genpass", -2, [.noScript, .always], .slow, .now(ACLCommands.generatePassword)),
         Row("getuser", 3, [.admin, .noScript, .always], .slowAdmin, .client(ACLCommands.getUser)),
@@ -143,7 +143,7 @@ extension ServerCommand {
         Row("save", 2, [.admin, .noScript, .always], .slowAdmin, .now { $1.ok() }),
         Row(
             "setuser", -3, [.admin, .noScript, .always], .slowAdmin, inTransaction: .refused,
-            .later(ACLCommands.setUser)),
+            .later(ACLCommands.setUser, role: nil)),
         Row("users", 2, [.admin, .noScript, .always], .slowAdmin, .now(ACLCommands.users)),
         Row("whoami", 2, [.noScript, .always], .slow, .now(ACLCommands.whoAmI)),
     ]
@@ -221,14 +221,14 @@ extension ServerCommand {
     }
 
     private static let function: [Row] = [
-        changeOfFunctions("delete", 3, [], .later(FunctionCommands.delete)),
+        changeOfFunctions("delete", 3, [], .later(FunctionCommands.delete, role: .admin)),
         Row("dump", 2, .noScript, [.slow, .scripting], .now(FunctionCommands.dump)),
-        changeOfFunctions("flush", -2, [], .later(FunctionCommands.flush)),
+        changeOfFunctions("flush", -2, [], .later(FunctionCommands.flush, role: .admin)),
         Row(
             "list", -2, .noScript, [.slow, .scripting], tips: [.nondeterministicOrder],
             .now(FunctionCommands.list)),
-        changeOfFunctions("load", -3, .denyOOM, .later(FunctionCommands.load)),
-        changeOfFunctions("restore", -3, .denyOOM, .later(FunctionCommands.restore)),
+        changeOfFunctions("load", -3, .denyOOM, .later(FunctionCommands.load, role: .admin)),
+        changeOfFunctions("restore", -3, .denyOOM, .later(FunctionCommands.restore, role: .admin)),
         Row("help", 2, .always, [.slow, .scripting], .now(FunctionCommands.help)),
     ]
 
@@ -315,34 +315,34 @@ extension ServerCommand {
     private static let cluster: [Row] = [
         Row(
             "addslots", -3, .clusterChange, .slowAdmin, slotChange: SlotCommands.addition,
-            .later(SlotCommands.add)),
+            .later(SlotCommands.add, role: .operator)),
         Row(
             "addslotsrange", -4, .clusterChange, .slowAdmin, slotChange: SlotCommands.addition,
-            .later(SlotCommands.add)),
+            .later(SlotCommands.add, role: .operator)),
         Row(
             "bumpepoch", 2, .clusterChange, .slowAdmin, tips: .varies,
-            slotChange: { _ in .bumpEpoch }, .later(SlotCommands.bumpEpoch)),
+            slotChange: { _ in .bumpEpoch }, .later(SlotCommands.bumpEpoch, role: .operator)),
         Row(
             "cancelslotmigrations", 2, .clusterChange, .slowAdmin, inTransaction: .refused,
-            .later(MigrationCommands.cancelSlotMigrations)),
+            .later(MigrationCommands.cancelSlotMigrations, role: .operator)),
         Row(
             "count-failure-reports", 3, [.admin, .stale], .slowAdmin, tips: .varies,
             .now(ClusterQueries.countFailureReports)),
         Row(
             "delslots", -3, .clusterChange, .slowAdmin, slotChange: SlotCommands.removal,
-            .later(SlotCommands.delete)),
+            .later(SlotCommands.delete, role: .operator)),
         Row(
             "delslotsrange", -4, .clusterChange, .slowAdmin, slotChange: SlotCommands.removal,
-            .later(SlotCommands.delete)),
+            .later(SlotCommands.delete, role: .operator)),
         Row(
             "failover", -2, .clusterChange, .slowAdmin, inTransaction: .refused,
-            .later(ReplicationCommands.failOver)),
+            .later(ReplicationCommands.failOver, role: .operator)),
         Row(
             "flushslots", 2, .clusterChange, .slowAdmin, inTransaction: .refused,
-            .later(SlotCommands.flush)),
+            .later(SlotCommands.flush, role: .operator)),
         Row(
             "forget", 3, .clusterChange, .slowAdmin, inTransaction: .refused,
-            .later(NodeCommands.forget)),
+            .later(NodeCommands.forget, role: .operator)),
         Row(
             "getslotmigrations", 2, [.admin, .stale], .slowAdmin, tips: .varies,
             .now(MigrationCommands.getSlotMigrations)),
@@ -354,10 +354,10 @@ extension ServerCommand {
         Row("links", 2, .stale, .slow, tips: .varies, .now(ClusterQueries.links)),
         Row(
             "meet", -4, .clusterChange, .slowAdmin, inTransaction: .refused,
-            .later(NodeCommands.meet)),
+            .later(NodeCommands.meet, role: .operator)),
         Row(
             "migrateslots", -7, .clusterChange, .slowAdmin, inTransaction: .refused,
-            .later(MigrationCommands.migrateSlots)),
+            .later(MigrationCommands.migrateSlots, role: .operator)),
         Row(
             "migration", -3, .clusterChange, .slowAdmin, inTransaction: .refused,
             .client(MigrationCommands.migration)),
@@ -369,16 +369,16 @@ extension ServerCommand {
             .now(ClusterQueries.replicas)),
         Row(
             "replicate", 3, .clusterChange, .slowAdmin, inTransaction: .refused,
-            .later(ReplicationCommands.replicate)),
+            .later(ReplicationCommands.replicate, role: .operator)),
         Row(
             "reset", -2, [.admin, .noScript, .stale], .slowAdmin, inTransaction: .refused,
-            .later(NodeCommands.reset)),
+            .later(NodeCommands.reset, role: .operator)),
         // Nothing is ever committed without being on disk.
         Row("saveconfig", 2, .clusterChange, .slowAdmin, .now { $1.ok() }),
         Row("set-config-epoch", 3, .clusterChange, .slowAdmin, .now(NodeCommands.setConfigEpoch)),
         Row(
             "setslot", -4, .clusterChange, .slowAdmin, slotChange: SlotCommands.stabilization,
-            .later(SlotCommands.setSlot)),
+            .later(SlotCommands.setSlot, role: .operator)),
         Row("shards", 2, .stale, .slow, tips: .varies, ClusterQueries.topology(.shards)),
         Row(
             "slaves", 3, [.admin, .stale], .slowAdmin, tips: .varies,

@@ -1,0 +1,85 @@
+import ClusterService
+import EmberCluster
+import HTTPServer
+
+/// One operation of the API, with everything that the adapter does around its handler.
+struct RouteRow: Sendable {
+    struct Traits: OptionSet, Sendable {
+        let rawValue: UInt8
+
+        /// It takes `since` and `wait`, and its reply has a version; see ``LongPolls``.
+        static let polls = Traits(rawValue: 1 << 0)
+        /// Its handler may wait for up to ``ControlHandlers/waitLimit``.
+        static let waits = Traits(rawValue: 1 << 1)
+        /// A node outside of any cluster answers too: the operation shows this node, or brings it
+        /// into a cluster. Such a node refuses all others, so that a client never takes an empty
+        /// list, or a change of a lone node, for that of its cluster.
+        static let standalone = Traits(rawValue: 1 << 2)
+    }
+
+    /// The node that has the answer. Any other one forwards the request to it (DESIGN D8).
+    enum Node: Sendable {
+        /// The one that the client has called.
+        case local
+        /// The one in `{id}`.
+        case inPath
+        /// The one in `?node_id=`, or else the local one. The handler does not see the parameter.
+        case inQuery
+        /// The same, but the handler sees the parameter, and answers for all nodes without it.
+        case inQueryOrAll
+        /// The Raft leader, or the local node if that does not answer.
+        case leader
+        /// The primary of the shard in `{id}`.
+        case primaryOfShard(timeout: Duration = Forwarder.timeout)
+        /// The primary that serves `{slot}`.
+        case primaryOfSlot
+    }
+
+    /// The object whose revision `If-Match` names.
+    enum Subject: Sendable {
+        case topology
+        /// The one of this kind that the path names.
+        case node, shard, job, user, token, library
+        case inBody(@Sendable (HTTPRequest) throws(Problem) -> Precondition.Subject)
+    }
+
+    enum Handler: Sendable {
+        /// Answers at once, on the server's own thread.
+        case now(Route.Immediate)
+        /// Always has to wait.
+        case later(Route.Deferred)
+        /// Answers from the view that `?consistency=` asks for.
+        case read(ControlHandlers.Read)
+        /// The same, but it may have to wait for more than its view.
+        case waitingRead(ControlHandlers.WaitingRead)
+        /// A read that grows with the cluster, and shows only the content of the view. Its reply
+        /// is reused; see ``PreparedRead``.
+        case prepared(ControlHandlers.Read)
+        /// Runs under the client's terms; see `Changes.swift`.
+        case change(ControlHandlers.ChangeHandler, of: Subject, body: HTTPEndpoint.Body = .none)
+    }
+
+    let method: HTTPMethod
+    let path: String
+    /// The `operationId` of the contract. Nodes name the operation by it when they forward it.
+    let id: String
+    let access: AccessRequirement
+    let traits: Traits
+    let node: Node
+    let handler: Handler
+
+    init(
+        _ method: HTTPMethod, _ path: String, _ id: String, _ access: AccessRequirement,
+        _ handler: Handler, _ traits: Traits = [], at node: Node = .local
+    ) {
+        let isChange = if case .change = handler { true } else { false }
+        precondition(isChange != method.isRead, "the handler of \(id) does not fit \(method)")
+        self.method = method
+        self.path = path
+        self.id = id
+        self.access = access
+        self.traits = traits
+        self.node = node
+        self.handler = handler
+    }
+}
