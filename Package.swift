@@ -159,7 +159,9 @@ let control: [Target] = [
 /// The keys: stored, replicated, migrated, persisted and imported. No I/O here either.
 let data: [Target] = [
     Layer.data.target("RESPCodec", ["CNumbers"]),
-    Layer.data.target("Keyspace", ["EmberCluster", "RESPCodec", "CIsal", "CNumbers", "CMalloc"]),
+    Layer.data.target("RDBFormat", ["EmberCluster", "RESPCodec", "CIsal"]),
+    Layer.data.target(
+        "Keyspace", ["EmberCluster", "RESPCodec", "RDBFormat", "CNumbers", "CMalloc"]),
     Layer.data.target("AccessControl", ["EmberCluster", "RESPCodec", "Keyspace"]),
     Layer.data.target("LuaSandbox", ["EmberCluster", "RESPCodec", "CLua"]),
     Layer.data.target("ShardReplication", ["EmberCluster", "Keyspace"]),
@@ -167,8 +169,9 @@ let data: [Target] = [
         "SlotMigration", ["EmberCluster", "RESPCodec", "Keyspace", "ShardReplication"]),
     Layer.data.target(
         "KeyStorage", ["EmberCluster", "ShardReplication", "WireCodec", "DurableLog"]),
-    Layer.data.target("KeyImport", ["EmberCluster", "RESPCodec", "Keyspace"]),
-    Layer.data.target("KeyBackup", ["EmberCluster", "Keyspace", "KeyImport"]),
+    Layer.data.target("KeyImport", ["EmberCluster", "RESPCodec", "Keyspace", "RDBFormat"]),
+    Layer.data.target("KeyBackup", ["EmberCluster", "RESPCodec", "RDBFormat"]),
+    Layer.data.target("BackupExport", ["EmberCluster", "RDBFormat", "Keyspace", "KeyBackup"]),
 
     Layer.data.tests("RESPCodecTests", ["RESPCodec"]),
     Layer.data.tests(
@@ -176,7 +179,7 @@ let data: [Target] = [
         exclude: ["scripts.txt"]),
     Layer.data.tests(
         "KeyspaceTests",
-        ["EmberCluster", "RESPCodec", "Keyspace", "CommandGrammar", "RDBSpecimens"]),
+        ["EmberCluster", "RESPCodec", "Keyspace", "CommandGrammar", "RDBSpecimens", "RDBFormat"]),
     // A value in each encoding of RDB files.
     .target(name: "RDBSpecimens", path: "Tests/Data/RDBSpecimens", swiftSettings: strict),
     // Random requests of every command on keys, and the comparison of two servers' replies.
@@ -202,9 +205,13 @@ let data: [Target] = [
             "Simulator",
         ]),
     Layer.data.tests(
-        "KeyImportTests", ["EmberCluster", "RESPCodec", "Keyspace", "KeyImport"]),
+        "KeyImportTests", ["EmberCluster", "RESPCodec", "Keyspace", "KeyImport", "RDBFormat"]),
     Layer.data.tests(
-        "KeyBackupTests", ["EmberCluster", "RESPCodec", "Keyspace", "KeyImport", "KeyBackup"]),
+        "KeyBackupTests",
+        [
+            "EmberCluster", "RESPCodec", "Keyspace", "KeyBackup", "BackupExport", "RDBSpecimens",
+            "RDBFormat",
+        ]),
 ]
 
 /// One node, as the server and the simulator both run it: it reaches the world through ports.
@@ -215,7 +222,7 @@ let node: [Target] = [
         "ClusterService",
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "KeyImport", "ClusterEngine",
-            "DataPath", "SecretHashing", "KeyBackup", "LuaSandbox", "AccessControl",
+            "DataPath", "SecretHashing", "BackupExport", "LuaSandbox", "AccessControl", "RDBFormat",
         ]),
     Layer.node.target(
         "NodeDriver",
@@ -229,7 +236,7 @@ let node: [Target] = [
         "ClusterServiceTests",
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
-            "ClusterService", "DataPath", "SecretHashing", "KeyImport",
+            "ClusterService", "DataPath", "SecretHashing", "KeyImport", "RDBFormat",
         ]),
 ]
 
@@ -243,8 +250,8 @@ let server: [Target] = [
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments", "CStaticFiles", "KeyImport",
-            "SecretHashing", "KeyBackup", "Keyspace",
-            "AccessControl",
+            "SecretHashing", "BackupExport", "Keyspace",
+            "AccessControl", "RDBFormat",
         ]),
     Layer.server.target(
         "RESPAdapter",
@@ -252,7 +259,7 @@ let server: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "DataPath", "HostSystem", "Keyspace", "KeyImport", "RESPCodec", nioCore, nioPosix,
             logging, "CAllocator", "CCycles", "TransportSecurity", "LuaSandbox",
-            "AccessControl", "SecretHashing",
+            "AccessControl", "SecretHashing", "RDBFormat",
         ]),
     Layer.server.target(
         "NodeRuntime",
@@ -260,7 +267,7 @@ let server: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "DurableLog",
             "ClusterEngine", "ClusterService", "NodeDriver", "Keyspace", "ShardReplication",
             "SlotMigration", "KeyStorage", "KeyImport", "BusSecurity", "HostSystem", nioCore,
-            nioPosix, nioConcurrency, logging, "DataPath", "TransportSecurity",
+            nioPosix, nioConcurrency, logging, "DataPath", "TransportSecurity", "RDBFormat",
         ]),
     Layer.server.executable(
         "ember-node",
@@ -278,7 +285,7 @@ let server: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
             "ClusterService", "DataPath", "Keyspace", "RESPCodec", "RESPAdapter",
             nioCore, nioPosix, logging, "TransportSecurity",
-            "NodeDriver", "AccessControl", "SecretHashing", "LuaSandbox",
+            "NodeDriver", "AccessControl", "SecretHashing", "LuaSandbox", "RDBFormat",
         ]),
     Layer.server.tests(
         "NodeRuntimeTests",
@@ -311,7 +318,7 @@ let simulation: [Target] = [
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "RESPCodec", "Keyspace",
             "ShardReplication", "SlotMigration", "WireCodec", "DurableLog", "ClusterEngine",
-            "ClusterService", "DataPath", "NodeDriver", "KeyStorage", "LuaSandbox",
+            "ClusterService", "DataPath", "NodeDriver", "KeyStorage", "LuaSandbox", "RDBFormat",
         ]),
     Layer.simulation.executable("ember-sim", ["EmberCluster", "Simulator", argumentParser]),
 
@@ -330,7 +337,7 @@ let tools: [Target] = [
         "emberctl",
         [
             "EmberCluster", "HostSystem", "JSONCoding", "APIDocuments", "CCurl", argumentParser,
-            "Keyspace", "KeyImport", "KeyBackup", "CGnuTLS",
+            "RDBFormat", "KeyBackup", "CGnuTLS",
         ], settings: [unoptimized]),
 
     Layer.tools.tests(
@@ -365,7 +372,7 @@ let checks: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "RESPCodec", "WireCodec",
             "DurableLog", "ClusterEngine", "Simulator", "BusSecurity", "HostSystem", "JSONCoding",
             "KeyImport", "Keyspace", "ShardReplication", "SlotMigration", "WireSpecimens",
-            "RDBSpecimens", "LuaSandbox", "DataPath", "CommandGrammar",
+            "RDBSpecimens", "LuaSandbox", "DataPath", "CommandGrammar", "RDBFormat",
         ], path: "Tests/Fuzzing", swiftSettings: strict),
     .testTarget(
         name: "FuzzingTests",

@@ -34,6 +34,12 @@ import Testing
         #expect(left.isEmpty, "these import each other: \(left.keys.sorted())")
     }
 
+    @Test func `emberctl does not build the store, not even through another target`() {
+        let built = ImportRules.closure(of: "emberctl")
+        #expect(built.contains("RESPCodec"), "it comes through RDBFormat")
+        #expect(!built.contains("Keyspace"))
+    }
+
     @Test func `the pure ring imports only itself, checksums, arithmetic, malloc and Lua`() {
         let allowed = ImportRules.pureRing.union(["CIsal", "CNumbers", "CMalloc", "CLua"])
         for target in ImportRules.pureRing.sorted() {

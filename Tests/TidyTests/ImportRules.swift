@@ -5,7 +5,7 @@ enum ImportRules {
     static let pureRing: Set<String> = [
         "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
         "RESPCodec", "Keyspace", "KeyImport", "WireCodec", "DurableLog", "KeyStorage",
-        "ClusterEngine", "AccessControl", "KeyBackup", "LuaSandbox",
+        "ClusterEngine", "AccessControl", "KeyBackup", "LuaSandbox", "RDBFormat", "BackupExport",
     ]
 
     /// The rules for calls hold here, too. Only `DataPath/Shared` has locks.
@@ -19,11 +19,13 @@ enum ImportRules {
         "SlotMigration": ["EmberCluster", "RESPCodec", "Keyspace", "ShardReplication"],
         "ShardReplication": ["EmberCluster", "Keyspace"],
         "RESPCodec": ["EmberCluster", "CNumbers"],
-        "Keyspace": ["EmberCluster", "RESPCodec", "CIsal", "CNumbers", "CMalloc"],
+        "RDBFormat": ["EmberCluster", "RESPCodec", "CIsal"],
+        "Keyspace": ["EmberCluster", "RESPCodec", "RDBFormat", "CNumbers", "CMalloc"],
         "AccessControl": ["EmberCluster", "RESPCodec", "Keyspace"],
         "LuaSandbox": ["EmberCluster", "RESPCodec", "CLua"],
-        "KeyImport": ["EmberCluster", "RESPCodec", "Keyspace"],
-        "KeyBackup": ["EmberCluster", "Keyspace", "KeyImport"],
+        "KeyImport": ["EmberCluster", "RESPCodec", "Keyspace", "RDBFormat"],
+        "KeyBackup": ["EmberCluster", "RESPCodec", "RDBFormat"],
+        "BackupExport": ["EmberCluster", "RDBFormat", "Keyspace", "KeyBackup"],
         "WireCodec": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
             "CIsal",
@@ -45,7 +47,7 @@ enum ImportRules {
         "ClusterService": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
             "Keyspace", "KeyImport", "ClusterEngine", "Synchronization", "DataPath",
-            "SecretHashing", "KeyBackup", "LuaSandbox", "AccessControl",
+            "SecretHashing", "BackupExport", "LuaSandbox", "AccessControl", "RDBFormat",
         ],
         // What an I/O thread decides, without the thread.
         "DataPath": [
@@ -75,15 +77,16 @@ enum ImportRules {
         "HTTPAdapter": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments", "CStaticFiles", "KeyImport",
-            "Glibc", "SecretHashing", "KeyBackup", "Keyspace",
+            "Glibc", "SecretHashing", "BackupExport", "Keyspace",
             "Synchronization",
-            "AccessControl",
+            "AccessControl", "RDBFormat",
         ],
         "RESPAdapter": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "DataPath", "HostSystem", "Keyspace", "KeyImport", "RESPCodec", "NIOCore", "NIOPosix",
             "NIOConcurrencyHelpers", "Logging", "Glibc", "Synchronization", "CCycles", "LuaSandbox",
             "TransportSecurity", "AccessControl", "SecretHashing", "Dispatch", "CAllocator",
+            "RDBFormat",
         ],
         "NodeRuntime": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
@@ -91,7 +94,7 @@ enum ImportRules {
             "ClusterService",
             "NodeDriver", "BusSecurity", "HostSystem", "NIOCore", "NIOPosix",
             "NIOConcurrencyHelpers", "Logging", "Glibc", "Synchronization", "DataPath",
-            "TransportSecurity",
+            "TransportSecurity", "RDBFormat",
         ],
         "BusSecurity": ["EmberCluster", "CSodium"],
         "SecretHashing": ["EmberCluster", "CSodium"],
@@ -105,8 +108,7 @@ enum ImportRules {
         // A client of the REST API. It knows the documents, and nothing of a node's insides.
         "emberctl": [
             "EmberCluster", "HostSystem", "JSONCoding", "APIDocuments", "CCurl", "ArgumentParser",
-            "FoundationEssentials", "Glibc", "Synchronization", "Keyspace", "KeyImport",
-            "KeyBackup", "CGnuTLS",
+            "FoundationEssentials", "Glibc", "Synchronization", "RDBFormat", "KeyBackup", "CGnuTLS",
         ],
 
         "CCurl": [],
@@ -123,6 +125,12 @@ enum ImportRules {
         "CLua": [],
         "CWitness": ["CSodium", "CIsal"],
     ]
+
+    /// All that a target may import, directly or through others. Building it builds no more.
+    static func closure(of target: String) -> Set<String> {
+        let direct = allowed[target] ?? []
+        return direct.reduce(direct) { $0.union(closure(of: $1)) }
+    }
 
     static func imports(_ file: SourceFile) -> [Finding] {
         guard let target = file.sourceTarget, file.isSwift else { return [] }

@@ -1,5 +1,5 @@
 import EmberCluster
-import KeyImport
+import RDBFormat
 
 /// Writes the streams of one ``BackupPlan/Fetch`` into a file, and commits the slots that are
 /// whole.
@@ -90,7 +90,7 @@ struct OpenSlotReceiver: FetchReceiver {
 
     private mutating func nextKey() throws(DamagedStream) -> [UInt8]? {
         let item: RDBStream.Item?
-        do throws(ImportError) { item = try parser.next(from: &input) } catch {
+        do throws(RDBError) { item = try parser.next(from: &input) } catch {
             throw DamagedStream("the keys of slot \(slots) cannot be read: \(error)")
         }
         guard let item else { return nil }

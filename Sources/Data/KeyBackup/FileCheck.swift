@@ -1,5 +1,5 @@
 package import EmberCluster
-package import KeyImport
+package import RDBFormat
 
 /// Reads one file of a backup in pieces, and compares it with what the manifest says.
 package struct FileCheck {
@@ -50,7 +50,7 @@ package struct FileCheck {
     }
 
     private mutating func next() throws(Fault) -> RDBStream.Item? {
-        do throws(ImportError) { return try parser.next(from: &input) } catch {
+        do throws(RDBError) { return try parser.next(from: &input) } catch {
             throw Fault(description: "is damaged: \(error)")
         }
     }

@@ -1,5 +1,5 @@
 package import EmberCluster
-import Keyspace
+import RDBFormat
 
 /// Where the bytes of one file of a backup go.
 package protocol BackupOutput {

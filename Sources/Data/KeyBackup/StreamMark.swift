@@ -12,10 +12,10 @@
 // the stream before the mark. Numbers are little-endian.
 
 import EmberCluster
-import Keyspace
+import RDBFormat
 
 /// One mark in the stream of a shard's keys.
-enum StreamMark: Hashable {
+package enum StreamMark: Hashable {
     case keys(slot: Int, keyCount: Int, byteCount: Int)
     /// The node sends the value in pieces, and does not know its size beforehand.
     case largeKey(slot: Int)
@@ -23,13 +23,15 @@ enum StreamMark: Hashable {
     case checkpoint(end: Int, checksum: UInt64)
 
     /// The bytes with which a stream begins.
-    static let streamHeader = RDBFile.header(now: nil)
+    package static let streamHeader = RDBFile.header(now: nil)
     private static let valueByteCount = 15
     private static let prefix = Array(
         RDBFile.field("ember", Array(repeating: 0, count: valueByteCount)).dropLast(valueByteCount))
-    static let byteCount = prefix.count + valueByteCount
+    /// The size of each mark.
+    package static let byteCount = prefix.count + valueByteCount
 
-    var bytes: [UInt8] {
+    /// The mark as the stream has it.
+    package var bytes: [UInt8] {
         let fields: (kind: UInt8, slot: Int, count: Int, last: UInt64) =
             switch self {
             case .keys(let slot, let keys, let bytes): (0, slot, keys, UInt64(bytes))

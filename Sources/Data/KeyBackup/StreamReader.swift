@@ -1,6 +1,5 @@
 import EmberCluster
-import KeyImport
-import Keyspace
+import RDBFormat
 
 /// The bytes of a node are no stream of the slots that were asked for.
 package struct DamagedStream: Error, Hashable, CustomStringConvertible {
@@ -65,7 +64,7 @@ struct StreamReader {
     /// Sets ``remaining`` to the number of these bytes that belong to the key.
     private mutating func measureLargeKey(in bytes: UnsafeRawBufferPointer) throws(DamagedStream) {
         let end: Int?
-        do throws(ImportError) { end = try largeKey?.find(in: bytes) } catch {
+        do throws(ValuePayloadError) { end = try largeKey?.find(in: bytes) } catch {
             throw DamagedStream("the keys were damaged on their way")
         }
         remaining = end ?? bytes.count

@@ -1,3 +1,5 @@
+package import RDBFormat
+
 /// How far an import is. Only the node that runs it knows.
 package struct ImportProgress: Hashable, Sendable {
     package enum Phase: String, Hashable, Sendable, CaseIterable {

@@ -1,5 +1,6 @@
 package import EmberCluster
 import Keyspace
+package import RDBFormat
 
 /// The result of a dry run: the sources, and what would stop an import of them.
 package struct ImportSurvey: Hashable, Sendable {
@@ -24,17 +25,14 @@ package struct ImportSurvey: Hashable, Sendable {
     private var lastSlot = 0
     private var isInSlotOrder = true
 
-    /// About what the store needs for a key beside its name and value.
-    private static let keyOverhead = 48
-    private static let storedTypes = ["string", "list", "set", "zset", "hash", "stream"]
-
     package init(sources: [String]) { self.sources = sources }
 
     /// Counts a key that this cluster would store.
     package mutating func count(_ name: [UInt8], valueByteCount: Int) {
         let slot = keySlot(name).index
         (isInSlotOrder, lastSlot) = (isInSlotOrder && slot >= lastSlot, slot)
-        byteCounts[slot] += Double(name.count + Self.keyOverhead) + Double(max(0, valueByteCount))
+        byteCounts[slot] +=
+            Double(name.count + ImportedKey.storeOverhead) + Double(max(0, valueByteCount))
     }
 
     /// Counts a key of a file, and checks its value as the store would.
@@ -53,7 +51,7 @@ package struct ImportSurvey: Hashable, Sendable {
             isIncomplete = true
             return
         }
-        guard Self.storedTypes.contains(type) else {
+        guard RDBType.Kind(rawValue: type)?.isStored == true else {
             let kind: LeftOut.Kind =
                 type == "array" ? .type(.array) : .otherType(String(type.prefix(64)))
             return leftOut.note(LeftOut(kind, example: name))
@@ -100,10 +98,10 @@ package struct ImportSurvey: Hashable, Sendable {
     /// Checks the RDB version of a source, by any payload that it has written.
     package mutating func checkVersion(of payload: [UInt8]) {
         guard let version = ValuePayload.version(of: payload),
-            !ValuePayload.readableVersions.contains(where: { $0.contains(version) }),
-            !blockers.contains(.unknownVersion(version))
+            !ValuePayload.isReadable(version: version),
+            !blockers.contains(.rdb(.unknownVersion(version)))
         else { return }
-        blockers.append(.unknownVersion(version))
+        blockers.append(.rdb(.unknownVersion(version)))
     }
 
     /// Only `seen` of `total` keys or bytes were counted. The others are taken to be alike.

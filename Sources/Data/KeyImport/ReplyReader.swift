@@ -1,3 +1,4 @@
+import RDBFormat
 import RESPCodec
 
 /// A reply of a server in RESP2.
@@ -156,4 +157,24 @@ func appendDigits(_ number: Int64, to bytes: inout [UInt8]) {
         let count = writeDecimal(number, to: buffer.baseAddress!)
         bytes += buffer[..<count]
     }
+}
+
+extension InputBytes {
+    /// Takes a line without its end; nil while its end is missing.
+    mutating func line() throws(ImportError) -> String? {
+        let line = try read { (rest) throws(ImportError) -> (String, Int)? in
+            guard let end = rest.firstIndex(of: UInt8(ascii: "\n")) else {
+                guard rest.count <= Self.lineByteLimit else { throw .protocolBroken }
+                return nil
+            }
+            let text = rest[..<end].last == UInt8(ascii: "\r") ? rest[..<(end - 1)] : rest[..<end]
+            return (String(decoding: text, as: UTF8.self), end + 1)
+        }
+        guard let (text, count) = line else { return nil }
+        remove(count)
+        return text
+    }
+
+    /// Lines hold numbers and errors.
+    private static let lineByteLimit = 64 << 10
 }

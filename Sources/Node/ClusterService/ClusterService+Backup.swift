@@ -1,10 +1,10 @@
 // The keys of a shard as an RDB stream. `SlotClaim` has the rule by which a node vouches for them;
 // this file waits for what its steps need.
 
+import BackupExport
 package import ClusterEngine
 package import EmberCluster
 import GossipProtocol
-import KeyBackup
 import Keyspace
 import RaftConsensus
 

@@ -1,6 +1,7 @@
 import ClusterEngine
 package import EmberCluster
 package import KeyImport
+import RDBFormat
 
 /// An import that a client asks for. Unlike its ``ImportOrder``, it never enters the log.
 package struct ImportRequest: Sendable {
@@ -296,9 +297,8 @@ extension ImportError {
         case .notTaken where isOfUpload: .unsupported("\(self)")
         case .notReached(let address, _): .unreachable(address: "\(address)")
         case .notTaken, .historyLost, .busy, .emptied, .interrupted: .notReady("\(self)")
-        case .notRDB, .unknownVersion, .damaged, .wrongChecksum, .malformedValue, .protocolBroken,
-            .refused,
-            .wrongKeyCount, .unknownRecord, .tooLarge, .leavesOut, .noMemory, .notEmpty, .noFile:
+        case .rdb, .malformedValue, .protocolBroken, .refused, .wrongKeyCount, .leavesOut,
+            .noMemory, .notEmpty, .noFile:
             .unsupported("\(self)")
         }
     }

@@ -6,6 +6,7 @@ package import ClusterEngine
 package import EmberCluster
 import GossipProtocol
 package import KeyImport
+package import RDBFormat
 import RaftConsensus
 
 /// What a change would do at one revision. It would be accepted as long as nothing blocks it.

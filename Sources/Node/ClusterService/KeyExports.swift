@@ -1,5 +1,5 @@
+import BackupExport
 package import EmberCluster
-import KeyBackup
 package import Keyspace
 import Synchronization
 

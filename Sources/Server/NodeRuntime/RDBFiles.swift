@@ -11,6 +11,7 @@ import HostSystem
 package import Keyspace
 package import Logging
 import NIOPosix
+import RDBFormat
 import Synchronization
 
 extension DataDirectory {

@@ -1,7 +1,8 @@
 @testable import EmberCluster
+import BackupExport
 import KeyBackup
-import KeyImport
 import Keyspace
+import RDBFormat
 import Testing
 
 /// The first shard has two slots. Each case of the rule stands here alone; `InterleavingTests`

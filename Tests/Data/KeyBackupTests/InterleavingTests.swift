@@ -1,3 +1,4 @@
+import BackupExport
 import EmberCluster
 import KeyBackup
 import Keyspace

@@ -1,7 +1,7 @@
 import EmberCluster
 import KeyBackup
-import KeyImport
 @testable import Keyspace
+import RDBFormat
 import RESPCodec
 import Testing
 

@@ -1,4 +1,5 @@
 import EmberCluster
+import RDBFormat
 import Testing
 
 @testable import KeyImport
@@ -48,7 +49,7 @@ import Testing
         _ = stream.greeting(nil)
         stream.receive(Array("+OK\r\n+FULLRESYNC h 1\r\n\(head)\r\n".utf8))
         stream.receive(RDBSample().file + Array("*1\r\n".utf8))
-        #expect(throws: ImportError.damaged(offset: RDBSample().file.count)) {
+        #expect(throws: ImportError.rdb(.damaged(offset: RDBSample().file.count))) {
             while try stream.next() != nil {}
         }
     }

@@ -1,5 +1,6 @@
 import EmberCluster
 import Keyspace
+import RDBFormat
 import Testing
 
 @testable import KeyImport
@@ -123,7 +124,7 @@ import Testing
         }
         #expect(
             session.received(Array(file), on: link, at: time)
-                == [.end(.failed(.damaged(offset: file.count)))])
+                == [.end(.failed(.rdb(.damaged(offset: file.count))))])
     }
 
     @Test func `errors of a source are short, have no password, and may pass`() {

@@ -1,5 +1,5 @@
-import KeyImport
 import Keyspace
+import RDBFormat
 
 /// Composes RDB files record by record, as any version may write them.
 struct RDBSample {

@@ -1,6 +1,6 @@
 import EmberCluster
-import KeyImport
 import Keyspace
+import RDBFormat
 import TestKit
 import Testing
 
@@ -114,7 +114,7 @@ import Testing
     }
 
     @Test func `what is no RDB file, too new or damaged is refused`() throws {
-        func expect(_ error: ImportError, _ file: [UInt8]) {
+        func expect(_ error: RDBError, _ file: [UInt8]) {
             #expect(throws: error) { try items(in: file, pieces: [3, 3]) }
         }
         expect(.notRDB, Array("GIF89a and more".utf8))

@@ -1,4 +1,5 @@
 import KeyImport
+import RDBFormat
 import Testing
 
 /// Viewers read the errors and the progress of an import.

@@ -1,4 +1,5 @@
 import EmberCluster
+import RDBFormat
 import RESPCodec
 import Testing
 

@@ -1,4 +1,5 @@
 import EmberCluster
+import RDBFormat
 import Testing
 
 @testable import KeyImport
@@ -147,7 +148,7 @@ import Testing
         survey.extrapolate(from: 2, to: 10)
         survey.checkVersion(of: [99, 0, 0, 0, 0, 0, 0, 0, 0, 0])
         let found = blockers(survey, lenient: true)
-        #expect(found.count == 2 && found.first == .unknownVersion(99))
+        #expect(found.count == 2 && found.first == .rdb(.unknownVersion(99)))
         #expect("\(found)".contains("uses 1000 bytes and would get about 5000 more"))
     }
 

@@ -1,5 +1,6 @@
 import EmberCluster
 import KeyImport
+import RDBFormat
 import Testing
 
 /// An upload into a cluster of one primary. The tests answer in its place.
@@ -144,7 +145,7 @@ import Testing
         let count = Self.files.count - 1
         let short = try Conversation(ImportUpload(name: "u", byteCount: count, keyCount: 3))
         try short.upload(Self.files.dropLast())
-        #expect(short.end == .failed(.damaged(offset: count)))
+        #expect(short.end == .failed(.rdb(.damaged(offset: count))))
     }
 
     @Test func `it ends only when the primary serves, and its replica has the keys`() throws {

@@ -1,5 +1,6 @@
 import EmberCluster
 @testable import Keyspace
+import RDBFormat
 import RESPCodec
 import Testing
 

@@ -1,4 +1,5 @@
 import EmberCluster
+@testable import RDBFormat
 import RDBSpecimens
 import RESPCodec
 import TestKit

@@ -1,5 +1,6 @@
 import EmberCluster
 import Keyspace
+import RDBFormat
 import TestKit
 import Testing
 

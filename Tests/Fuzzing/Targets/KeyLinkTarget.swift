@@ -1,6 +1,7 @@
 import ClusterEngine
 import EmberCluster
 import Keyspace
+import RDBFormat
 import RaftConsensus
 import ShardReplication
 import SlotMigration

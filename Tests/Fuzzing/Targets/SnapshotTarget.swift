@@ -1,5 +1,5 @@
 import EmberCluster
-import KeyImport
+import RDBFormat
 
 /// RDB files of other servers: read alike however they arrive, and never beyond their bytes.
 enum SnapshotTarget: FuzzTarget {
@@ -48,7 +48,7 @@ enum SnapshotTarget: FuzzTarget {
             let end = min(file.count, start + size)
             input.append(Array(file[start..<end]))
             start = end
-            do throws(ImportError) {
+            do throws(RDBError) {
                 while let item = try stream.next(from: &input) { items.append(.item(item)) }
             } catch {
                 return items + [.failure]

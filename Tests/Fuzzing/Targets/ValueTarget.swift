@@ -1,5 +1,6 @@
 import EmberCluster
 import Keyspace
+import RDBFormat
 import RDBSpecimens
 
 /// Payloads of one type in all its encodings, with a right checksum. What `RESTORE` takes must be

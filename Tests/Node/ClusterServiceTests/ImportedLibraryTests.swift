@@ -2,6 +2,7 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 import KeyImport
+import RDBFormat
 import Testing
 
 @Suite struct ImportedLibraryTests {

@@ -3,6 +3,7 @@ import ClusterService
 import DataPath
 import EmberCluster
 import Keyspace
+import RDBFormat
 import TestKit
 import Testing
 

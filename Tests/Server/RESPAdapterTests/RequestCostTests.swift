@@ -3,6 +3,7 @@ import DataPath
 import EmberCluster
 import HostSystem
 import Keyspace
+import RDBFormat
 import RESPAdapter
 import RESPCodec
 import Testing

@@ -6,6 +6,7 @@
 // 3) A forwarded command is never sent again. If its result is in doubt, the key is read anew.
 
 import EmberCluster
+import RDBFormat
 
 extension ImportSession {
     /// Commands of one source that may wait here, in bytes. Redis keeps as much for a replica.

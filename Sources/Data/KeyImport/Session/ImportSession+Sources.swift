@@ -1,6 +1,7 @@
 // The side of an import that reads streams and values from the sources.
 
 import EmberCluster
+package import RDBFormat
 
 extension ImportSession {
     /// A source sends something every second until its snapshot is complete.

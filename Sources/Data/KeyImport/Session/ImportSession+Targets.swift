@@ -1,6 +1,7 @@
 // The side of an import that writes to the primaries of this cluster.
 
 import EmberCluster
+import RDBFormat
 
 extension ImportSession {
     /// Bytes of keys that are read but not taken. Lower: primaries wait for this node.

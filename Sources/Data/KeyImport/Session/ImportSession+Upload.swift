@@ -3,6 +3,7 @@
 // still serves, and that its replicas have the keys.
 
 import EmberCluster
+import RDBFormat
 
 struct UploadState {
     /// A primary with slots.

@@ -14,6 +14,7 @@
 // forwarded.
 
 package import EmberCluster
+import RDBFormat
 
 package final class ImportSession {
     /// One replication stream, which may go on at another node.

@@ -1,4 +1,5 @@
 import EmberCluster
+import RDBFormat
 
 /// The keys that are too large to be read again for each change, and what this cluster has of them.
 ///

@@ -1,5 +1,6 @@
 import EmberCluster
 import Keyspace
+import RDBFormat
 import RESPCodec
 
 /// The keys that a command in a replication stream may have changed. The import reads their values

@@ -1,4 +1,5 @@
 package import EmberCluster
+import RDBFormat
 
 /// What one node of a source says in `INFO` and `CLUSTER NODES`.
 package struct SourceReport: Sendable {

@@ -7,6 +7,7 @@
 // Commands follow. The source sends single line ends while it has nothing else to say.
 
 package import EmberCluster
+package import RDBFormat
 import RESPCodec
 
 /// One replication stream. An RDB file from a disk is the same without an end that is live.
@@ -156,9 +157,9 @@ package final class SourceStream {
                 guard let line = try input.line() else { return nil }
                 if !line.isEmpty { try beginSnapshot(line) }
             case .snapshot(let mark):
-                guard let item = try snapshot.next(from: &input) else {
+                guard let item = try nextItem() else {
                     guard !isFile || byteCount != snapshotByteCount else {
-                        throw .damaged(offset: byteCount)
+                        throw .rdb(.damaged(offset: byteCount))
                     }
                     return nil
                 }
@@ -173,12 +174,12 @@ package final class SourceStream {
                 let count = (snapshotByteCount ?? 0) - snapshot.offset
                 guard count > Self.markByteCount + 2 || input.count >= count else { return nil }
                 phase = .mark([])
-                if try !isPadding(count) { return .leftOut(LeftOut(.appendedBytes(count))) }
+                if !isPadding(count) { return .leftOut(LeftOut(.appendedBytes(count))) }
             case .mark(let mark):
                 guard input.count >= mark.count else { return nil }
-                guard try input.read({ $0.starts(with: mark) }),
+                guard input.read({ $0.starts(with: mark) }),
                     isFile || snapshot.offset == snapshotByteCount ?? snapshot.offset
-                else { throw .damaged(offset: snapshot.offset) }
+                else { throw .rdb(.damaged(offset: snapshot.offset)) }
                 input.remove(mark.count)
                 phase = isFile ? .ended : .live
                 hasCopied = true
@@ -194,6 +195,10 @@ package final class SourceStream {
         }
     }
 
+    private func nextItem() throws(ImportError) -> RDBStream.Item? {
+        do { return try snapshot.next(from: &input) } catch { throw .rdb(error) }
+    }
+
     private func endSnapshot(before mark: [UInt8]) {
         guard let earlier = earlierByteCount else {
             phase = isFile ? .tail : .mark(mark)
@@ -206,9 +211,9 @@ package final class SourceStream {
 
     /// Whether the last bytes of a file are only line ends, or the mark that ends a snapshot on
     /// the wire. `redis-cli --rdb -` leaves that in place.
-    private func isPadding(_ count: Int) throws(ImportError) -> Bool {
+    private func isPadding(_ count: Int) -> Bool {
         guard count <= Self.markByteCount + 2 else { return false }
-        return try input.read { bytes in
+        return input.read { bytes in
             let rest = bytes.filter { $0 > UInt8(ascii: " ") }
             return rest.isEmpty
                 || rest.count == Self.markByteCount

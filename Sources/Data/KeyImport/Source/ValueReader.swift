@@ -1,5 +1,5 @@
 import EmberCluster
-import Keyspace
+import RDBFormat
 
 /// Reads the present values of keys that have changed at the source, each as `DUMP` and the time at
 /// which it expires. It also lists the keys of slots.
@@ -222,36 +222,5 @@ extension SlotSet {
         guard !isEmpty, let slot = slots.first(where: { _ in true }) else { return nil }
         remove(slot)
         return slot
-    }
-}
-
-extension ImportedKey {
-    /// Nil for a key that is not there, or that is of a type which this cluster stores.
-    var leftOut: LeftOut? {
-        guard let payload, let code = payload.first else { return nil }
-        guard let type = RDBType(code, version: ValuePayload.version(of: payload) ?? 0) else {
-            return LeftOut(.otherType("number \(code)"), example: name)
-        }
-        if let module = payload.withUnsafeBytes(ValuePayload.moduleTypeName) {
-            return LeftOut(.otherType(module), example: name)
-        }
-        return type.valueType.isStored ? nil : LeftOut(.type(type.valueType), example: name)
-    }
-
-    /// The same key without what modules have attached to it; nil if they have attached nothing.
-    var withoutMetadata: ImportedKey? {
-        guard let payload, payload.first == 0xF3, let version = ValuePayload.version(of: payload)
-        else { return nil }
-        return payload.withUnsafeBytes { bytes in
-            let body = UnsafeRawBufferPointer(rebasing: bytes.dropLast(10).dropFirst())
-            var (cursor, walk) = (RDBCursor(body, offset: 0), RDBWalk(RDBPart.keyMetadata))
-            guard (try? walk.advance(&cursor)) == true,
-                let type = cursor.byte().flatMap({ RDBType($0, version: version) })
-            else { return nil }
-            let value = cursor[cursor.position..<body.count]
-            return ImportedKey(
-                name, payload: ValuePayload.payload(of: type, value, version: version),
-                expiry: expiry)
-        }
     }
 }

@@ -1,4 +1,5 @@
 import EmberCluster
+import RDBFormat
 import RESPCodec
 
 /// Writes keys to one primary of this cluster, many at a time, in the order of the calls.

@@ -1,5 +1,6 @@
 import EmberCluster
 import Keyspace
+import RDBFormat
 import RESPCodec
 
 /// The large value that one connection is writing. Its pieces go into a ``StagingKey``, which gets

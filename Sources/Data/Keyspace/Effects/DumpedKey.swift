@@ -2,6 +2,7 @@
 // the commands of clients, so replicas and files follow.
 
 package import EmberCluster
+import RDBFormat
 import RESPCodec
 
 /// A key with its value.

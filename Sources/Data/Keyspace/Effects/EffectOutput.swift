@@ -1,4 +1,5 @@
 import EmberCluster
+import RDBFormat
 import RESPCodec
 
 /// Composes the effects of a partition into units and hands them to the sink.

@@ -9,6 +9,7 @@
 // names of the keys that it has now. The effects that a copy keeps beside it have `CatchUpLimits`.
 
 @_spi(Mutants) import EmberCluster
+import RDBFormat
 import RESPCodec
 
 /// One slot at one moment, as far as it is not read yet.

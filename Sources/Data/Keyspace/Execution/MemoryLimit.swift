@@ -13,6 +13,7 @@
 // executed. The target of a migration asks for room before it executes what arrives.
 
 @_spi(Mutants) package import EmberCluster
+import RDBFormat
 public import RESPCodec
 
 /// Whether a store has memory for a write.

@@ -31,13 +31,10 @@ package struct KeyFilter: Hashable, Sendable {
 }
 
 extension ValueType {
-    /// The types that this store keeps.
-    package static let stored: [ValueType] = [.string, .list, .set, .sortedSet, .hash, .stream]
-
     /// The stored type of this name, in either case.
     package init?(named name: some Sequence<UInt8>) {
         let found = Array(name).withUnsafeBytes { name in
-            Self.stored.first { equalsIgnoringCase(name, $0.name) }
+            Self.allCases.first { equalsIgnoringCase(name, $0.name) }
         }
         guard let found else { return nil }
         self = found

@@ -3,6 +3,7 @@
 // key only where there is none. They never change or remove one.
 
 import EmberCluster
+import RDBFormat
 import RESPCodec
 
 /// Keys with their values, apart from their store. Any thread may turn them into commands.

@@ -1,6 +1,7 @@
 // The keys of one slot at one moment, as records of an RDB file, in pieces of bounded size.
 
 package import EmberCluster
+package import RDBFormat
 
 /// The keys of one node, for a backup. ``EmbeddedKeyspace`` is the one implementation.
 package protocol RDBSource {
@@ -91,5 +92,41 @@ extension StorePartition {
             return .largeRecord
         }
         return .records(keyCount: piece.keyCount, byteCount: piece.bytes.count + unread)
+    }
+}
+
+extension RDBFile {
+    /// - Parameter expiry: In Unix milliseconds.
+    static func append(_ entry: Entry, expiry: Int64?, to bytes: inout [UInt8]) {
+        let output = entry.type == .string ? nil : ValueOutput(.rdb)
+        output?.write(entry)
+        appendHead(output?.rdbType ?? .string, expiry: expiry, to: &bytes)
+        RDBString.append(entry.key, to: &bytes)
+        if let output { bytes += output.bytes } else { RDBString.append(entry.value, to: &bytes) }
+    }
+}
+
+extension EmbeddedKeyspace {
+    /// Adds the keys of the slot as they are now, if it is served here. Clients go on meanwhile.
+    /// If the slot is emptied before its end, its pieces are taken back: the file has it as empty.
+    ///
+    /// - Parameter flush: Is called after each piece, under no lock, and may take from the file.
+    package func copyKeys<Failure>(
+        of slot: HashSlot, to file: inout RDBFile,
+        flush: (inout RDBFile) throws(Failure) -> Void
+    ) throws(Failure) {
+        let snapshot = withPartition(of: slot) { partition -> SlotSnapshot? in
+            guard partition.keeping.isServed(layout.tableIndex(of: slot)),
+                partition.keyCount(in: slot) > 0
+            else { return nil }
+            return partition.snapshot(of: slot, as: .rdb, byteLimit: RDBSlotReader.usualByteLimit)
+        }
+        guard let snapshot else { return }
+        let start = file.end
+        let isWhole = try drain(snapshot) { piece throws(Failure) in
+            file.append(piece)
+            try flush(&file)
+        }
+        if !isWhole { file.rewind(to: start) }
     }
 }

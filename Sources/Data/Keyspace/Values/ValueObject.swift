@@ -1,3 +1,5 @@
+import RDBFormat
+
 /// A collection that is too large to be packed into its ``Entry``. Each type has one subclass.
 ///
 /// A subclass keeps its elements in chunks that copies share until one of them writes. So a copy
@@ -71,29 +73,6 @@ enum StoredValue {
     func copyOverhead(under key: UnsafeRawBufferPointer) -> Int {
         guard case .object(let object) = self else { return 0 }
         return object.copyOverhead(under: key)
-    }
-}
-
-/// An item of a list, a member of a set or of a sorted set, or a field of a hash. It borrows its
-/// bytes.
-struct Element {
-    var name: UnsafeRawBufferPointer
-    /// Of a field.
-    var value: UnsafeRawBufferPointer
-    /// Of a member of a sorted set.
-    var score: Double
-    /// Of a field, in Unix milliseconds.
-    var expiry: Int64?
-
-    init(
-        _ name: UnsafeRawBufferPointer,
-        value: UnsafeRawBufferPointer = UnsafeRawBufferPointer(start: nil, count: 0),
-        score: Double = 0, expiry: Int64? = nil
-    ) {
-        self.name = name
-        self.value = value
-        self.score = score
-        self.expiry = expiry
     }
 }
 

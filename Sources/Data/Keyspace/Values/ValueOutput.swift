@@ -1,3 +1,4 @@
+import RDBFormat
 import RESPCodec
 
 /// Takes one collection element by element, and writes it in one of three forms.
@@ -79,7 +80,7 @@ final class ValueOutput {
         case .sortedSet: rdbType = .sortedSet2
         case .hash: rdbType = firstExpiry == nil ? .hash : .hashExpiring2
         case .stream: rdbType = .stream2
-        case .string, .module, .array: preconditionFailure("a \(type) is no collection")
+        case .string: preconditionFailure("a \(type) is no collection")
         }
         if let firstExpiry { withUnsafeBytes(of: firstExpiry.littleEndian) { bytes += $0 } }
         RDBString.appendLength(count, to: &bytes)
@@ -128,7 +129,7 @@ final class ValueOutput {
         case .set: finish("SADD")
         case .sortedSet: finish("ZADD")
         case .hash: finish("HSET")
-        case .string, .stream, .module, .array: preconditionFailure("a \(type) has no elements")
+        case .string, .stream: preconditionFailure("a \(type) has no elements")
         }
     }
 
@@ -166,7 +167,7 @@ final class ValueOutput {
 
     /// Writes the whole collection of an entry.
     func write(_ entry: Entry) {
-        guard entry.isObject else { return entry.type.codec!.write(entry.value, self) }
+        guard entry.isObject else { return entry.type.codec.write(entry.value, self) }
         write(entry.object())
     }
 

@@ -1,3 +1,4 @@
+package import RDBFormat
 import RESPCodec
 
 /// Turns the payload of a large value into commands that each add a part of it. A server executes
@@ -37,17 +38,18 @@ package struct ValuePieces {
     private static func source(
         of payload: UnsafeRawBufferPointer, _ type: RDBType, for output: ValueOutput
     ) throws(ValuePayloadError) -> Source {
-        guard type.valueType == .string || type.valueType == .stream else {
+        guard type.kind == .string || type.kind == .stream else {
             var reader = RDBReader(valueOf: payload)
             let decoder = try ElementDecoder(type, &reader)
-            output.begin(type.valueType, count: 0, firstExpiry: type.hasExpiringFields ? 1 : nil)
+            output.begin(
+                ValueType(type.kind), count: 0, firstExpiry: type.hasExpiringFields ? 1 : nil)
             return .elements(decoder, position: reader.position)
         }
         switch try ValuePayload.decode(payload, ValueContext(seed: HashSeed(low: 0, high: 0))) {
         case .packed(.string, let bytes): return .string(bytes, position: 0)
         case .object(let object): return .snapshot(object.snapshot(for: output))
         case .packed(let type, let bytes):
-            bytes.withUnsafeBytes { type.codec?.write($0, output) }
+            bytes.withUnsafeBytes { type.codec.write($0, output) }
             return .end
         }
     }

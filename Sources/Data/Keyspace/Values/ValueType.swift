@@ -4,13 +4,14 @@
 //    ones. Both write themselves to a `ValueOutput`, which serves `DUMP`, files, replicas,
 //    migrations and digests.
 // 2) Commands: a family in `Command.families`, whose handlers extend `PartitionView`.
-// 3) A decoder for its RDB encodings.
+// 3) A decoder for its RDB encodings, in `RDBFormat`.
 
+import RDBFormat
 import RESPCodec
 
-/// The types of Redis' values.
-package enum ValueType: UInt8, Hashable, Sendable {
-    case string, list, set, sortedSet, hash, stream, module, array
+/// The types of the values that this store keeps.
+package enum ValueType: UInt8, CaseIterable, Sendable {
+    case string, list, set, sortedSet, hash, stream
 
     /// The name in the reply to `TYPE`.
     package var name: StaticString {
@@ -21,29 +22,29 @@ package enum ValueType: UInt8, Hashable, Sendable {
         case .sortedSet: "zset"
         case .hash: "hash"
         case .stream: "stream"
-        case .module: "module"
-        case .array: "array"
         }
     }
 
-    /// Whether this store keeps values of the type.
-    package var isStored: Bool { codec != nil }
+    init(_ kind: RDBType.Kind) {
+        switch kind {
+        case .string: self = .string
+        case .list: self = .list
+        case .set: self = .set
+        case .sortedSet: self = .sortedSet
+        case .hash: self = .hash
+        case .stream: self = .stream
+        case .module, .array: preconditionFailure("no \(kind) is stored")
+        }
+    }
 
-    /// Nil for types that this store does not keep.
-    var codec: ValueCodec? {
+    var codec: ValueCodec {
         switch self {
         case .string: .string
         case .list: .list
-
         case .set: .set
-
         case .sortedSet: .sortedSet
-
         case .hash: .hash
-
         case .stream: .stream
-
-        case .module, .array: nil
         }
     }
 }

@@ -1,5 +1,6 @@
 import EmberCluster
 package import KeyImport
+package import RDBFormat
 
 /// The function libraries of the sources of one import, on their way into the log.
 ///

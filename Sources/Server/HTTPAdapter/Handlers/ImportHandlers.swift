@@ -7,6 +7,7 @@ import ClusterService
 import EmberCluster
 import HTTPServer
 import KeyImport
+import RDBFormat
 
 extension ControlHandlers {
     func startImport(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
@@ -151,8 +152,7 @@ extension BlockerDocument {
             if shortage.outcome == .evictsImported { override = "allow_eviction" }
         case .notEmpty: (code, subject, override) = (.holdsKeys, "cluster:-", "merge")
         case .leavesOut: (code, override) = (.unsupportedData, "partial")
-        case .notRDB, .unknownVersion, .damaged, .unknownRecord, .tooLarge, .wrongChecksum,
-            .protocolBroken, .noFile, .refused, .interrupted, .busy, .emptied, .historyLost,
+        case .rdb, .protocolBroken, .noFile, .refused, .interrupted, .busy, .emptied, .historyLost,
             .notTaken, .wrongKeyCount, .malformedValue:
             code = .sourceUnreadable
         }

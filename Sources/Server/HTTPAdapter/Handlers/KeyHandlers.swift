@@ -108,9 +108,11 @@ extension KeyFilter {
                 parameter: "pattern", "must have at most \(Self.queryPatternByteLimit) bytes")
         }
         let name = query.bytes("type")
-        let type = ValueType.stored.first { name?.elementsEqual($0.name.description.utf8) == true }
+        let type = ValueType.allCases.first {
+            name?.elementsEqual($0.name.description.utf8) == true
+        }
         guard name == nil || type != nil else {
-            let names = ValueType.stored.map(\.name.description).joined(separator: ", ")
+            let names = ValueType.allCases.map(\.name.description).joined(separator: ", ")
             throw Problem(parameter: "type", "must be one of \(names)")
         }
         self.init(pattern: pattern, type: type)

@@ -4,6 +4,7 @@ import APIDocuments
 import ClusterService
 import EmberCluster
 import KeyImport
+import RDBFormat
 
 extension PlanDocument {
     init(_ change: ChangePlan) {

@@ -2,12 +2,12 @@
 // is rendered once and cached.
 
 import APIDocuments
+import BackupExport
 import ClusterEngine
 import ClusterService
 import EmberCluster
 import GossipProtocol
 import HTTPServer
-import KeyBackup
 
 extension ControlHandlers {
     func getTopology(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {

@@ -1,5 +1,6 @@
 import KeyImport
 import NIOCore
+import RDBFormat
 
 /// The bytes of RDB files: a file of the data directory, or an upload.
 protocol PieceSource: Sendable {
@@ -56,7 +57,7 @@ final class ImportFile {
             offset += bytes.count
             guard !bytes.isEmpty else {
                 isEnded = true
-                return report(.failure(.damaged(offset: offset)))
+                return report(.failure(.rdb(.damaged(offset: offset))))
             }
             report(.success(bytes))
             readPiece()

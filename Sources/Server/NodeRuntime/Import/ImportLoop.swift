@@ -2,6 +2,7 @@ import EmberCluster
 import HostSystem
 import KeyImport
 import NIOCore
+import RDBFormat
 import Synchronization
 
 /// Carries out the actions of an ``ImportSession``, on one thread.

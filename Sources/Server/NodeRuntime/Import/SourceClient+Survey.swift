@@ -3,6 +3,7 @@
 import EmberCluster
 import HostSystem
 import KeyImport
+import RDBFormat
 
 extension SourceClient {
     /// The source answers others between the steps of a scan.

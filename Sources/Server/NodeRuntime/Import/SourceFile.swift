@@ -5,6 +5,7 @@ import HostSystem
 import KeyImport
 import NIOCore
 import NIOPosix
+import RDBFormat
 
 /// An RDB file of the data directory, open for one import or one dry run. It stays the same file
 /// when another one takes its name.

@@ -2,6 +2,7 @@ import ClusterService
 import DataPath
 import EmberCluster
 import Keyspace
+import RDBFormat
 import RESPCodec
 
 /// The subcommands of `FUNCTION` that manage libraries. The libraries are in the log, so a change

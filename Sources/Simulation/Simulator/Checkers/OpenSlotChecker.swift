@@ -3,6 +3,7 @@ import ClusterService
 import DataPath
 import EmberCluster
 import Keyspace
+import RDBFormat
 import ShardReplication
 
 /// Follows the keys of ``OpenSlotClient``s between the two sides of open slots.

@@ -2,7 +2,7 @@ import APIDocuments
 import EmberCluster
 import Glibc
 import KeyBackup
-import KeyImport
+import RDBFormat
 
 /// A backup on the disk. Every error is a ``CommandError``.
 struct BackupDirectory {

@@ -2,7 +2,7 @@ import APIDocuments
 import EmberCluster
 import HostSystem
 import JSONCoding
-import Keyspace
+import RDBFormat
 
 /// The `manifest.json` of a backup. It is written last, so a directory without it is no backup.
 struct BackupManifest: Codable, Hashable, Sendable {

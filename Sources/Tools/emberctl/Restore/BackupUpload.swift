@@ -1,8 +1,8 @@
 import APIDocuments
 import EmberCluster
 import HostSystem
-import KeyImport
-import Keyspace
+import KeyBackup
+import RDBFormat
 
 /// The verified files of a backup, as the one run of bytes that an import takes.
 struct BackupUpload {
@@ -23,17 +23,24 @@ struct BackupUpload {
         }
         let byteCount = chosen.reduce(0) { $0 + $1.byte_count }
         let keyCount = chosen.reduce(0) { $0 + $1.key_count }
-        var survey = ImportSurvey(sources: [])
+        var values = ValueCheck()
+        var memory = [UInt64](repeating: 0, count: HashSlot.count)
+        var isDamaged = false
         let now = NodeClock.wallMilliseconds()
         var tally = KeyTally(at: now)
         try backup.verify { key in
             guard key.expiry == 0 || key.expiry >= now else { return }
+            let slot = keySlot(key.name)
             if !key.hasExpiringFields {
-                tally.count(in: keySlot(key.name), expiry: key.expiry == 0 ? nil : key.expiry)
+                tally.count(in: slot, expiry: key.expiry == 0 ? nil : key.expiry)
             }
-            survey.count(key, at: now)
+            if let byteCount = values.storedByteCount(of: key) {
+                memory[slot.index] += UInt64(byteCount)
+            } else {
+                isDamaged = true
+            }
         }
-        if let fault = survey.blockers.first { throw CommandError("\(fault)") }
+        if isDamaged { throw CommandError(ImportedKey.damagedValue) }
         self.tally = tally
         files = chosen.map { (backup.path(of: $0), $0.byte_count) }
         summary =
@@ -42,7 +49,7 @@ struct BackupUpload {
         document = UploadDocument(
             name: "backup-\(manifest.manifest_crc64)", byte_count: byteCount, key_count: keyCount,
             slots: slots == .all ? nil : slots.ranges.map { SlotRangeInput($0) },
-            slot_byte_counts: survey.byteCounts.map { UInt64($0) })
+            slot_byte_counts: memory)
     }
 
     /// The body of the request that sends the piece at this offset.

@@ -1,3 +1,4 @@
+import RDBFormat
 import RESPCodec
 
 extension PartitionView {

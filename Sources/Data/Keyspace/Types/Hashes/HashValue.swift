@@ -1,6 +1,7 @@
 // How hashes are kept: a small one is a `PackedHash`, a large one a `HashObject`.
 
 import EmberCluster
+import RDBFormat
 import RESPCodec
 
 /// A large hash.

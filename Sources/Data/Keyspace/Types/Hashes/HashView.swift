@@ -1,3 +1,5 @@
+import RDBFormat
+
 /// A hash as clients see it at one time: without the fields that have expired. It is valid until
 /// the hash changes.
 struct HashView {

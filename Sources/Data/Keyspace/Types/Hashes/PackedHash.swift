@@ -3,6 +3,8 @@
 //     0  name, value
 //     1  name, value, expiry time: empty, or Unix milliseconds in 8 bytes
 
+import RDBFormat
+
 /// Reads a packed hash, and says how to change it.
 struct PackedHash {
     /// Setting a field needs one of these changes.

@@ -1,6 +1,7 @@
 // The commands of Redis 7.4 and 8.0 that set and read the expiry times of fields. Their effects
 // have absolute times, and a time that has passed becomes `HDEL`.
 
+import RDBFormat
 import RESPCodec
 
 extension PartitionView {

@@ -1,5 +1,6 @@
 // The commands on hashes that Redis 7.0 has.
 
+import RDBFormat
 import RESPCodec
 
 extension PartitionView {

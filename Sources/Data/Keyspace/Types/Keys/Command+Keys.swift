@@ -99,7 +99,7 @@ extension Command {
             reply.bulk(
                 entry.isObject
                     ? entry.object(as: ValueObject.self).encoding
-                    : entry.type.codec!.encoding(entry.value))
+                    : entry.type.codec.encoding(entry.value))
         },
         object("idletime") { entry, clock, reply in
             guard clock.countsFrequency else { return reply.integer(clock.idleSeconds(of: entry)) }

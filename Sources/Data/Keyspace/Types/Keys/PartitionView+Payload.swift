@@ -1,3 +1,4 @@
+import RDBFormat
 import RESPCodec
 
 /// The options of `RESTORE`.
@@ -115,7 +116,7 @@ extension PartitionView {
                     + "does not store")
         case .unsupportedType(let type):
             reply.error(
-                text: "ERR the payload holds a value of type \(type.name), which this server "
+                text: "ERR the payload holds a value of type \(type.rawValue), which this server "
                     + "does not store")
         }
     }

@@ -1,6 +1,7 @@
 // `SORT` as Redis 7.0 has it in a cluster: without `GET` and without patterns for `BY`, whose keys
 // could be in any slot. The order depends on the elements alone, so the request is its own effect.
 
+import RDBFormat
 import RESPCodec
 
 struct SortOptions {

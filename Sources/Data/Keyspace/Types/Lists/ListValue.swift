@@ -1,6 +1,8 @@
 // A small list is an `ItemRun` in the bytes of its entry. A list that outgrows that form becomes a
 // `ListObject`, and stays one.
 
+import RDBFormat
+
 /// Redis 7.0 has this one name for lists of any size.
 private let listEncoding: StaticString = "quicklist"
 

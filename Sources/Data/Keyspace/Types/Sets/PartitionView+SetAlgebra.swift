@@ -1,5 +1,6 @@
 // Unions, intersections and differences of sets.
 
+import RDBFormat
 import RESPCodec
 
 enum SetOperation {

@@ -1,6 +1,7 @@
 // How sets are kept: a small one is a `PackedSet`, a large one a `SetObject`.
 
 import EmberCluster
+import RDBFormat
 
 /// A large set. The values in its table are empty.
 final class SetObject: ValueObject {

@@ -4,6 +4,7 @@
 // member are combined in the order that Redis uses: from the smallest input to the largest, and
 // for inputs of one size in the order of the request.
 
+import RDBFormat
 import RESPCodec
 
 /// An input: a sorted set, a set whose members have the score 1, or a missing key.

@@ -1,5 +1,6 @@
 // The commands on a range of a sorted set. Each turns its range into ranks first.
 
+import RDBFormat
 import RESPCodec
 
 /// A range of a sorted set as a request names it.

@@ -1,3 +1,5 @@
+import RDBFormat
+
 /// A sorted set of any size. Both parts hold every member, and both are copied on write.
 struct LargeSortedSet {
     /// Maps each name to its ``PackedScore``.

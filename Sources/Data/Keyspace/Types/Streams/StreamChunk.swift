@@ -8,6 +8,8 @@
 //
 // Ids are relative to the base and not to their neighbour, so a deletion only removes bytes.
 
+import RDBFormat
+
 /// One entry of a stream. It is valid while its chunk is being read.
 struct StreamEntry {
     let id: StreamID
@@ -63,7 +65,7 @@ struct StreamChunk {
         bytes.reserveCapacity(capacity)
         for name in names {
             Pack.append(name, to: &bytes)
-            nameBytes += Listpack.byteCount(of: name)
+            nameBytes += ListpackWriter.byteCount(of: name)
             count += 1
         }
         self.base = base
@@ -71,7 +73,7 @@ struct StreamChunk {
         nameCount = Int32(count)
         namesEnd = Int32(bytes.count)
         // A listpack has 7 bytes of its own. Three small numbers stand around the names.
-        listpackByteCount = 13 + Listpack.byteCount(of: Int64(count)) + nameBytes
+        listpackByteCount = 13 + ListpackWriter.byteCount(of: Int64(count)) + nameBytes
     }
 
     var count: Int { Int(liveCount) }
@@ -104,7 +106,7 @@ struct StreamChunk {
         for string in body {
             stringCount += 1
             bodyBytes += Pack.byteCount(of: string.count)
-            listpackByteCount += Listpack.byteCount(of: string)
+            listpackByteCount += ListpackWriter.byteCount(of: string)
         }
         let elapsed = id.milliseconds - base.milliseconds
         appendVarint(elapsed)
@@ -116,10 +118,10 @@ struct StreamChunk {
         addedCount += 1
         // `StreamRDB.swift` has the layout of an entry in a listpack.
         listpackByteCount +=
-            2 + Listpack.byteCount(of: Int64(bitPattern: elapsed))
-            + Listpack.byteCount(of: Int64(bitPattern: id.sequence &- base.sequence))
-            + (hasNames ? Listpack.byteCount(of: stringCount / 2) : 0)
-            + Listpack.byteCount(of: stringCount + (hasNames ? 4 : 3))
+            2 + ListpackWriter.byteCount(of: Int64(bitPattern: elapsed))
+            + ListpackWriter.byteCount(of: Int64(bitPattern: id.sequence &- base.sequence))
+            + (hasNames ? ListpackWriter.byteCount(of: stringCount / 2) : 0)
+            + ListpackWriter.byteCount(of: stringCount + (hasNames ? 4 : 3))
     }
 
     /// Counts the deleted entries of the node that this chunk was read from.

@@ -1,3 +1,5 @@
+import RDBFormat
+
 /// Writes a stream in the order of an RDB file: entries, counters, and then each group with its
 /// pending entries and its consumers. `StreamRDB.swift` has that layout, and
 /// `PartitionView+StreamState.swift` the commands.

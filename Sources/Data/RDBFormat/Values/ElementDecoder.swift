@@ -4,17 +4,52 @@
 
 import RESPCodec
 
+/// An item of a list, a member of a set or of a sorted set, or a field of a hash. It borrows its
+/// bytes.
+package struct Element {
+    /// The item, the member, or the name of the field.
+    package var name: UnsafeRawBufferPointer
+    /// Of a field.
+    package var value: UnsafeRawBufferPointer
+    /// Of a member of a sorted set.
+    package var score: Double
+    /// Of a field, in Unix milliseconds.
+    package var expiry: Int64?
+
+    /// Only the name is needed for an item of a list or a member of a set.
+    @inlinable
+    package init(
+        _ name: UnsafeRawBufferPointer,
+        value: UnsafeRawBufferPointer = UnsafeRawBufferPointer(start: nil, count: 0),
+        score: Double = 0, expiry: Int64? = nil
+    ) {
+        self.name = name
+        self.value = value
+        self.score = score
+        self.expiry = expiry
+    }
+}
+
 /// Reads the elements of one value, part by part.
-struct ElementDecoder {
-    typealias Visitor = (Element) throws(ValuePayloadError) -> Void
+package struct ElementDecoder {
+    /// The bytes of the element are valid during the call.
+    package typealias Visitor = (Element) throws(ValuePayloadError) -> Void
 
     private let type: RDBType
     private var unreadPartCount = 1
     /// Redis 7.4 and later state the expiry of a field from this time on, counting from 1.
     private var firstExpiry: Int64 = 1
 
+    /// Calls `visit` with each element of a whole value.
+    package static func read(
+        _ type: RDBType, _ reader: inout RDBReader, _ visit: Visitor
+    ) throws(ValuePayloadError) {
+        var decoder = try ElementDecoder(type, &reader)
+        while !decoder.isAtEnd { try decoder.readPart(&reader, visit) }
+    }
+
     /// Reads the head of the value.
-    init(_ type: RDBType, _ reader: inout RDBReader) throws(ValuePayloadError) {
+    package init(_ type: RDBType, _ reader: inout RDBReader) throws(ValuePayloadError) {
         self.type = type
         if type == .hashExpiring2 || type == .hashExpiringListpack2 {
             firstExpiry = try reader.time()
@@ -27,10 +62,13 @@ struct ElementDecoder {
         }
     }
 
-    var isAtEnd: Bool { unreadPartCount == 0 }
+    /// Whether all parts were read.
+    package var isAtEnd: Bool { unreadPartCount == 0 }
 
     /// Calls `visit` with each element of the next part.
-    mutating func readPart(_ reader: inout RDBReader, _ visit: Visitor) throws(ValuePayloadError) {
+    package mutating func readPart(_ reader: inout RDBReader, _ visit: Visitor)
+        throws(ValuePayloadError)
+    {
         unreadPartCount -= 1
         switch type {
         case .list, .set: try show(reader.encodedString(), to: visit)
@@ -87,7 +125,7 @@ struct ElementDecoder {
         _ items: inout some PackedItems, _ visit: Visitor
     ) throws(ValuePayloadError) {
         let name = try items.next()
-        switch type.valueType {
+        switch type.kind {
         case .sortedSet: try show(name, score: Self.score(items.next()), to: visit)
         case .hash where type.hasExpiringFields:
             let value = try items.next()
@@ -123,22 +161,5 @@ struct ElementDecoder {
                 try visit(Element(name, value: value, score: score, expiry: expiry))
             }
         }
-    }
-}
-
-extension ValueBuilder {
-    /// Reads a whole value. It must have elements, and no name twice.
-    static func decode(
-        _ type: RDBType, _ reader: inout RDBReader, _ context: ValueContext
-    ) throws(ValuePayloadError) -> StoredValue {
-        var builder = Self(context)
-        var decoder = try ElementDecoder(type, &reader)
-        while !decoder.isAtEnd {
-            try decoder.readPart(&reader) { element throws(ValuePayloadError) in
-                guard builder.add(element) else { throw .badFormat }
-            }
-        }
-        guard let value = builder.finish() else { throw .badFormat }
-        return value
     }
 }

@@ -1,5 +1,7 @@
 package import EmberCluster
+import KeyBackup
 package import Keyspace
+import RDBFormat
 
 /// Composes the stream of a claim's slots, as `StreamMark.swift` describes it.
 ///

@@ -9,7 +9,7 @@ package enum ValuePayloadError: Error, Hashable, Sendable {
     /// Version and checksum are right, but the value is malformed.
     case badFormat
     /// The store does not keep values of this type.
-    case unsupportedType(ValueType)
+    case unsupportedType(RDBType.Kind)
     /// The value belongs to a module, which gives its type this name. Vector sets are such values.
     case moduleType(String)
 }
@@ -19,12 +19,13 @@ package enum ValuePayload {
     /// The version that Redis 7.0 writes. Every later server reads it.
     package static let version: UInt16 = 10
     /// The version of Redis 7.4, which is the first one with expiry times of fields.
-    static let fieldExpiryVersion: UInt16 = 12
-    /// The versions of Redis up to 8.8 and of Valkey 9.
-    package static let readableVersions: [ClosedRange<UInt16>] = [1...14, 80...80]
-    /// Compression makes a string at most so many times shorter.
-    package static let compressionLimit = LZF.ratioLimit
+    package static let fieldExpiryVersion: UInt16 = 12
     static let trailerByteCount = 10
+
+    /// Whether the version is one of Redis up to 8.8, or that of Valkey 9.
+    package static func isReadable(version: UInt16) -> Bool {
+        1...14 ~= version || version == RDBType.firstValkeyVersion
+    }
 
     /// The payload of a string.
     package static func dump(_ string: UnsafeRawBufferPointer) -> [UInt8] {
@@ -33,22 +34,6 @@ package enum ValuePayload {
         bytes.append(RDBType.string.rawValue)
         RDBString.append(string, to: &bytes)
         seal(&bytes, version)
-        return bytes
-    }
-
-    /// The payload of an entry's value.
-    static func dump(_ entry: Entry) -> [UInt8] {
-        entry.type == .string ? dump(entry.value) : dump { $0.write(entry) }
-    }
-
-    /// The payload of the collection that `write` writes.
-    static func dump(_ write: (ValueOutput) -> Void) -> [UInt8] {
-        let output = ValueOutput(.rdb)
-        output.bytes.append(0)
-        write(output)
-        var bytes = output.take()
-        bytes[0] = output.rdbType.rawValue
-        seal(&bytes, output.rdbType == .hashExpiring2 ? fieldExpiryVersion : version)
         return bytes
     }
 
@@ -64,37 +49,21 @@ package enum ValuePayload {
         return bytes
     }
 
-    static func seal(_ bytes: inout [UInt8], _ version: UInt16) {
+    /// Appends version and checksum.
+    package static func seal(_ bytes: inout [UInt8], _ version: UInt16) {
         withUnsafeBytes(of: version.littleEndian) { bytes += $0 }
         let checksum = bytes.withUnsafeBytes { CRC64(of: $0).value }
         withUnsafeBytes(of: checksum.littleEndian) { bytes += $0 }
     }
 
-    /// Validates a payload.
-    ///
-    /// - Returns: The type of its value, and the bytes of a string.
-    package static func value(
-        in payload: UnsafeRawBufferPointer
-    ) throws(ValuePayloadError) -> (type: ValueType, bytes: [UInt8]) {
-        let value = try decode(payload, ValueContext(seed: HashSeed(low: 0, high: 0)))
-        guard case .packed(.string, let bytes) = value else { return (value.type, []) }
-        return (.string, bytes)
-    }
-
-    /// Validates a payload, and returns the memory that its value takes in a store, in bytes.
-    package static func storedByteCount(
-        of payload: UnsafeRawBufferPointer
-    ) throws(ValuePayloadError) -> Int {
-        try decode(payload, ValueContext(seed: HashSeed(low: 0, high: 0))).byteCount
-    }
-
-    /// The value in a payload, in the form in which the store keeps it.
-    static func decode(
-        _ payload: UnsafeRawBufferPointer, _ context: ValueContext
-    ) throws(ValuePayloadError) -> StoredValue {
+    /// Checks a payload, and lets `decode` read its value, which must end with the payload.
+    package static func read<Value>(
+        _ payload: UnsafeRawBufferPointer,
+        _ decode: (RDBType, inout RDBReader) throws(ValuePayloadError) -> Value
+    ) throws(ValuePayloadError) -> Value {
         let type = try validatedType(of: payload)
         var reader = RDBReader(valueOf: payload)
-        let value = try type.valueType.codec!.decode(type, &reader, context)
+        let value = try decode(type, &reader)
         guard reader.isAtEnd else { throw .badFormat }
         return value
     }
@@ -109,30 +78,45 @@ package enum ValuePayload {
             littleEndian: payload.loadUnaligned(fromByteOffset: body, as: UInt16.self))
         let checksum = UInt64(
             littleEndian: payload.loadUnaligned(fromByteOffset: body + 2, as: UInt64.self))
-        guard readableVersions.contains(where: { $0.contains(version) }),
+        guard isReadable(version: version),
             checksum == CRC64(of: UnsafeRawBufferPointer(rebasing: payload[..<(body + 2)])).value
         else { throw .versionOrChecksum }
         return version
     }
 
     /// Checks version and checksum, and that this store keeps the type.
-    static func validatedType(
+    package static func validatedType(
         of payload: UnsafeRawBufferPointer
     ) throws(ValuePayloadError) -> RDBType {
         let version = try validatedVersion(of: payload)
         guard payload.count > trailerByteCount, let type = RDBType(payload[0], version: version)
         else { throw .badFormat }
-        guard !type.valueType.isStored else { return type }
+        guard !type.kind.isStored else { return type }
         if let name = moduleTypeName(in: payload) { throw .moduleType(name) }
-        throw .unsupportedType(type.valueType)
+        throw .unsupportedType(type.kind)
     }
 
     /// Nil unless the payload holds a value of a module.
-    package static func moduleTypeName(in payload: UnsafeRawBufferPointer) -> String? {
-        guard payload.count > trailerByteCount, RDBType(rawValue: payload[0])?.valueType == .module
+    static func moduleTypeName(in payload: UnsafeRawBufferPointer) -> String? {
+        guard payload.count > trailerByteCount, RDBType(rawValue: payload[0])?.kind == .module
         else { return nil }
         var reader = RDBReader(valueOf: payload)
         return (try? reader.length()).map(RDBType.name(ofModuleType:))
+    }
+
+    /// The same payload without what modules have attached; nil if they have attached nothing.
+    static func removingMetadata(from payload: [UInt8]) -> [UInt8]? {
+        guard payload.first == RDBOpcode.keyMetadata.rawValue, payload.count > trailerByteCount
+        else { return nil }
+        return payload.withUnsafeBytes { bytes in
+            var reader = RDBReader(valueOf: bytes)
+            var walk = RDBWalk(RDBPart.keyMetadata)
+            guard (try? walk.advance(&reader)) == true, let code = try? reader.byte(),
+                let type = RDBType(code, version: reader.version),
+                let value = try? reader.take(reader.remaining)
+            else { return nil }
+            return Self.payload(of: type, value, version: reader.version)
+        }
     }
 
     /// The version that a payload states; nil if it is too short for one.
@@ -156,61 +140,11 @@ package enum ValuePayload {
 
 extension RDBReader {
     /// Reads what lies between the type and the version of a payload, which must have both.
-    init(valueOf payload: UnsafeRawBufferPointer) {
+    package init(valueOf payload: UnsafeRawBufferPointer) {
         let end = payload.count - ValuePayload.trailerByteCount
         let version = payload.loadUnaligned(fromByteOffset: end, as: UInt16.self)
         self.init(
             UnsafeRawBufferPointer(rebasing: payload[1..<end]),
             version: UInt16(littleEndian: version))
-    }
-}
-
-/// The first byte of a value in an RDB file.
-package enum RDBType: UInt8, Sendable {
-    case string = 0
-    case list, set, sortedSet, hash
-    case sortedSet2, module, module2
-    case hashZipmap = 9
-    case listZiplist, setIntset, sortedSetZiplist, hashZiplist, listQuicklist, stream
-    case hashListpack, sortedSetListpack, listQuicklist2, stream2, setListpack, stream3
-    case hashExpiring, hashExpiringListpack, hashExpiring2, hashExpiringListpack2
-    case stream4, stream5, array
-
-    package static let firstValkeyVersion: UInt16 = 80
-
-    /// Nil for a number that the writer of this RDB version gives to no known type. Valkey has
-    /// numbers of its own from 22 on.
-    package init?(_ code: UInt8, version: UInt16) {
-        guard version < Self.firstValkeyVersion || code <= Self.hashExpiring.rawValue else {
-            return nil
-        }
-        self.init(rawValue: code)
-    }
-
-    /// The value of a module begins with this id: nine characters of 6 bits, and 10 bits of
-    /// version.
-    package static func name(ofModuleType id: UInt64) -> String {
-        let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_")
-        return String((0..<9).map { alphabet[Int(id >> UInt64(58 - 6 * $0) & 63)] })
-    }
-
-    /// Whether it is one of the encodings for hashes whose fields may expire.
-    package var hasExpiringFields: Bool {
-        Self.hashExpiring.rawValue...Self.hashExpiringListpack2.rawValue ~= rawValue
-    }
-
-    package var valueType: ValueType {
-        switch self {
-        case .string: .string
-        case .list, .listZiplist, .listQuicklist, .listQuicklist2: .list
-        case .set, .setIntset, .setListpack: .set
-        case .sortedSet, .sortedSet2, .sortedSetZiplist, .sortedSetListpack: .sortedSet
-        case .hash, .hashZipmap, .hashZiplist, .hashListpack, .hashExpiring,
-            .hashExpiringListpack, .hashExpiring2, .hashExpiringListpack2:
-            .hash
-        case .stream, .stream2, .stream3, .stream4, .stream5: .stream
-        case .array: .array
-        case .module, .module2: .module
-        }
     }
 }

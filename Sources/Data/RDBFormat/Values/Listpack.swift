@@ -82,12 +82,15 @@ struct Listpack: PackedItems {
 }
 
 /// Composes a listpack.
-struct ListpackWriter {
+package struct ListpackWriter {
     private var bytes = [UInt8](repeating: 0, count: Listpack.headerByteCount)
     private var count = 0
 
+    /// Begins an empty listpack.
+    package init() {}
+
     /// A string that spells a number is stored as that number.
-    mutating func add(_ string: UnsafeRawBufferPointer) {
+    package mutating func add(_ string: UnsafeRawBufferPointer) {
         if let number = parseDecimal(string) { return add(number) }
         let start = bytes.count
         if string.count < 1 << 6 {
@@ -102,7 +105,8 @@ struct ListpackWriter {
         endItem(from: start)
     }
 
-    mutating func add(_ number: Int64) {
+    /// Stores the number in its shortest form.
+    package mutating func add(_ number: Int64) {
         let start = bytes.count
         switch number {
         case 0..<0x80: bytes.append(UInt8(number))
@@ -116,7 +120,7 @@ struct ListpackWriter {
     }
 
     /// Returns the listpack, and begins a new one.
-    mutating func finish() -> [UInt8] {
+    package mutating func finish() -> [UInt8] {
         defer { self = ListpackWriter() }
         bytes.append(Listpack.end)
         let header = UInt64(UInt32(bytes.count)) | UInt64(UInt16(clamping: count)) << 32
@@ -142,5 +146,26 @@ struct ListpackWriter {
             bytes.append(0x80 | UInt8(size >> shift & 0x7F))
         }
         count += 1
+    }
+}
+
+extension ListpackWriter {
+    /// The bytes of a number as an item.
+    package static func byteCount(of number: Int64) -> Int {
+        switch number {
+        case 0..<0x80: 2
+        case -0x1000..<0x1000: 3
+        case -0x8000..<0x8000: 4
+        case -0x80_0000..<0x80_0000: 5
+        case -0x8000_0000..<0x8000_0000: 6
+        default: 10
+        }
+    }
+
+    /// The bytes of a string as an item. It is exact up to 2 MiB.
+    package static func byteCount(of string: UnsafeRawBufferPointer) -> Int {
+        if let number = parseDecimal(string) { return byteCount(of: number) }
+        let size = string.count + (string.count < 1 << 6 ? 1 : string.count < 1 << 12 ? 2 : 5)
+        return size + (size < 0x80 ? 1 : size < 0x3FFF ? 2 : 3)
     }
 }

@@ -1,6 +1,6 @@
 /// One part of a value in an RDB file. The parts of a type say where a value ends, without decoding
 /// it.
-package enum RDBPart: Sendable {
+enum RDBPart: Sendable {
     /// See `RDBString`.
     case string
     /// A number, written like the length of a string.
@@ -21,12 +21,12 @@ package enum RDBPart: Sendable {
 
 extension RDBPart {
     /// What modules attach to the next key, from Redis 8.6 on: each has a name of four bytes.
-    package static let keyMetadata: [RDBPart] = [.each([.bytes(4), .moduleParts])]
+    static let keyMetadata: [RDBPart] = [.each([.bytes(4), .moduleParts])]
 }
 
 extension RDBType {
     /// - Parameter version: Of the file. Valkey gives numbers from 22 on to other types.
-    package func parts(version: UInt16) -> [RDBPart] {
+    func parts(version: UInt16) -> [RDBPart] {
         if version >= Self.firstValkeyVersion, self == .hashExpiring {
             return [.each([.string, .string, .bytes(8)])]
         }

@@ -19,7 +19,7 @@ package enum RDBString {
     case compressed(UnsafeRawBufferPointer, byteCount: Int)
 
     /// The longest string that Redis accepts, 512 MiB.
-    static let byteLimit = 512 << 20
+    package static let byteLimit = 512 << 20
 
     /// The number that the string spells; nil for any other string.
     var integer: Int64? {
@@ -32,7 +32,7 @@ package enum RDBString {
 
     /// Calls `body` with the content. Only a compressed string is copied.
     @inline(__always)
-    func withBytes<Value>(
+    package func withBytes<Value>(
         _ body: (UnsafeRawBufferPointer) throws(ValuePayloadError) -> Value
     ) throws(ValuePayloadError) -> Value {
         switch self {
@@ -43,34 +43,24 @@ package enum RDBString {
                 let count = writeDecimal(number, to: start)
                 return try body(UnsafeRawBufferPointer(start: start, count: count))
             }
-        case .compressed(let bytes, let count):
-            return try LZF.decompress(bytes, byteCount: count).withUnsafeBufferPointer {
-                content throws(ValuePayloadError) in try body(UnsafeRawBufferPointer(content))
+        case .compressed:
+            return try array().withUnsafeBufferPointer { content throws(ValuePayloadError) in
+                try body(UnsafeRawBufferPointer(content))
             }
         }
     }
 
     /// A copy of the content.
-    func array() throws(ValuePayloadError) -> [UInt8] {
+    package func array() throws(ValuePayloadError) -> [UInt8] {
         guard case .compressed(let bytes, let count) = self else {
             return try withBytes { Array($0) }
         }
         return try LZF.decompress(bytes, byteCount: count)
     }
 
-    /// - Parameter encoded: The whole string, and nothing else.
-    package static func decode(
-        _ encoded: UnsafeRawBufferPointer
-    ) throws(ValuePayloadError) -> [UInt8] {
-        var reader = RDBReader(encoded)
-        let value = try reader.string()
-        guard reader.isAtEnd else { throw .badFormat }
-        return value
-    }
-
     /// An integer of up to 32 bits is stored as a number if the string is its canonical decimal
     /// form.
-    static func append(_ value: UnsafeRawBufferPointer, to bytes: inout [UInt8]) {
+    package static func append(_ value: UnsafeRawBufferPointer, to bytes: inout [UInt8]) {
         if value.count <= 11, let number = canonicalInteger(value) {
             return append(number, to: &bytes)
         }
@@ -97,12 +87,13 @@ package enum RDBString {
         }
     }
 
-    static func appendLength(_ length: Int, to bytes: inout [UInt8]) {
+    /// Writes the length of a string, or the number of things that follow.
+    package static func appendLength(_ length: Int, to bytes: inout [UInt8]) {
         appendNumber(UInt64(length), to: &bytes)
     }
 
     /// Writes any number in the form of a length, as streams do with their ids.
-    static func appendNumber(_ length: UInt64, to bytes: inout [UInt8]) {
+    package static func appendNumber(_ length: UInt64, to bytes: inout [UInt8]) {
         if length < 1 << 6 {
             bytes.append(UInt8(length))
         } else if length < 1 << 14 {
@@ -118,7 +109,7 @@ package enum RDBString {
     }
 
     /// - Parameter time: Unix milliseconds.
-    static func appendTime(_ time: Int64, to bytes: inout [UInt8]) {
+    package static func appendTime(_ time: Int64, to bytes: inout [UInt8]) {
         withUnsafeBytes(of: time.littleEndian) { bytes += $0 }
     }
 }

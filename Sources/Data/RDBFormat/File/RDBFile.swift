@@ -10,8 +10,6 @@
 //
 // Numbers are little-endian. Names, keys and strings are written as `RDBString` does it.
 
-package import EmberCluster
-
 /// Composes an RDB file, piece by piece.
 package struct RDBFile: Sendable {
     /// The position in the file of the next piece. It goes back when a slot is taken back.
@@ -45,15 +43,17 @@ package struct RDBFile: Sendable {
         return take()
     }
 
-    fileprivate mutating func append(_ piece: [UInt8]) {
+    /// Appends records, or a part of one.
+    package mutating func append(_ piece: [UInt8]) {
         bytes += piece
         checksum.update(with: piece)
     }
 
-    fileprivate var end: (offset: Int, checksum: CRC64) { (offset + bytes.count, checksum) }
+    /// The present end of the file, for ``rewind(to:)``.
+    package var end: (offset: Int, checksum: CRC64) { (offset + bytes.count, checksum) }
 
     /// Takes back everything behind an earlier ``end``.
-    fileprivate mutating func rewind(to end: (offset: Int, checksum: CRC64)) {
+    package mutating func rewind(to end: (offset: Int, checksum: CRC64)) {
         offset = min(offset, end.offset)
         bytes.removeLast(bytes.count - (end.offset - offset))
         checksum = end.checksum
@@ -75,12 +75,12 @@ extension RDBFile {
             bytes += field("redis-bits", Array("64".utf8))
             bytes += field("ctime", Array("\(now)".utf8))
         }
-        return bytes + [0xFE, 0]
+        return bytes + [RDBOpcode.database.rawValue, 0]
     }
 
     /// An auxiliary field. It may stand between any two keys, and servers skip unknown ones.
     package static func field(_ name: String, _ value: [UInt8]) -> [UInt8] {
-        var bytes: [UInt8] = [0xFA]
+        var bytes = [RDBOpcode.auxiliaryField.rawValue]
         for string in [Array(name.utf8), value] {
             string.withUnsafeBytes { RDBString.append($0, to: &bytes) }
         }
@@ -91,51 +91,17 @@ extension RDBFile {
     ///
     /// - Parameter checksum: Of the bytes so far. It becomes the checksum of the file.
     package static func trailer(completing checksum: inout CRC64) -> [UInt8] {
-        let end: [UInt8] = [0xFF]
+        let end = [RDBOpcode.end.rawValue]
         checksum.update(with: end)
         return withUnsafeBytes(of: checksum.value.littleEndian) { end + $0 }
     }
 
-    /// - Parameter expiry: In Unix milliseconds.
-    static func append(_ entry: Entry, expiry: Int64?, to bytes: inout [UInt8]) {
-        let output = entry.type == .string ? nil : ValueOutput(.rdb)
-        output?.write(entry)
-        appendHead(output?.rdbType ?? .string, expiry: expiry, to: &bytes)
-        RDBString.append(entry.key, to: &bytes)
-        if let output { bytes += output.bytes } else { RDBString.append(entry.value, to: &bytes) }
-    }
-
     /// Appends what stands before a key.
-    static func appendHead(_ type: RDBType, expiry: Int64?, to bytes: inout [UInt8]) {
+    package static func appendHead(_ type: RDBType, expiry: Int64?, to bytes: inout [UInt8]) {
         if let expiry {
-            bytes.append(0xFC)
-            withUnsafeBytes(of: expiry.littleEndian) { bytes += $0 }
+            bytes.append(RDBOpcode.expiryInMilliseconds.rawValue)
+            RDBString.appendTime(expiry, to: &bytes)
         }
         bytes.append(type.rawValue)
-    }
-}
-
-extension EmbeddedKeyspace {
-    /// Adds the keys of the slot as they are now, if it is served here. Clients go on meanwhile.
-    /// If the slot is emptied before its end, its pieces are taken back: the file has it as empty.
-    ///
-    /// - Parameter flush: Is called after each piece, under no lock, and may take from the file.
-    package func copyKeys<Failure>(
-        of slot: HashSlot, to file: inout RDBFile,
-        flush: (inout RDBFile) throws(Failure) -> Void
-    ) throws(Failure) {
-        let snapshot = withPartition(of: slot) { partition -> SlotSnapshot? in
-            guard partition.keeping.isServed(layout.tableIndex(of: slot)),
-                partition.keyCount(in: slot) > 0
-            else { return nil }
-            return partition.snapshot(of: slot, as: .rdb, byteLimit: RDBSlotReader.usualByteLimit)
-        }
-        guard let snapshot else { return }
-        let start = file.end
-        let isWhole = try drain(snapshot) { piece throws(Failure) in
-            file.append(piece)
-            try flush(&file)
-        }
-        if !isWhole { file.rewind(to: start) }
     }
 }

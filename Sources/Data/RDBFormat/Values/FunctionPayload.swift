@@ -15,9 +15,7 @@ package enum FunctionPayload {
         case tooLarge = "the libraries exceed the limits of the cluster"
     }
 
-    /// The first byte of a library's record.
-    package static let opcode: UInt8 = 0xF5
-
+    /// The payload with these libraries.
     package static func dump(_ sources: [[UInt8]]) -> [UInt8] {
         var bytes = records(of: sources)
         ValuePayload.seal(&bytes, ValuePayload.version)
@@ -27,7 +25,7 @@ package enum FunctionPayload {
     static func records(of sources: [[UInt8]]) -> [UInt8] {
         var bytes: [UInt8] = []
         for source in sources {
-            bytes.append(opcode)
+            bytes.append(RDBOpcode.function.rawValue)
             source.withUnsafeBytes { RDBString.append($0, to: &bytes) }
         }
         return bytes
@@ -41,7 +39,7 @@ package enum FunctionPayload {
         var reader = RDBReader(.init(rebasing: payload.dropLast(ValuePayload.trailerByteCount)))
         var (sources, room) = ([[UInt8]](), FunctionTable.byteLimit)
         while let code = try? reader.byte() {
-            guard code == opcode else { throw .notFunction }
+            guard code == RDBOpcode.function.rawValue else { throw .notFunction }
             guard sources.count < FunctionTable.libraryLimit else { throw .tooLarge }
             let source = try source(from: &reader, byteLimit: room)
             room -= source.count
@@ -51,7 +49,7 @@ package enum FunctionPayload {
     }
 
     /// - Parameter encoded: The string of one record.
-    package static func source(in encoded: UnsafeRawBufferPointer) throws(Fault) -> [UInt8] {
+    static func source(in encoded: UnsafeRawBufferPointer) throws(Fault) -> [UInt8] {
         var reader = RDBReader(encoded)
         return try source(from: &reader, byteLimit: FunctionTable.byteLimit)
     }

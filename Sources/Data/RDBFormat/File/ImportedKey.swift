@@ -1,0 +1,53 @@
+/// A key of the source as it was at some moment.
+package struct ImportedKey: Hashable, Sendable {
+    package let name: [UInt8]
+    /// The value as `RESTORE` takes it; nil for a key that is not there any more.
+    package let payload: [UInt8]?
+    /// Unix milliseconds; 0 for a key that does not expire.
+    package let expiry: Int64
+
+    package init(_ name: [UInt8], payload: [UInt8]?, expiry: Int64 = 0) {
+        self.name = name
+        self.payload = payload
+        self.expiry = expiry
+    }
+}
+
+extension ImportedKey {
+    /// About the bytes that the store needs for a key beside its name and value.
+    package static let storeOverhead = 48
+    /// What the operator is told if a payload cannot be decoded.
+    package static let damagedValue =
+        "the source has a value that is damaged; use another copy of it"
+
+    /// About the size of the value without compression; nil unless that is above `limit` bytes.
+    package func valueByteCount(ifAbove limit: Int) -> Int? {
+        guard let payload, payload.count * LZF.ratioLimit > limit else { return nil }
+        let count = payload.count + payload.withUnsafeBytes(ValuePayload.uncompressedByteCount)
+        return count > limit ? count : nil
+    }
+
+    /// Such a hash ends with its last field.
+    package var hasExpiringFields: Bool {
+        payload?.first.flatMap(RDBType.init)?.hasExpiringFields == true
+    }
+
+    /// Nil for a key that is not there, or that is of a type which this cluster stores.
+    package var leftOut: LeftOut? {
+        guard let payload, let code = payload.first else { return nil }
+        guard let type = RDBType(code, version: ValuePayload.version(of: payload) ?? 0) else {
+            return LeftOut(.otherType("number \(code)"), example: name)
+        }
+        if let module = payload.withUnsafeBytes(ValuePayload.moduleTypeName) {
+            return LeftOut(.otherType(module), example: name)
+        }
+        return type.kind.isStored ? nil : LeftOut(.type(type.kind), example: name)
+    }
+
+    /// The same key without what modules have attached to it; nil if they have attached nothing.
+    package var withoutMetadata: ImportedKey? {
+        payload.flatMap(ValuePayload.removingMetadata).map {
+            ImportedKey(name, payload: $0, expiry: expiry)
+        }
+    }
+}
