@@ -52,7 +52,7 @@ package struct Scenario: Sendable {
             plan.settings.autopilot.stabilizationTime = .milliseconds(500)
             plan.settings.autopilot.deadVoterTimeout = .milliseconds(1_000 + random.below(2_000))
             plan.diskLatencyMean = Int64(1 + random.below(40)) * 1_000_000
-            plan.thinkTime = 40_000_000
+            plan.clients.thinkTime = 40_000_000
             plan.addFaults([.voters], count: 16, &random)
             plan.addFaults([.partition, .pause, .crash], count: 8, &random)
             return plan
@@ -96,9 +96,9 @@ package struct Scenario: Sendable {
             random in
             var plan = Plan(nodeCount: 3)
             plan.vary(&random)
-            plan.thinkTime = 20_000_000
-            plan.topologyClients = 6
-            plan.dataClients = 0
+            plan.clients.thinkTime = 20_000_000
+            plan.clients.topology = 6
+            plan.clients.data = 0
             plan.faultDuration = 7_000_000_000
             plan.addFaults([.pause, .partition], count: 9, &random)
             return plan
@@ -108,8 +108,8 @@ package struct Scenario: Sendable {
             var plan = Plan(nodeCount: random.chance(500) ? 3 : 5)
             plan.vary(&random)
             plan.diskLatencyMean = Int64(20 + random.below(100)) * 1_000_000
-            plan.thinkTime = 30_000_000
-            plan.topologyClients = 4
+            plan.clients.thinkTime = 30_000_000
+            plan.clients.topology = 4
             plan.faultDuration = 7_000_000_000
             plan.addFaults([.partition, .pause], count: 9, &random)
             return plan
@@ -120,7 +120,7 @@ package struct Scenario: Sendable {
             plan.vary(&random)
             // Two clocks may differ by the bound, so each by half of it.
             plan.driftMax = plan.settings.clockDriftPermille * 1_000 / 2
-            plan.topologyClients = 3
+            plan.clients.topology = 3
             plan.addFaults([.clock, .partition, .pause], count: 14, &random)
             return plan
         },
@@ -129,9 +129,9 @@ package struct Scenario: Sendable {
         ) { random in
             var plan = Plan(nodeCount: 2 + random.below(2))
             plan.vary(&random)
-            plan.thinkTime = 30_000_000
-            plan.topologyClients = 4
-            plan.dataClients = 6
+            plan.clients.thinkTime = 30_000_000
+            plan.clients.topology = 4
+            plan.clients.data = 6
             plan.addFaults([.crash, .pause, .partition], count: 4, &random)
             return plan
         },
@@ -189,7 +189,7 @@ package struct Scenario: Sendable {
         Scenario(name: "hanging-disk", summary: "writes that do not end for seconds") { random in
             var plan = Plan(nodeCount: random.chance(500) ? 3 : 5)
             plan.vary(&random)
-            plan.topologyClients = 3
+            plan.clients.topology = 3
             plan.addHangingDisks(&random)
             plan.addFaults([.pause, .partition], count: 3, &random)
             return plan
@@ -414,7 +414,9 @@ extension Plan {
         plan.vary(&random)
         plan.settings.snapshotByteThreshold = random.pick([1_000, 4_000])
         plan.diskLatencyMean = Int64(1 + random.below(20)) * 1_000_000
-        (plan.functionClients, plan.topologyClients, plan.dataClients) = (4, 1, 0)
+        plan.clients.functions = 4
+        plan.clients.topology = 1
+        plan.clients.data = 0
         plan.addJoins(&random)
         plan.addFaults([.crash, .pause, .partition, .network], count: 8, &random)
         return plan
@@ -423,7 +425,7 @@ extension Plan {
     /// Slow copies of all kinds meet every kind of request.
     fileprivate static func busyCopies(_ random: inout SplitMix64) -> Plan {
         var plan = moving(&random) { $0.addMigrations(count: 10 + $1, &$2) }
-        plan.thinkTime = 15_000_000
+        plan.clients.thinkTime = 15_000_000
         plan.connectionRoom = random.pick([300, 2_000])
         plan.workload.flushShare = random.pick([5, 30])
         plan.workload.multiKeyShare = 150

@@ -41,8 +41,8 @@ package struct MassFailureBar: Sendable {
         var plan = Plan(nodeCount: shardCount)
         plan.spareCount = shardCount
         plan.hasWitness = true
-        plan.topologyClients = 0
-        plan.dataClients = 0
+        plan.clients.topology = 0
+        plan.clients.data = 0
         plan.synchronousShare = 0
         return plan
     }

@@ -86,7 +86,7 @@ final class AccessChecker: Checker {
     }
 
     func finished(in world: World) {
-        guard world.plan.userClients > 0, let state = world.reference?.state else { return }
+        guard world.plan.clients.users > 0, let state = world.reference?.state else { return }
         let lasting = valid.filter { $0.user == Self.lastingUser }
         for node in world.members {
             guard let process = node.process, state.nodes[process.engine.identity.node] != nil

@@ -17,7 +17,8 @@ final class CopyChecker: Checker {
 
     func moved(_ node: SimNode, in world: World) {
         guard let replicator = node.process?.replicator, let histories = replicator.store.histories,
-            world.persistence != nil || replicator.assignment?.role != .primary(isFollowed: false)
+            world.storage.persistence != nil
+                || replicator.assignment?.role != .primary(isFollowed: false)
         else { return }
         // Later histories share the stream up to the fork with this one.
         let offset = replicator.store.offset

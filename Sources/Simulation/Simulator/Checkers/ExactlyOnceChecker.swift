@@ -59,7 +59,7 @@ final class ExactlyOnceChecker: Checker {
     func decided(_ action: EngineAction, by node: SimNode, in world: World) {
         guard case .answer(let id, .success(.applied(_, let revision))) = action,
             let process = node.process,
-            let call = process.answers.first(where: { $0.id == id })?.call
+            let call = process.calls[id]?.call
         else { return }
         let identity = process.engine.identity
         collect(from: process, in: identity.cluster, through: process.engine.applied)

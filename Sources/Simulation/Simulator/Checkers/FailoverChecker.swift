@@ -98,7 +98,7 @@ final class FailoverChecker: Checker {
         let process = world.nodes.lazy.compactMap(\.process).first {
             $0.published.view.selfID == id
         }
-        guard let process, let report = process.reported, report.isComplete,
+        guard let process, let report = process.dataThread.reported, report.isComplete,
             let position = report.position
         else { return false }
         // A member that has not reached the last primary yet has a part of its data.

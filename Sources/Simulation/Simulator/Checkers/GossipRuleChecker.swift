@@ -58,7 +58,7 @@ final class GossipRuleChecker: Checker {
         in world: World
     ) {
         checkRumors(deathNotice.rumors, from: node, in: world)
-        guard let receiver = world.index(of: receiver, from: node) else { return }
+        guard let receiver = world.network.node(at: receiver, from: node.index) else { return }
         noteDeaths(in: deathNotice.rumors, to: receiver, at: world.time)
     }
 
@@ -66,7 +66,7 @@ final class GossipRuleChecker: Checker {
         switch action {
         case .datagram(let packet, let address):
             checkRumors(packet.rumors, from: node, in: world)
-            guard let receiver = world.index(of: address, from: node) else { return }
+            guard let receiver = world.network.node(at: address, from: node.index) else { return }
             noteDeaths(in: packet.rumors, to: receiver, at: world.time)
             checkAccused(packet, from: node, to: receiver, at: address, in: world)
         case .message(.gossipSync(let sync), _):

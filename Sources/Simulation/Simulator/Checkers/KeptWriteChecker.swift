@@ -48,7 +48,7 @@ final class KeptWriteChecker: Checker {
         case .failOver(let failover):
             var members = inSync[failover.shard]
             // In `async` a replica that has caught up counts as in sync before it is listed.
-            if !world.hasPromises, members?.contains(failover.successor.id) == false,
+            if !world.storage.hasPromises, members?.contains(failover.successor.id) == false,
                 failover.account.candidates.first?.verdict == .fit
             {
                 members?.append(failover.successor.id)
@@ -100,7 +100,7 @@ final class KeptWriteChecker: Checker {
     /// A node that had to have the write when the primary was chosen, and has not lost it since.
     private func requiredHolder(of write: Write, before origin: Origin, in world: World) -> SimNode?
     {
-        guard let members = guards[origin], world.hasPromises || members.count == 1
+        guard let members = guards[origin], world.storage.hasPromises || members.count == 1
         else { return nil }
         return world.nodes.first { node in
             members.contains { $0 == node.identity?.node }

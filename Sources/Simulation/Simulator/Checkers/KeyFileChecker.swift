@@ -40,7 +40,7 @@ final class KeyFileChecker: Checker {
     private var steps = 0
 
     func acknowledged(_ position: HistoryPosition, by node: SimNode, in world: World) {
-        guard world.persistence != nil else { return }
+        guard world.storage.persistence != nil else { return }
         if position.offset > writes[position.history]?.last?.offset ?? 0 {
             writes[position.history, default: []].append((position.offset, world.time))
         }
@@ -52,7 +52,7 @@ final class KeyFileChecker: Checker {
     }
 
     func reported(_ report: StreamReport, by node: SimNode, in world: World) {
-        guard world.persistence != nil, report.position == nil,
+        guard world.storage.persistence != nil, report.position == nil,
             let shard = node.process?.replicator.assignment?.shard,
             report != .empty || isPaused(node),
             let found = files(of: node).held, found.histories.current.shard == shard
@@ -71,7 +71,9 @@ final class KeyFileChecker: Checker {
     }
 
     func started(_ node: SimNode, from recovered: RecoveredLog<ClusterCommand>, in world: World) {
-        guard let store = node.process?.replicator.store, world.persistence != nil else { return }
+        guard let store = node.process?.replicator.store, world.storage.persistence != nil else {
+            return
+        }
         held[node.index] = store.histories.map { Held(histories: $0, offset: store.offset) }
         if store.isDamaged { damaged.insert(node.index) } else { damaged.remove(node.index) }
         guard let before = beforeDamage.removeValue(forKey: node.index), store.cutBefore != .max

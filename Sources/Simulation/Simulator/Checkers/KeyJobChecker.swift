@@ -19,7 +19,7 @@ final class KeyJobChecker: Checker {
     private var present: [JobID: Set<[UInt8]>] = [:]
 
     func stepped(_ node: SimNode, in world: World) {
-        guard world.plan.hasKeyJobs, let process = node.process else { return }
+        guard world.plan.clients.hasKeyJobs, let process = node.process else { return }
         let state = process.published.view.state
         guard let shard = state.shards.first(where: { $0.primary == process.replicator.node }),
             process.replicator.assignment?.since == shard.primarySince,

@@ -99,7 +99,8 @@ final class LogMatchingChecker: Checker {
     /// no longer counts.
     func stepped(_ node: SimNode, in world: World) {
         // A node that changes its cluster writes no more entries to its old log.
-        guard let process = node.process, !process.isAdopting, let chain = chains[node.index],
+        guard let process = node.process, !process.logWriter.isAdopting,
+            let chain = chains[node.index],
             case let summary = process.summary, chain.bootCount == node.bootCount,
             chain.generation == summary.identity.generation,
             let last = chain.configurations.last?.configuration, last != summary.raftConfiguration

@@ -14,7 +14,7 @@ final class MembershipChecker: Checker {
     ) {
         guard let process = node.process, peer.cluster == process.summary.identity.cluster,
             let tombstone = process.engine.state.tombstones[peer.node],
-            process.engine.state.nodes[peer.node] == nil, !process.isAdopting
+            process.engine.state.nodes[peer.node] == nil, !process.logWriter.isAdopting
         else { return }
         // The sender was admitted again since. This node may learn that from the sender itself.
         if case .raft(let sender, _, _) = message, sender.rawValue > tombstone.revision { return }

@@ -101,7 +101,9 @@ final class OpenSlotChecker: Checker {
     }
 
     private func mayBeLost(_ write: Write, in world: World) -> Bool {
-        if write.isAcknowledged, world.hasPromises, world.persistence == .always { return false }
+        if write.isAcknowledged, world.storage.hasPromises, world.storage.persistence == .always {
+            return false
+        }
         return latestShard(write.shard, in: world)?.primarySince != write.since
     }
 

@@ -121,7 +121,7 @@ final class RaftRuleChecker: Checker {
     func stepped(_ node: SimNode, in world: World) {
         guard let process = node.process else { return }
         // Messages that are part of a write leave when the write has ended.
-        if process.queue.isEmpty, process.underWay.isEmpty { held[node.index] = nil }
+        if process.logWriter.isIdle { held[node.index] = nil }
         let summary = process.summary
         let now = node.clock.now(at: world.time)
         let before = samples[node.index].flatMap { sample in
@@ -150,7 +150,7 @@ final class RaftRuleChecker: Checker {
         if before == nil { reigns[node.index] = 0 }
         if isElected { reigns[node.index, default: 0] += 1 }
         if isElected { checkElection(of: node, process.engine, in: world) }
-        if isLeader, !isElected, !process.isAdopting, let before {
+        if isLeader, !isElected, !process.logWriter.isAdopting, let before {
             checkCommit(from: before, to: sample, of: node, process, in: world)
             checkChange(from: before, to: sample, of: node, process, in: world)
             checkQuorum(of: sample, node, process, in: world)
@@ -186,7 +186,7 @@ final class RaftRuleChecker: Checker {
         default: return
         }
         guard let process = node.process, process.engine.applied.rawValue < revision else { return }
-        let begin = process.answers.first { $0.id == id }?.begin
+        let begin = process.calls[id]?.begin
         let deadline = begin?.advanced(by: process.engine.settings.callTimeout)
         if let deadline, deadline <= node.clock.now(at: world.time) { return }
         world.fail(
@@ -239,9 +239,8 @@ final class RaftRuleChecker: Checker {
     /// R4: a node answers a sender whose term is behind. Otherwise a node that has raised its term
     /// alone would never get a leader again. A node that has lost its log does not answer.
     private func checkAnswer(of node: SimNode, _ process: SimProcess, in world: World) {
-        guard let owed = owed.removeValue(forKey: node.index), process.queue.isEmpty,
-            process.underWay.isEmpty,
-            process.summary.identity.raftID == owed.from, !process.isAdopting,
+        guard let owed = owed.removeValue(forKey: node.index), process.logWriter.isIdle,
+            process.summary.identity.raftID == owed.from, !process.logWriter.isAdopting,
             !node.hasForgotten,
             process.engine.state.nodes.contains(where: { $0.raftID == owed.to.rawValue }),
             !hasDied(owed.peer, accordingTo: process.engine, in: world),

@@ -3,6 +3,7 @@
 
 import ClusterEngine
 import EmberCluster
+import Keyspace
 import ShardReplication
 import SlotMigration
 
@@ -31,6 +32,38 @@ struct Ambush {
     let absence: Int64
 }
 
+/// The faults that wait for their moment. Of each kind, only the first one can strike.
+struct Ambushes {
+    var ofMoves: [Ambush] = []
+    /// They wait for copies, with the nanoseconds until the victims are started again.
+    var ofCopies: [(failure: CopyFailure, absence: Int64)] = []
+    private var nextKillAfterWrite: Int64 = 0
+
+    /// Whether a primary may die after a write now. That happens every two seconds at most.
+    fileprivate mutating func admitKillAfterWrite(at time: Int64) -> Bool {
+        guard time >= nextKillAfterWrite else { return false }
+        nextKillAfterWrite = time + 2_000_000_000
+        return true
+    }
+}
+
+/// Remembers what the mover of one process had done when it was last checked.
+struct MoveTracker {
+    private var lastTarget: NodeID?
+    private var movedSlotCount = 0
+
+    /// The target of the move, if the mover has reached the step.
+    fileprivate mutating func target(
+        at step: MoveStep, of mover: SlotMover<UnguardedPartitions, UnguardedBacklog>
+    ) -> NodeID? {
+        if let sender = mover.sender { lastTarget = sender.move.node }
+        let hasMoved = mover.totals.slotCount > movedSlotCount
+        movedSlotCount = mover.totals.slotCount
+        let isReached = step == .moved ? hasMoved : mover.sender?.phase.step == step
+        return isReached ? lastTarget : nil
+    }
+}
+
 extension SlotSender.Phase {
     /// Nil while the cut-over has to wait.
     fileprivate var step: MoveStep? {
@@ -49,25 +82,19 @@ extension SlotSender.Phase {
 extension World {
     /// The node has acknowledged a write, whose effect is on its way to the replicas.
     func killAfterWrite(_ node: SimNode) {
-        guard plan.killsAfterWrites, !isHealed, time >= nextKillAfterWrite,
-            node.process?.replicator.replicas.isEmpty == false
+        guard plan.killsAfterWrites, !network.isHealed,
+            node.process?.replicator.replicas.isEmpty == false,
+            ambushes.admitKillAfterWrite(at: time)
         else { return }
-        nextKillAfterWrite = time + 2_000_000_000
         counters.ambushes += 1
         schedule(.ambushed(Fault(at: time, .kill(node.index), for: 500_000_000)), at: time)
     }
 
     /// The mover of the node may have reached the step that the first ambush waits for.
     func springAmbush(at node: SimNode, _ process: SimProcess) {
-        guard let ambush = ambushes.first else { return }
-        let (mover, last) = (process.mover, process.lastTarget)
-        if let sender = mover.sender { process.lastTarget = sender.move.node }
-        let count = mover.totals.slotCount
-        let hasMoved = count > process.movedSlotCount
-        process.movedSlotCount = count
-        let isReached =
-            ambush.step == .moved ? hasMoved : mover.sender?.phase.step == ambush.step
-        guard isReached, let target = mover.sender?.move.node ?? last else { return }
+        guard let ambush = ambushes.ofMoves.first,
+            let target = process.moves.target(at: ambush.step, of: process.mover)
+        else { return }
         let victims =
             switch ambush.party {
             case .source: [node]
@@ -76,7 +103,7 @@ extension World {
             case .everybody: nodes.filter(\.isUp)
             }
         guard !victims.isEmpty else { return }
-        ambushes.removeFirst()
+        ambushes.ofMoves.removeFirst()
         counters.ambushes += 1
         log.add(.fault, node: node.index, at: time, UInt64(victims[0].index)) {
             "ambush: \(ambush.party) at \(ambush.step)"

@@ -30,7 +30,7 @@ extension Plan {
         if random.chance(250) { settings.raft.inflightMessageLimit = 1 + random.below(3) }
         if random.chance(250) { settings.raft.snapshotChunkByteLimit = 64 + random.below(512) }
         driftMax = Int64(random.below(500))
-        thinkTime = Int64(50 + random.below(200)) * 1_000_000
+        clients.thinkTime = Int64(50 + random.below(200)) * 1_000_000
     }
 
     /// Twice, some are away for longer than any suspicion lasts: stopped, or on an island.
@@ -93,8 +93,8 @@ extension Plan {
         if nodeCount >= 3, !isShrinking, random.chance(200) {
             addLosses(1, [.rot, .wipe, .log], &random)
         }
-        topologyClients = 1 + random.below(3)
-        dataClients = random.below(4)
+        clients.topology = 1 + random.below(3)
+        clients.data = random.below(4)
     }
 
     mutating func addFaults(
@@ -178,7 +178,7 @@ extension Plan {
     mutating func addMisleadings(_ random: inout SplitMix64) {
         // Each node has a snapshot to misread. Nobody asks a misled node for the topology.
         settings.snapshotThreshold = UInt64(4 + random.below(8))
-        topologyClients = 0
+        clients.topology = 0
         var faults = schedule.faults
         for number in 0..<4 {
             let at = Int64(number) * 3_000_000_000 + Int64(random.below(1_000)) * 1_000_000
@@ -198,12 +198,12 @@ extension Plan {
         settings.orphanDelay = .seconds(2)
         driftMax = settings.clockDriftPermille * 1_000 / 2
         // Slots change hands with their keys, or not at all.
-        topologyClients = 0
+        clients.topology = 0
         synchronousShare = 0
         promisingShare = 400
         keepingShare = 500
-        dataClients = 3
-        thinkTime = 50_000_000
+        clients.data = 3
+        clients.thinkTime = 50_000_000
         backlogByteLimit = random.pick([1, 100_000, 1 << 20])
         connectionRoom = random.pick([300, 20_000, 200_000])
     }

@@ -14,7 +14,9 @@ extension Plan {
         var plan = Plan(nodeCount: shards * (replicas + 1))
         plan.vary(&random)
         plan.spareCount = random.below(4)
-        (plan.topologyClients, plan.dataClients, plan.synchronousShare) = (0, 0, 0)
+        plan.clients.topology = 0
+        plan.clients.data = 0
+        plan.synchronousShare = 0
         plan.hasWitness = random.chance(500)
         plan.diskLatencyMean *= Int64(random.pick([1, 1, 10]))
         plan.settings.forming.replicasPerShard = replicas

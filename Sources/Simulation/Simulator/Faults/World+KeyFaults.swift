@@ -57,11 +57,12 @@ extension World {
 
     /// The node's link may have begun the copy that the first interruption waits for.
     func interruptCopy(at node: SimNode, _ process: SimProcess) {
-        guard let (failure, absence) = interruptions.first, let link = process.replicator.primary,
+        guard let (failure, absence) = ambushes.ofCopies.first,
+            let link = process.replicator.primary,
             link.phase == .copying, link.copiedBytes > 0,
             let primary = nodes.first(where: { $0.isUp && $0.identity?.node == link.primary })
         else { return }
-        interruptions.removeFirst()
+        ambushes.ofCopies.removeFirst()
         counters.ambushes += 1
         let actions: [Fault.Action] =
             switch failure {

@@ -6,6 +6,16 @@
 final class JobExecutor: TaskExecutor, @unchecked Sendable {
     private var jobs: [UnownedJob] = []
     private var position = 0
+    /// Tasks that have not returned.
+    private(set) var taskCount = 0
+
+    func spawn(_ body: @escaping @Sendable () async -> Void) {
+        taskCount += 1
+        Task(executorPreference: self) {
+            await body()
+            self.taskCount -= 1
+        }
+    }
 
     func enqueue(_ job: consuming ExecutorJob) {
         jobs.append(UnownedJob(job))

@@ -3,7 +3,6 @@ import WireCodec
 
 /// One TCP connection: frames in order, or an end.
 final class SimLink {
-    let id: UInt64
     let from: Int
     let to: Int
     /// With ``toBootCount``, it names the two processes that the link connects.
@@ -31,8 +30,7 @@ final class SimLink {
     // The receiver's side, as `BusStreamHandler` keeps it.
     var reader = BusStreamReader(level: FeatureLevel.highest.number)
 
-    init(id: UInt64, from: Int, to: Int, fromBootCount: Int) {
-        self.id = id
+    init(from: Int, to: Int, fromBootCount: Int) {
         self.from = from
         self.to = to
         self.fromBootCount = fromBootCount

@@ -8,31 +8,23 @@ extension World {
     func send(
         _ packet: GossipPacket, from node: SimNode, to address: NodeAddress, in cluster: ClusterID
     ) {
-        guard let target = index(of: address, from: node),
+        guard let target = network.node(at: address, from: node.index),
             let bytes = GossipDatagram.bytes(cluster: cluster, packet)
         else { return }
         counters.datagrams += 1
         if network.isBlocked(node.index, target) { return }
-        if networkRandom.chance(loss) { return }
-        let copies = networkRandom.chance(plan.network.duplication) ? 2 : 1
+        if network.drawLoss() { return }
+        let copies = network.random.chance(plan.network.duplication) ? 2 : 1
         for _ in 0..<copies {
             var copy = bytes
-            if networkRandom.chance(plan.network.corruption) {
-                let offset = networkRandom.below(copy.count)
-                copy[offset] ^= 1 << UInt8(networkRandom.below(8))
+            if network.random.chance(plan.network.corruption) {
+                let offset = network.random.below(copy.count)
+                copy[offset] ^= 1 << UInt8(network.random.below(8))
             }
             for arriving in attacker?.datagrams(replacing: copy) ?? [copy] {
-                schedule(.datagram(to: target, arriving), at: time + drawLatency())
+                schedule(.datagram(to: target, arriving), at: time + network.drawLatency())
             }
         }
-    }
-
-    /// Per mille of packets that do not arrive.
-    var loss: Int { isHealed ? 0 : plan.network.loss + network.extraLoss }
-
-    func drawLatency() -> Int64 {
-        plan.network.latencyMin + network.extraLatency
-            + networkRandom.exponential(mean: plan.network.latencyMean)
     }
 
     func receiveDatagram(_ bytes: [UInt8], at node: SimNode) {

@@ -29,18 +29,13 @@ extension World {
     }
 
     private func connect(_ stream: SimStream, of node: SimNode, _ process: SimProcess) {
-        guard let target = index(of: stream.address, from: node) else {
+        guard let target = network.node(at: stream.address, from: node.index) else {
             return schedule(.connected(stream, nil), for: node, at: time + SimStream.connectTimeout)
         }
-        lastLink += 1
-        let link = SimLink(
-            id: lastLink, from: node.index, to: target, fromBootCount: node.bootCount)
+        let link = SimLink(from: node.index, to: target, fromBootCount: node.bootCount)
         stream.state = .connecting(link)
-        let isBlocked =
-            network.isBlocked(node.index, target) || network.isBlocked(target, node.index)
-        let delay =
-            isBlocked
-            ? SimStream.connectTimeout : drawLatency() + drawLatency() + drawRetransmissions()
+        let isBlocked = network.isBlockedEitherWay(node.index, target)
+        let delay = isBlocked ? SimStream.connectTimeout : network.drawHandshake()
         let isRefused = isBlocked || delay > SimStream.connectTimeout
         schedule(
             .connected(stream, isRefused ? nil : link), for: node,
@@ -57,7 +52,7 @@ extension World {
         link.reader = BusStreamReader(level: nodes[link.to].highestLevel.number)
         stream.state = .open(link)
         stream.openedAt = time
-        links.append(link)
+        network.links.append(link)
         transmit(process.engine.peerIdentity.greeting, on: link)
         for frame in stream.queue { transmit(frame, on: link) }
         stream.queue = []
@@ -65,7 +60,7 @@ extension World {
 
     private func transmit(_ frame: [UInt8], on link: SimLink) {
         guard !link.isBroken, !giveUp(link) else { return }
-        let arrival = max(link.lastArrival, time + drawLatency() + drawRetransmissions())
+        let arrival = max(link.lastArrival, time + network.drawSegmentDelay())
         link.lastArrival = arrival
         for arriving in attacker?.frames(replacing: frame) ?? [frame] {
             link.inFlight.append((arrival, arriving))
@@ -73,25 +68,14 @@ extension World {
         wake(link, at: link.inFlight[0].arrival)
     }
 
-    /// Loss shows as delay: each lost segment holds up everything behind it.
-    func drawRetransmissions() -> Int64 {
-        var delay: Int64 = 0
-        var pause = plan.network.retransmission
-        while networkRandom.chance(loss), delay < 2_000_000_000 {
-            delay += pause
-            pause *= 2
-        }
-        return delay
-    }
-
     /// Ends all loss. A segment that was lost before arrives after one more retransmission, because
     /// its drawn delay could exceed the bounds of liveness.
     func healNetwork() {
-        guard !isHealed else { return }
-        isHealed = true
-        ambushes = []
+        guard !network.isHealed else { return }
+        network.isHealed = true
+        ambushes.ofMoves = []
         let limit = time + plan.network.retransmission
-        for link in links where !link.isBroken && link.lastArrival > limit {
+        for link in network.links where !link.isBroken && link.lastArrival > limit {
             link.lastArrival = limit
             for position in link.inFlight.indices {
                 link.inFlight[position].arrival = min(link.inFlight[position].arrival, limit)
@@ -140,7 +124,7 @@ extension World {
         let since = link.unacknowledgedSince ?? time
         link.unacknowledgedSince = since
         if giveUp(link) { return }
-        let next = time + link.backoff + networkRandom.exponential(mean: 1_000_000)
+        let next = time + link.backoff + network.random.exponential(mean: 1_000_000)
         // The maximum is two minutes, as in Linux (RFC 6298, section 2.5).
         link.backoff = min(link.backoff * 2, 120_000_000_000)
         wake(link, at: min(next, since + SimLink.userTimeout))
@@ -149,7 +133,7 @@ extension World {
     /// The sender's kernel ends a connection on which nothing was acknowledged for too long.
     private func giveUp(_ link: SimLink) -> Bool {
         guard let since = link.unacknowledgedSince else { return false }
-        guard network.isBlocked(link.from, link.to) || network.isBlocked(link.to, link.from) else {
+        guard network.isBlockedEitherWay(link.from, link.to) else {
             link.unacknowledgedSince = nil
             return false
         }
@@ -205,7 +189,7 @@ extension World {
         guard !link.isBroken else { return }
         link.isBroken = true
         link.inFlight = []
-        schedule(.linkEnded(link), at: time + drawLatency())
+        schedule(.linkEnded(link), at: time + network.drawLatency())
     }
 
     func reportEnd(of link: SimLink) {
@@ -242,11 +226,11 @@ extension World {
     /// Both directions between two nodes are reset: what is under way is lost.
     func resetLinks(between first: Int, and second: Int) {
         resetDataLinks(between: first, and: second)
-        for link in links where !link.isBroken {
+        for link in network.links where !link.isBroken {
             let ends = (link.from, link.to)
             if ends == (first, second) || ends == (second, first) { end(link) }
         }
-        links.removeAll(where: \.isBroken)
+        network.links.removeAll(where: \.isBroken)
     }
 
     /// This node speaks for another cluster now: every stream begins again with a new hello. What
@@ -258,13 +242,13 @@ extension World {
 
     /// The process is gone. What it had sent may arrive or not; what was sent to it does not.
     func dropLinks(of node: SimNode) {
-        for link in links where !link.isBroken {
+        for link in network.links where !link.isBroken {
             if link.to == node.index { end(link) }
-            if link.from == node.index, networkRandom.chance(500) {
+            if link.from == node.index, network.random.chance(500) {
                 link.isBroken = true
                 link.inFlight = []
             }
         }
-        links.removeAll(where: \.isBroken)
+        network.links.removeAll(where: \.isBroken)
     }
 }

@@ -20,7 +20,7 @@ enum ProcessEvent {
     case connected(SimStream, SimLink?)
     /// The disk has finished the writes to the Raft log that were under way.
     case disk
-    case call(EngineCall, in: ClusterID?, SimProcess.CallAnswer)
+    case call(EngineCall, in: ClusterID?, PendingCalls.Answer)
     /// A long command ends.
     case command(DataRequest)
     /// The I/O thread sends the reply that it has composed.
@@ -49,8 +49,7 @@ extension World {
     func dispatch(_ event: ProcessEvent, at node: SimNode) {
         switch event {
         case .timer(let number):
-            guard let process = node.process, process.timer?.number == number else { return }
-            process.timer = nil
+            guard node.process?.timer.fire(number) == true else { return }
             trace(.timer, node, 0) { "tick" }
             tick(node)
         case .connected(let stream, let link): finishConnecting(stream, link, of: node)

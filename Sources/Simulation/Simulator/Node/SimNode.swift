@@ -141,8 +141,6 @@ package final class SimProcess {
     let dataThread: SimDataThread
     /// Nil in runs without Pub/Sub.
     var messageThread: SimMessageThread?
-    /// Tasks that the data thread has not begun.
-    var dataQueue: [DataWork] = []
     var member: ShardMember<UnguardedPartitions, UnguardedBacklog> { driver.member }
     var replicator: Replicator<UnguardedPartitions, UnguardedBacklog> { driver.replicator }
     var mover: SlotMover<UnguardedPartitions, UnguardedBacklog> { driver.mover }
@@ -153,14 +151,9 @@ package final class SimProcess {
     /// The same, if that command holds the lock of its partition.
     var lockedUntil: Int64 = 0
     var expiry = ActiveExpiry()
-    /// Until when the data thread is stuck.
-    var dataBusyUntil: Int64 = 0
     /// Replies of data clients whose effects are not safe yet.
     var held = HeldReplies<HeldReply>()
-    var blocked = BlockedClients<DataRequest>()
-    /// The same clients, in the order in which they went to sleep.
-    var blockedRequests: [DataRequest] = []
-    let waitCounter = SimWait.Counter()
+    var blocked = SimBlockedClients()
     var nextHeldCheck: Int64?
     /// Takes the effects in runs that only pretend to have replicas.
     var replicas: SimReplicas?
@@ -168,39 +161,24 @@ package final class SimProcess {
     let keyDisk: SimKeyLogThread?
     var dispatcher = AssignmentDispatcher()
     let foundKeys: FoundKeys
-    var lastWait: UInt64 = 0
     /// `--max-memory`, in bytes.
     var memoryLimit: Int?
     /// Set by a command that must wait for eviction, and by a script that must wait.
     var isPostponed = false
     /// Most runs have no scripts.
     lazy var scriptRunner = ScriptRunner(published.serving, keyspace.partitions, seed: 0)
-    /// The last node that got slots of this one, and how many slots have gone in all.
-    var lastTarget: NodeID?
-    var movedSlotCount = 0
-    /// The last report of the process to the leader.
-    var reported: StreamReport?
-    var store: NodeStore<SimVolume>
+    var moves = MoveTracker()
+    var logWriter: SimLogWriter
+    var store: NodeStore<SimVolume> { logWriter.store }
     var streams: [SimStream] = []
     /// Whether there are new inputs that no turn has handled.
     var isTurnDue = false
-    /// Waiting for the disk.
-    var queue: [StoreTask] = []
-    /// With the disk now.
-    var underWay: [StoreTask] = []
-    /// The disk has what is under way, and no room for it.
+    /// See ``Plan/backlogByteLimit``.
     let backlogByteLimit: Int
-    var isDiskFull = false
-    /// The instant the timer is set to, on the node's clock, and which timer that is.
-    var timer: (at: Instant, number: UInt64)?
-    var lastTimer: UInt64 = 0
-    /// The calls under way, each with the instant of its begin on the node's clock.
-    var answers: [(id: CallID, call: EngineCall, answer: CallAnswer, begin: Instant)] = []
-    var lastCall: UInt64 = 0
+    var timer = SimTimer()
+    var calls = PendingCalls()
     /// How long it will be away, once it has begun to say goodbye.
     var absence: Int64?
-
-    typealias CallAnswer = UnsafeContinuation<Result<EngineAnswer, ClusterError>, Never>
 
     /// - Parameter keep: Reads the keys of former processes, and keeps those of this one.
     init(
@@ -215,7 +193,7 @@ package final class SimProcess {
         gate.report(as: published.readers.add {})
         summary = engine.summary()
         self.engine = engine
-        self.store = store
+        logWriter = SimLogWriter(store)
         backlogByteLimit = plan.backlogByteLimit
         keyspace = EmbeddedKeyspace(
             UnguardedPartitions(partitionCount: 4, seed: HashSeed(low: seed, high: ~seed)))
@@ -245,11 +223,6 @@ package final class SimProcess {
 
     /// Clients are gone before a node says goodbye.
     var isOpen: Bool { absence == nil }
-
-    /// A node takes no messages while it changes its cluster.
-    var isAdopting: Bool {
-        (queue + underWay).contains { if case .adopt = $0 { true } else { false } }
-    }
 
     // MARK: Streams
 

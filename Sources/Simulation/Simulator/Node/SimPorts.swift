@@ -84,7 +84,7 @@ struct SimPorts: NodePorts {
     }
 
     func answer(_ id: CallID, _ result: Result<EngineAnswer, ClusterError>) {
-        guard let position = process.answers.firstIndex(where: { $0.id == id }) else {
+        guard let answer = process.calls.remove(id) else {
             return world.fail(
                 "E1", "\(world.describe(node)) answered call \(id.rawValue) twice")
         }
@@ -95,7 +95,7 @@ struct SimPorts: NodePorts {
         {
             fail("call \(id.rawValue) is answered before its change is visible")
         }
-        process.answers.remove(at: position).answer.resume(returning: result)
+        answer.resume(returning: result)
     }
 
     func note(_ event: EngineEvent) {
@@ -111,13 +111,10 @@ struct SimPorts: NodePorts {
         }
     }
 
-    /// Works as in the runtime: a timer that fires too early only sets another one.
     func wake(at deadline: Instant) {
-        if let timer = process.timer, timer.at <= deadline { return }
-        process.lastTimer += 1
-        process.timer = (deadline, process.lastTimer)
+        guard let number = process.timer.set(to: deadline) else { return }
         let wake = node.clock.trueTime(of: deadline)
         guard wake < .max else { return }
-        world.schedule(.timer(process.lastTimer), for: node, at: max(world.time, wake) + 10_000)
+        world.schedule(.timer(number), for: node, at: max(world.time, wake) + 10_000)
     }
 }

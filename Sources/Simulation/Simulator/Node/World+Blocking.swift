@@ -42,6 +42,26 @@ final class SimWait {
     }
 }
 
+/// The clients that sleep at one process.
+struct SimBlockedClients {
+    fileprivate var clients = BlockedClients<DataRequest>()
+    /// The same clients, in the order in which they went to sleep.
+    private(set) var requests: [DataRequest] = []
+    fileprivate let counter = SimWait.Counter()
+
+    fileprivate mutating func add(_ request: DataRequest, as wait: SimWait, _ gate: ServingGate) {
+        requests.append(request)
+        clients.add(
+            request, id: UInt64(wait.number), in: History.watchedSlots[request.key],
+            readsCopy: false, gate)
+    }
+
+    fileprivate mutating func remove(_ request: DataRequest, as wait: SimWait) {
+        requests.removeAll { $0 === request }
+        clients.remove(id: UInt64(wait.number))
+    }
+}
+
 extension World {
     /// How often a thread looks at a blocked client, in nanoseconds.
     private static let blockedCheckInterval: Int64 = 20_000_000
@@ -52,7 +72,7 @@ extension World {
             return nil
         }
         if request.wait?.process != node.processID {
-            request.wait = SimWait(at: node.processID, process.waitCounter)
+            request.wait = SimWait(at: node.processID, process.blocked.counter)
         }
         return request.wait?.waiter
     }
@@ -61,16 +81,13 @@ extension World {
     func block(_ request: DataRequest, at node: SimNode, _ process: SimProcess) {
         guard let wait = request.wait else { return }
         wait.connection.wakeNumber = nil
-        process.blockedRequests.append(request)
-        process.blocked.add(
-            request, id: UInt64(wait.number), in: History.watchedSlots[request.key],
-            readsCopy: false, process.gate)
+        process.blocked.add(request, as: wait, process.gate)
         schedule(.blockedCheck(request), for: node, at: time + Self.blockedCheckInterval)
     }
 
     /// Shows the checkers the commands that the last write has served.
     func noteServed(behind written: HistoryPosition?, at node: SimNode, _ process: SimProcess) {
-        let woken = process.blockedRequests.filter { $0.wait?.connection.wakeNumber != nil }
+        let woken = process.blocked.requests.filter { $0.wait?.connection.wakeNumber != nil }
         let number = { (request: DataRequest) in request.wait?.connection.wakeNumber ?? 0 }
         for request in woken.sorted(by: { number($0) < number($1) }) {
             guard let wait = request.wait, wait.served == nil,
@@ -80,7 +97,7 @@ extension World {
             if !wait.connection.isOpen {
                 fail("Q1", "n\(node.index) pops for a client that has gone")
             }
-            for other in process.blockedRequests
+            for other in process.blocked.requests
             where other.commands[0][1] == request.commands[0][1] {
                 guard let earlier = other.wait, earlier.number < wait.number,
                     earlier.connection.wakeNumber == nil
@@ -95,7 +112,7 @@ extension World {
 
     func checkBlocked(_ request: DataRequest, at node: SimNode) {
         guard let process = node.process, let wait = request.wait,
-            process.blockedRequests.contains(where: { $0 === request })
+            process.blocked.requests.contains(where: { $0 === request })
         else { return }
         guard time >= process.busyUntil else {
             return schedule(.blockedCheck(request), for: node, at: process.busyUntil + 1_000)
@@ -105,11 +122,12 @@ extension World {
         if let served = wait.served { return deliver(served, to: request, at: node, process) }
         guard wait.connection.isOpen else { return end(request, .closed, at: node, process) }
         if wait.connection.wakeNumber != nil
-            || process.blocked.displaced(by: process.gate).contains(where: { $0 === request })
+            || process.blocked.clients.displaced(by: process.gate).contains(where: {
+                $0 === request
+            })
         {
             _ = process.keyspace.suspend(wait.waiter)
-            process.blockedRequests.removeAll { $0 === request }
-            process.blocked.remove(id: UInt64(wait.number))
+            process.blocked.remove(request, as: wait)
             return receive(request, at: node)
         }
         let slot = History.watchedSlots[request.key]
@@ -131,7 +149,7 @@ extension World {
         at node: SimNode, _ process: SimProcess
     ) {
         let id = UInt64(request.wait?.number ?? 0)
-        guard let lease = process.blocked.replyLease(id: id, process.gate) else {
+        guard let lease = process.blocked.clients.replyLease(id: id, process.gate) else {
             return end(request, .closed, at: node, process)
         }
         releaseWaiter(of: request, at: node, process)
@@ -153,7 +171,6 @@ extension World {
     func releaseWaiter(of request: DataRequest, at node: SimNode, _ process: SimProcess) {
         guard let wait = request.wait.take(), wait.process == node.processID else { return }
         process.keyspace.release(wait.waiter)
-        process.blockedRequests.removeAll { $0 === request }
-        process.blocked.remove(id: UInt64(wait.number))
+        process.blocked.remove(request, as: wait)
     }
 }

@@ -66,10 +66,10 @@ extension World {
         request.begin = time
         refresh(node, process)
         if mustWait(request, at: node, process) { return postpone(request, at: node) }
-        let duration = drawCommandTime()
+        let duration = threads.drawCommandTime()
         guard duration > 0 else { return execute(request, at: node) }
         process.busyUntil = time + duration
-        if threadRandom.chance(500) { process.lockedUntil = process.busyUntil }
+        if threads.drawLocking() { process.lockedUntil = process.busyUntil }
         schedule(.command(request), for: node, at: time + duration)
     }
 
@@ -91,18 +91,6 @@ extension World {
 
     private func postpone(_ request: DataRequest, at node: SimNode) {
         schedule(.request(request, node: node.index), at: time + Self.waitInterval)
-    }
-
-    /// Most commands take no time. Some take milliseconds, and a few longer than a lease. With
-    /// migrations they are more, so that slots are paused while one runs. The steps of open slots
-    /// are short, and only many commands meet them.
-    private func drawCommandTime() -> Int64 {
-        if plan.hasManySlowCommands {
-            return threadRandom.chance(100) ? threadRandom.exponential(mean: 80_000_000) : 0
-        }
-        let share = plan.openSlotClients > 0 ? 8 : hasMigrations ? 100 : 30
-        guard threadRandom.chance(share) else { return 0 }
-        return threadRandom.exponential(mean: threadRandom.chance(100) ? 800_000_000 : 20_000_000)
     }
 
     /// Executes the command now, with the topology that the thread had when the command began.
@@ -145,12 +133,10 @@ extension World {
     ) {
         process.keyDisk?.commit()
         guard node.process === process else { return answer(written.request, .closed) }
-        if isSynchronous || hasPromises || process.keyDisk?.flushing == .always {
+        if storage.isSynchronous || storage.hasPromises || process.keyDisk?.flushing == .always {
             return hold(written, since: primarySince, at: node, process)
         }
-        guard flushRandom.chance(10) else { return flush(written, of: node) }
-        // The thread does not run for a while.
-        let duration = flushRandom.exponential(mean: 1_000_000_000)
+        guard let duration = threads.drawPreemption() else { return flush(written, of: node) }
         process.busyUntil = time + duration
         schedule(.flush(written), for: node, at: time + duration)
     }
@@ -228,9 +214,7 @@ extension World {
     /// An idle thread refreshes its gate within microseconds, a busy one when its command has
     /// ended.
     func wakeThread(of node: SimNode, _ process: SimProcess) {
-        schedule(
-            .refresh, for: node,
-            at: max(time, process.busyUntil) + 1_000 + Int64(threadRandom.below(50_000)))
+        schedule(.refresh, for: node, at: max(time, process.busyUntil) + threads.drawWakeDelay())
     }
 
     func refreshGate(_ node: SimNode) {
@@ -360,8 +344,9 @@ extension World {
         if case .serve = verdict {
             for checker in checkers { checker.served(slot, by: node, in: self) }
         }
-        if isSynchronous, process.published.effects.writtenOffset > written {
-            replicate(from: node, process)
+        if storage.isSynchronous, process.published.effects.writtenOffset > written {
+            let offset = process.published.effects.writtenOffset
+            schedule(.released(offset: offset), for: node, at: time + storage.drawReplicaLag())
         }
         return slot
     }
@@ -373,15 +358,6 @@ extension World {
         process.published.effects.release(through: 0)
         process.replicas = SimReplicas(process.published.effects)
         process.keyspace.setSink(process.replicas)
-    }
-
-    /// Replicas take the effect, usually within milliseconds. Sometimes one of them stalls.
-    private func replicate(from node: SimNode, _ process: SimProcess) {
-        let offset = process.published.effects.writtenOffset
-        let mean: Int64 = releaseRandom.chance(50) ? 1_500_000_000 : 3_000_000
-        schedule(
-            .released(offset: offset), for: node,
-            at: time + releaseRandom.exponential(mean: mean))
     }
 
     func release(through offset: UInt64, at node: SimNode) {

@@ -1,5 +1,5 @@
 // Starts, runs and ends the process of a node. `NodeDriver` carries out its turns, as in the
-// runtime. The disk has a queue with the rules of `LogWriter`.
+// runtime.
 
 import ClusterEngine
 import ClusterService
@@ -43,16 +43,16 @@ extension World {
                 stored, engine: engine, store: store, seed: node.random.next(),
                 plan: plan, dataThread: SimDataThread(of: node, in: self)
             ) { keys throws(KeyLogError) in
-                guard var persistence else { return nil }
+                guard var persistence = storage.persistence else { return nil }
                 if plan.hasOwnSettings {
                     persistence = node.settingsRandom.pick(PersistenceStatus.Flushing.allCases)
                 }
                 node.volume.keys.capacity = plan.keyDiskByteCount
                 return try SimKeyLogThread(persistence, for: keys, of: node, in: self)
             }
-            if plan.userClients > 0 { process.published.access.configure(hasClusterSecret: true) }
-            if isSynchronous { attachReplicas(to: process) }
-            if plan.hasMessages {
+            if plan.clients.users > 0 { process.published.access.configure(hasClusterSecret: true) }
+            if storage.isSynchronous { attachReplicas(to: process) }
+            if plan.clients.hasMessages {
                 process.messageThread = SimMessageThread(of: node, process, in: self)
             }
             node.process = process
@@ -140,10 +140,14 @@ extension World {
         if ending == .stopped { process.keyDisk?.stop() }
         // The last flush has failed, and ended the process.
         guard node.process === process else { return }
-        if ending != .stopped { interruptDisk(of: node, process) }
+        if ending != .stopped {
+            process.logWriter.interrupt {
+                node.volume.operationsUntilCrash = storage.drawLastOperations()
+            }
+        }
         if let start = process.startOfLoss(by: ending) { node.keyLosses.append(start...time) }
         if ending == .powerLost {
-            node.volume.losePower(using: &diskRandom)
+            storage.cutPower(of: node.volume)
             node.reboot()
         }
         dropDataLinks(of: node, isSilent: ending == .powerLost)
@@ -164,10 +168,9 @@ extension World {
             }
         }
         dropLinks(of: node)
-        for waiting in process.answers { waiting.answer.resume(returning: Self.gone) }
-        process.answers = []
+        for answer in process.calls.removeAll() { answer.resume(returning: Self.gone) }
         for reply in process.held.removeAll() { answer(reply.request, .closed) }
-        for request in process.blockedRequests { answer(request, .closed) }
+        for request in process.blocked.requests { answer(request, .closed) }
         process.published.close()
         for checker in checkers { checker.ended(node, in: self) }
     }
@@ -185,14 +188,6 @@ extension World {
 
     static let gone = Result<EngineAnswer, ClusterError>.failure(
         .notReady("the process has ended"))
-
-    /// The disk had come to some point of what it was doing.
-    private func interruptDisk(of node: SimNode, _ process: SimProcess) {
-        let tasks = (process.isDiskFull ? [] : process.underWay) + process.queue
-        guard !tasks.isEmpty else { return }
-        node.volume.operationsUntilCrash = diskRandom.below(8)
-        try? process.store.perform(tasks)
-    }
 
     // MARK: Inputs
 
@@ -212,13 +207,10 @@ extension World {
     /// As in the runtime, inputs that come close together share a turn.
     func takeTurnSoon(of node: SimNode, _ process: SimProcess) {
         guard !process.isTurnDue else { return }
-        guard turnRandom.chance(250) else { return takeTurn(of: node) }
+        guard let delay = threads.drawTurnDelay() else { return takeTurn(of: node) }
         process.isTurnDue = true
-        schedule(.turn, for: node, at: time + Int64(turnRandom.below(Self.turnLength)))
+        schedule(.turn, for: node, at: time + delay)
     }
-
-    /// Inputs within this time share a turn, as in a busy event loop; in nanoseconds.
-    private static let turnLength = 200_000
 
     func takeTurn(of node: SimNode) {
         guard let process = node.process else { return }
@@ -238,7 +230,7 @@ extension World {
     /// A call of the service layer, through the control loop's queue.
     func hand(
         _ call: EngineCall, in cluster: ClusterID?, to process: SimProcess, of node: SimNode,
-        _ answer: SimProcess.CallAnswer
+        _ answer: PendingCalls.Answer
     ) {
         guard node.process === process else { return answer.resume(returning: Self.gone) }
         schedule(.call(call, in: cluster, answer), for: node, at: time)
@@ -246,13 +238,10 @@ extension World {
 
     func begin(
         _ call: EngineCall, in cluster: ClusterID?, at node: SimNode,
-        _ answer: SimProcess.CallAnswer
+        _ answer: PendingCalls.Answer
     ) {
         guard let process = node.process else { return answer.resume(returning: Self.gone) }
-        process.lastCall += 1
-        let id = CallID(rawValue: process.lastCall)
-        process.answers.append(
-            (id: id, call: call, answer: answer, begin: node.clock.now(at: time)))
+        let id = process.calls.add(call, answer, at: node.clock.now(at: time))
         trace(.call, node, id.rawValue) { "call \(id.rawValue): \(call)" }
         input(node) { engine, now in engine.call(id, call, in: cluster, at: now) }
     }
@@ -260,49 +249,41 @@ extension World {
     // MARK: Disk
 
     func enqueue(_ tasks: [StoreTask], of node: SimNode, _ process: SimProcess) {
-        process.queue += tasks
-        if process.underWay.isEmpty { startDisk(of: node, process) }
+        if process.logWriter.enqueue(tasks) { startDisk(of: node, process) }
     }
 
     private func startDisk(of node: SimNode, _ process: SimProcess) {
-        process.underWay = process.queue
-        process.queue = []
-        schedule(.disk, for: node, at: time + drawDiskLatency(of: node))
-    }
-
-    private func drawDiskLatency(of node: SimNode) -> Int64 {
-        100_000 + node.extraDiskLatency + diskRandom.exponential(mean: plan.diskLatencyMean)
+        process.logWriter.begin()
+        schedule(.disk, for: node, at: time + node.extraDiskLatency + storage.drawLogLatency())
     }
 
     /// The disk has done what it was given. A failed flush ends the process, and a full disk is
     /// tried again, as in the product.
     func finishDisk(of node: SimNode) {
         guard let process = node.process else { return }
-        let tasks = process.underWay
+        let tasks: [StoreTask]
         do {
-            try process.store.perform(process.isDiskFull ? [] : tasks)
+            tasks = try process.logWriter.finish()
         } catch {
             if error.isRetryable {
                 schedule(.disk, for: node, at: time + 200_000_000)
                 return setDisk(isFull: true, of: node, process)
             }
             trace(.disk, node, 1) { "the log cannot be written: \(error)" }
-            process.underWay = []
-            process.queue = []
+            process.logWriter.fail()
             end(node, .killed)
             scheduleStart(of: node)
             return
         }
         trace(.disk, node, UInt64(tasks.count)) { "\(tasks.count) tasks durable" }
-        process.underWay = []
         report(tasks, to: node, process)
         setDisk(isFull: false, of: node, process)
-        if !process.queue.isEmpty, process.underWay.isEmpty { startDisk(of: node, process) }
+        if process.logWriter.canBegin { startDisk(of: node, process) }
     }
 
     private func setDisk(isFull: Bool, of node: SimNode, _ process: SimProcess) {
-        guard process.isDiskFull != isFull else { return }
-        process.isDiskFull = isFull
+        guard process.logWriter.isDiskFull != isFull else { return }
+        process.logWriter.isDiskFull = isFull
         trace(.disk, node, isFull ? 2 : 3) { isFull ? "no space left" : "space again" }
         input(node) { engine, now in engine.storage(isFull: isFull, at: now) }
     }

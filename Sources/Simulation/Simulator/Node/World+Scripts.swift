@@ -86,7 +86,7 @@ extension World {
     ) -> Bool {
         var script = script
         // A script that never ends is a fault.
-        if isHealed { script.course = .ends }
+        if network.isHealed { script.course = .ends }
         let thread = SimScriptThread(
             of: process, wallMilliseconds: node.clock.wallMilliseconds(at: time),
             readsCopies: request.readsCopies, asking: asking, isSlow: script.course != .ends)

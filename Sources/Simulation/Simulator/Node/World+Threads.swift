@@ -38,7 +38,7 @@ extension World {
         let end = max(process.endOfWork(of: thread), time + duration)
         switch thread {
         case .io: process.busyUntil = end
-        case .data: process.dataBusyUntil = end
+        case .data: process.dataThread.busyUntil = end
         }
     }
 
@@ -70,7 +70,7 @@ extension SimProcess {
     func endOfWork(of thread: WatchedThread) -> Int64 {
         switch thread {
         case .io: busyUntil
-        case .data: dataBusyUntil
+        case .data: dataThread.busyUntil
         }
     }
 }

@@ -30,6 +30,14 @@ final class SimDataThread: DataPorts {
     private unowned let world: World
     private unowned let node: SimNode
     private let id: ProcessID
+    /// Tasks that the thread has not begun.
+    fileprivate var queue: [DataWork] = []
+    /// Until when the thread is stuck.
+    var busyUntil: Int64 = 0
+    /// The last report of the process to the leader.
+    private(set) var reported: StreamReport?
+    /// The number of the last `WAIT`.
+    fileprivate var lastWait: UInt64 = 0
     /// When the last task begins.
     var lastTask: Int64 = 0
     /// The number of the timer that is set.
@@ -126,9 +134,9 @@ final class SimDataThread: DataPorts {
     func claim(_ slots: SlotSet) { process?.published.serving.claim(slots) }
 
     func report(_ report: DataReport) {
-        guard let process else { return }
+        guard process != nil else { return }
         if case .paused(_, let stream) = report {
-            process.reported = stream
+            reported = stream
             for checker in world.checkers { checker.reported(stream, by: node, in: world) }
         }
         world.schedule(.process(id, .dataReport(report)), at: world.time + 20_000)
@@ -200,7 +208,7 @@ extension World {
     ) {
         let thread = process.dataThread
         thread.lastTask = max(thread.lastTask + 1, due)
-        process.dataQueue.append(work)
+        thread.queue.append(work)
         schedule(.dataWork(nil), for: node, at: thread.lastTask)
     }
 
@@ -212,7 +220,7 @@ extension World {
             return schedule(.dataWork(work), for: node, at: process.lockedUntil + 1)
         }
         let now = node.clock.now(at: time)
-        switch work ?? process.dataQueue.removeFirst() {
+        switch work ?? process.dataThread.queue.removeFirst() {
         case .task(let task):
             let last = process.replicator.assignment
             process.driver.handle(task, at: now)
@@ -268,9 +276,9 @@ extension World {
     private func wait(through offset: UInt64, at node: SimNode, _ process: SimProcess) {
         let now = node.clock.now(at: time)
         let timeout = Duration.nanoseconds(dataRandom.exponential(mean: 200_000_000))
-        process.lastWait += 1
+        process.dataThread.lastWait += 1
         process.driver.wait(
-            process.lastWait, for: 1 + dataRandom.below(2), through: offset,
+            process.dataThread.lastWait, for: 1 + dataRandom.below(2), through: offset,
             until: now.advanced(by: timeout), at: now
         ) { [unowned self, unowned node] count in
             for checker in checkers { checker.waited(count, through: offset, at: node, in: self) }

@@ -130,7 +130,7 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
 
     func requestRewriteStep() {
         if !store.isRewriting {
-            rewritePauseMean = world.copyRandom.pick([1_000, 200_000_000, 200_000_000])
+            rewritePauseMean = world.storage.drawRewritePace()
             // Each piece of a large value is a step.
             if world.plan.workload.largeValueShare > 0 { rewritePauseMean /= 40 }
         }
@@ -138,7 +138,7 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
         let mean = disk.capacity == nil ? rewritePauseMean : min(rewritePauseMean, 2_000_000)
         world.schedule(
             .process(id, .dataWork(.task(.disk(.rewriteMayContinue)))),
-            at: world.time + world.copyRandom.exponential(mean: mean))
+            at: world.time + world.storage.drawRewritePause(mean: mean))
     }
 
     func reload() {

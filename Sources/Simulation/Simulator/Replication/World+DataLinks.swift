@@ -15,10 +15,9 @@ extension World {
     ) {
         let end = SimDataLink.End(process: node.processID, link: link)
         let address = process.published.view.state.nodes[target]?.address
-        let delay = drawLatency() + drawLatency() + drawRetransmissions()
-        guard let other = address.flatMap({ index(of: $0, from: node) }),
-            delay < SimStream.connectTimeout,
-            !network.isBlocked(node.index, other), !network.isBlocked(other, node.index)
+        let delay = network.drawHandshake()
+        guard let other = address.flatMap({ network.node(at: $0, from: node.index) }),
+            delay < SimStream.connectTimeout, !network.isBlockedEitherWay(node.index, other)
         else {
             return schedule(.dataRefused(end), at: time + SimStream.connectTimeout)
         }
@@ -30,11 +29,11 @@ extension World {
         guard let process = node.process,
             process.engine.identity.cluster == asking.engine.identity.cluster,
             let accepted = process.accept(end.link, from: asking, at: node.clock.now(at: time))
-        else { return schedule(.dataRefused(end), at: time + drawLatency()) }
+        else { return schedule(.dataRefused(end), at: time + network.drawLatency()) }
         let listener = SimDataLink.End(process: node.processID, link: accepted)
         let link = SimDataLink(from: end, to: listener)
-        dataLinks.removeAll(where: \.isOver)
-        dataLinks.append(link)
+        network.dataLinks.removeAll(where: \.isOver)
+        network.dataLinks.append(link)
         asking.messageThread?.opened(link, as: .opener)
         process.messageThread?.opened(link, as: .listener)
         schedule(.dataWritable(end), at: time)
@@ -42,7 +41,7 @@ extension World {
 
     /// The open connection that a process knows by this name.
     func connection(at end: SimDataLink.End) -> (link: SimDataLink, side: SimDataLink.Side)? {
-        for link in dataLinks {
+        for link in network.dataLinks {
             let side: SimDataLink.Side = link[.opener] == end ? .opener : .listener
             if link[side] == end, !link.way(to: side).isUnread { return (link, side) }
         }
@@ -79,7 +78,7 @@ extension World {
         // Segments end anywhere.
         let cut = dataRandom.chance(200) ? 1 + dataRandom.below(bytes.count) : bytes.count
         for part in [bytes[..<cut], bytes[cut...]] where !part.isEmpty {
-            let arrival = time + drawLatency() + drawRetransmissions()
+            let arrival = time + network.drawSegmentDelay()
             link.update(to: side) { way in
                 way.lastArrival = max(way.lastArrival, arrival)
                 way.inFlight.append((way.lastArrival, Array(part)))
@@ -102,7 +101,7 @@ extension World {
     func closeData(_ link: SimDataLink, by side: SimDataLink.Side, farewell: [UInt8] = []) {
         if !farewell.isEmpty { transmit(farewell, on: link, to: side.other) }
         link.update(to: side) { $0.isUnread = true }
-        let end = time + drawLatency()
+        let end = time + network.drawLatency()
         link.update(to: side.other) { way in
             way.isEnded = true
             way.lastArrival = max(way.lastArrival, end)
@@ -113,7 +112,7 @@ extension World {
     /// The process is gone. Without a witness that holds its sockets, so is a part of what it had
     /// sent. Without power its kernel is silent.
     func dropDataLinks(of node: SimNode, isSilent: Bool) {
-        for link in dataLinks {
+        for link in network.dataLinks {
             guard let side = link.side(of: node) else { continue }
             let isHeld = !isSilent && plan.hasWitness && side == .listener && link.carriesStream
             if dataRandom.chance(500), !isHeld {
@@ -132,7 +131,7 @@ extension World {
 
     /// Somebody between the two resets the connection.
     func resetDataLinks(between first: Int, and second: Int) {
-        for link in dataLinks {
+        for link in network.dataLinks {
             let ends = [link[.opener].node, link[.listener].node]
             guard ends == [first, second] || ends == [second, first] else { continue }
             for side in [SimDataLink.Side.opener, .listener] {
@@ -201,7 +200,7 @@ extension World {
             way.drop(at: time)
             way.isEnded = true
         }
-        wake(link, to: side, at: time + drawLatency())
+        wake(link, to: side, at: time + network.drawLatency())
     }
 
     private func retransmit(_ link: SimDataLink, to side: SimDataLink.Side) {

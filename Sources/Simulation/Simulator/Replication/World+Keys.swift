@@ -25,11 +25,12 @@ extension World {
 
     /// Operators ask for `sync` before clients write.
     func promiseWrites() {
-        guard hasPromises, violation == nil else { return }
+        guard storage.hasPromises, violation == nil else { return }
         // A shard without a replica could not promise to keep slots that come: moves would wait.
         // So would a key job, whose deletions such a shard refuses.
         let isAlone = reference?.state.shards.contains(where: \.replicas.isEmpty) == true
-        let refuses = promiseRandom.chance(500) && !hasMigrations && !(plan.hasKeyJobs && isAlone)
+        let refuses =
+            storage.drawRefusal() && !hasMigrations && !(plan.clients.hasKeyJobs && isAlone)
         let change = SettingsChange(
             durability: .sync, withoutReplicas: refuses ? .refuse : .degrade)
         spawn(on: nodes[0]) { api in
@@ -48,7 +49,7 @@ extension World {
         guard let keyDisk = process.keyDisk else { return }
         process.engine.beginLoading()
         process.published.effects.load(true)
-        let end = time + 100_000 + promiseRandom.exponential(mean: 50_000_000)
+        let end = time + storage.drawLoadTime()
         process.dataThread.lastTask = end
         schedule(.keys(.loaded), for: node, at: end)
         schedule(.keys(.tick), for: node, at: end + Self.keyInterval)
@@ -66,10 +67,8 @@ extension World {
             input(node) { engine, now in engine.endLoading(at: now) }
         case .flush:
             guard keyDisk.startFlush() else { return }
-            let latency = 100_000 + promiseRandom.exponential(mean: plan.diskLatencyMean)
-            schedule(
-                .keys(.flushed(keyDisk.flushNumber)), for: node,
-                at: time + latency + node.extraDiskLatency)
+            let latency = storage.drawFlushLatency() + node.extraDiskLatency
+            schedule(.keys(.flushed(keyDisk.flushNumber)), for: node, at: time + latency)
         case .flushed(let number):
             guard number == keyDisk.flushNumber else { return }
             if let hang = node.keyHang, time < hang.upperBound {

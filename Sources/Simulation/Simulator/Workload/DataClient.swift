@@ -78,10 +78,11 @@ final class DataClient {
 
 extension World {
     func startDataClients() {
-        for number in 0..<plan.dataClients {
+        for number in 0..<plan.clients.data {
             let client = DataClient(
                 number: 1_000 + number, random: streams.stream("data client \(number)"))
-            schedule(.turn(client), at: time + client.random.exponential(mean: plan.thinkTime))
+            schedule(
+                .turn(client), at: time + client.random.exponential(mean: plan.clients.thinkTime))
         }
     }
 
@@ -153,7 +154,7 @@ extension World {
         case .notServed: giveUp(request, .refused(nil))
         case .closed: giveUp(request, .unknown)
         }
-        schedule(.turn(client), at: time + client.random.exponential(mean: plan.thinkTime))
+        schedule(.turn(client), at: time + client.random.exponential(mean: plan.clients.thinkTime))
     }
 
     private func follow(_ request: DataRequest, to target: Int) {

@@ -4,7 +4,7 @@ import EmberCluster
 
 extension World {
     func startFunctionClients() {
-        for number in 0..<plan.functionClients {
+        for number in 0..<plan.clients.functions {
             let client = FunctionClient(
                 world: self, random: streams.stream("function client \(number)"))
             spawn { await client.run() }
@@ -27,7 +27,7 @@ final class FunctionClient: @unchecked Sendable {
 
     func run() async {
         while !world.isWorkloadOver {
-            await world.sleep(random.exponential(mean: 2 * world.plan.thinkTime))
+            await world.sleep(random.exponential(mean: 2 * world.plan.clients.thinkTime))
             let nodes = world.nodes.filter(\.isUp)
             guard !world.isWorkloadOver, !nodes.isEmpty else { continue }
             let node = random.pick(nodes)

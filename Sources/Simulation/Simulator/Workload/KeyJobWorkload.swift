@@ -30,7 +30,7 @@ enum JobKeys: String, CaseIterable {
 
     /// Only the watched slots open. Without open slots, other checkers follow all their keys.
     func names(in plan: Plan) -> [[UInt8]] {
-        let tags = Self.nearTags + (plan.openSlotClients > 0 ? DataClient.keys : [])
+        let tags = Self.nearTags + (plan.clients.openSlots > 0 ? DataClient.keys : [])
         return tags.flatMap { tag in
             (0..<4).map { Array("{".utf8) + tag + Array("}\(rawValue):\($0)".utf8) }
         }
@@ -40,7 +40,7 @@ enum JobKeys: String, CaseIterable {
 extension World {
     /// Writes the keys, and starts one job for each kind of them at some time during the faults.
     func startKeyJobs() {
-        guard plan.hasKeyJobs else { return }
+        guard plan.clients.hasKeyJobs else { return }
         var random = streams.stream("key jobs")
         for node in nodes { write(JobKeys.allCases.flatMap { $0.names(in: plan) }, at: node) }
         for keys in JobKeys.allCases {
@@ -111,7 +111,7 @@ extension Plan {
             plan.addFaults([.crash, .pause, .partition, .network], count: random.below(8), &random)
             plan.addHandovers(&random)
         }
-        plan.hasKeyJobs = true
+        plan.clients.hasKeyJobs = true
         return plan
     }
 

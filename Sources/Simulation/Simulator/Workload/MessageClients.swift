@@ -27,7 +27,7 @@ final class MessageClients: @unchecked Sendable {
         while !world.isWorkloadOver {
             let threads = running
             if !threads.isEmpty { act(on: random.pick(threads)) }
-            await world.sleep(random.exponential(mean: world.plan.thinkTime))
+            await world.sleep(random.exponential(mean: world.plan.clients.thinkTime))
         }
     }
 
@@ -92,7 +92,7 @@ extension Topic {
 
 extension World {
     func startMessageClients() {
-        guard plan.hasMessages else { return }
+        guard plan.clients.hasMessages else { return }
         let clients = MessageClients(world: self)
         messageClients = clients
         spawn { await clients.run() }
@@ -117,11 +117,13 @@ extension Plan {
         var plan = Plan(nodeCount: 2)
         plan.vary(&random)
         plan.drawReplicas(&random)
-        (plan.spareCount, plan.replicaCount, plan.dataClients) = (3, 2, 0)
+        plan.spareCount = 3
+        plan.replicaCount = 2
+        plan.clients.data = 0
         (plan.promisingShare, plan.keepingShare) = (0, 0)
-        plan.hasMessages = true
+        plan.clients.hasMessages = true
         plan.hasWitness = random.chance(500)
-        plan.thinkTime = 25_000_000
+        plan.clients.thinkTime = 25_000_000
         plan.faultDuration = 8_000_000_000
         let join = Int64(random.below(6_000)) * 1_000_000
         plan.schedule = Schedule([Fault(at: join, .join(plan.nodeCount))])

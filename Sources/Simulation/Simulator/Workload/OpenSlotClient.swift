@@ -49,7 +49,7 @@ final class OpenSlotClient: @unchecked Sendable {
     }
 
     func takeTurnLater() {
-        let pause = base.random.exponential(mean: world.plan.thinkTime)
+        let pause = base.random.exponential(mean: world.plan.clients.thinkTime)
         world.spawn { [self] in
             await world.sleep(pause)
             guard !world.isWorkloadOver else { return }

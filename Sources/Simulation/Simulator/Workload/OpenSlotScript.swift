@@ -83,7 +83,9 @@ final class OpenSlotScript: @unchecked Sendable {
     }
 
     private func ambush(_ victim: SimNode?) {
-        guard let victim, victim.isUp, !world.isHealed, random.chance(world.plan.ambushShare) else {
+        guard let victim, victim.isUp, !world.network.isHealed,
+            random.chance(world.plan.ambushShare)
+        else {
             return
         }
         let action: Fault.Action = random.chance(500) ? .kill(victim.index) : .crash(victim.index)
@@ -114,8 +116,8 @@ final class OpenSlotScript: @unchecked Sendable {
 
 extension World {
     func startOpenSlotWorkload() {
-        guard plan.openSlotClients > 0 else { return }
-        for number in 0..<plan.openSlotClients {
+        guard plan.clients.openSlots > 0 else { return }
+        for number in 0..<plan.clients.openSlots {
             OpenSlotClient(number: number, in: self).takeTurnLater()
         }
         for slot in History.watchedSlots.prefix(OpenSlotClient.slotCount) {
@@ -133,9 +135,9 @@ extension Plan {
         plan.drawReplicas(&random)
         // Without disks, any restart may lose any key.
         plan.keepingShare = 1_000
-        plan.dataClients = 0
-        plan.openSlotClients = 3
-        plan.thinkTime = 8_000_000
+        plan.clients.data = 0
+        plan.clients.openSlots = 3
+        plan.clients.thinkTime = 8_000_000
         plan.ambushShare = random.pick([0, 50, 150])
         plan.faultDuration = 8_000_000_000
         plan.addMigrations(count: 2 + random.below(8), &random)

@@ -75,9 +75,9 @@ final class ScanClient: @unchecked Sendable {
 
 extension World {
     func startScanClients() {
-        guard plan.scanClients > 0 else { return }
+        guard plan.clients.scans > 0 else { return }
         for node in nodes { write(ScanClient.keys, at: node) }
-        for number in 0..<plan.scanClients {
+        for number in 0..<plan.clients.scans {
             let client = ScanClient(number: number, in: self)
             spawn { await client.run() }
         }
@@ -88,7 +88,9 @@ extension Plan {
     /// Scans meet open slots, migrations, handovers and restarts. Other clients are few and slow.
     static func scanning(_ random: inout SplitMix64) -> Plan {
         var plan = openingSlots(&random)
-        (plan.scanClients, plan.openSlotClients, plan.thinkTime) = (3, 1, 100_000_000)
+        plan.clients.scans = 3
+        plan.clients.openSlots = 1
+        plan.clients.thinkTime = 100_000_000
         plan.addSlotMoves(count: 6, &random)
         plan.addFaults([.crash], count: 2, &random)
         plan.addHandovers(&random)

@@ -19,13 +19,7 @@ extension World {
     }
 
     /// Runs service code on the world's own thread.
-    func spawn(_ body: @escaping @Sendable () async -> Void) {
-        runningTasks += 1
-        Task(executorPreference: executor) {
-            await body()
-            self.runningTasks -= 1
-        }
-    }
+    func spawn(_ body: @escaping @Sendable () async -> Void) { executor.spawn(body) }
 
     func spawn(on node: SimNode, _ body: @escaping @Sendable (ServiceAPI) async -> Void) {
         guard let api = api(of: node) else { return }
@@ -33,7 +27,7 @@ extension World {
     }
 
     func startTopologyClients() {
-        for number in 0..<plan.topologyClients {
+        for number in 0..<plan.clients.topology {
             let client = TopologyClient(
                 number: number, world: self, random: streams.stream("topology client \(number)"))
             spawn { await client.run() }
@@ -57,7 +51,7 @@ final class TopologyClient: @unchecked Sendable {
 
     func run() async {
         while !world.isWorkloadOver {
-            await world.sleep(random.exponential(mean: 4 * world.plan.thinkTime))
+            await world.sleep(random.exponential(mean: 4 * world.plan.clients.thinkTime))
             let nodes = world.nodes.filter(\.isUp)
             guard !world.isWorkloadOver, !nodes.isEmpty else { continue }
             let node = random.pick(nodes)

@@ -4,7 +4,7 @@ import EmberCluster
 
 extension World {
     func startUserClients() {
-        for number in 0..<plan.userClients {
+        for number in 0..<plan.clients.users {
             let client = UserClient(
                 number: number, world: self, random: streams.stream("user client \(number)"))
             spawn { await client.run() }
@@ -20,7 +20,9 @@ extension Plan {
         plan.vary(&random)
         plan.settings.snapshotByteThreshold = random.pick([4_000, 1 << 20])
         plan.diskLatencyMean = Int64(1 + random.below(20)) * 1_000_000
-        (plan.userClients, plan.topologyClients, plan.dataClients) = (4, 0, 0)
+        plan.clients.users = 4
+        plan.clients.topology = 0
+        plan.clients.data = 0
         plan.addJoins(&random)
         plan.addFaults([.crash, .pause, .partition, .network], count: 10, &random)
         return plan
@@ -46,7 +48,7 @@ final class UserClient: @unchecked Sendable {
     func run() async {
         guard let checker = world.accessChecker else { return }
         while !world.isWorkloadOver {
-            await world.sleep(random.exponential(mean: 2 * world.plan.thinkTime))
+            await world.sleep(random.exponential(mean: 2 * world.plan.clients.thinkTime))
             let nodes = world.nodes.filter(\.isUp)
             guard !world.isWorkloadOver, !nodes.isEmpty else { continue }
             let node = random.pick(nodes)

@@ -35,24 +35,9 @@ package struct Plan: Sendable {
     package var diskLatencyMean: Int64 = 300_000
     /// The clocks run fast or slow by up to so many parts per million.
     package var driftMax: Int64 = 100
-    /// Clients that change and read the topology.
-    package var topologyClients = 2
-    /// Clients that load and delete function libraries.
-    package var functionClients = 0
-    /// Admins that grant and revoke passwords and tokens.
-    package var userClients = 0
-    /// Clients that read and write keys.
-    package var dataClients = 2
-    /// Clients that follow `ASK`. With them, scripts open and close slots.
-    package var openSlotClients = 0
-    /// The share of these scripts' steps, in permille, during which a primary fails.
+    package var clients = ClientMix()
+    /// The share of the steps on open slots, in permille, during which a primary fails.
     package var ambushShare = 0
-    /// Whether operators delete, expire and count keys by pattern.
-    package var hasKeyJobs = false
-    /// Whether clients subscribe and publish.
-    package var hasMessages = false
-    /// Clients that scan the keys of the whole cluster.
-    package var scanClients = 0
     /// The share of runs, in permille, whose replies wait for replicas (DESIGN D6).
     package var synchronousShare = 333
     /// The share of runs with replicas whose cluster has the durability `sync`.
@@ -65,8 +50,6 @@ package struct Plan: Sendable {
     package var backlogByteLimit = 1 << 20
     /// Bytes that a connection between replica and primary takes before they are read.
     package var connectionRoom = 64 << 10
-    /// Mean pause of a client between two requests, in nanoseconds.
-    package var thinkTime: Int64 = 150_000_000
     package var workload = Workload()
     package var schedule = Schedule()
     /// Nanoseconds for which faults and workload go on after the warm-up.
@@ -75,4 +58,26 @@ package struct Plan: Sendable {
     package var invariantInterval = 16
 
     package init(nodeCount: Int) { self.nodeCount = nodeCount }
+}
+
+/// Who uses the cluster during a run. The counts are numbers of clients.
+package struct ClientMix: Sendable {
+    /// They change and read the topology.
+    package var topology = 2
+    /// They load and delete function libraries.
+    package var functions = 0
+    /// Admins that grant and revoke passwords and tokens.
+    package var users = 0
+    /// They read and write keys.
+    package var data = 2
+    /// They follow `ASK`. With them, scripts open and close slots.
+    package var openSlots = 0
+    /// They scan the keys of the whole cluster.
+    package var scans = 0
+    /// Whether operators delete, expire and count keys by pattern.
+    package var hasKeyJobs = false
+    /// Whether clients subscribe and publish.
+    package var hasMessages = false
+    /// Mean pause of a client between two requests, in nanoseconds.
+    package var thinkTime: Int64 = 150_000_000
 }

@@ -33,7 +33,7 @@ extension World {
         case .hangKeys(let index): hangKeyDisk(of: nodes[index], for: fault.duration)
         case .damageKeys(let index): damageKeys(of: nodes[index])
         case .loseKeys(let index): removeKeys(of: nodes[index])
-        case .interrupt(let failure): interruptions.append((failure, fault.duration))
+        case .interrupt(let failure): ambushes.ofCopies.append((failure, fault.duration))
         case .rot(let index): rot(nodes[index])
         case .wipe(let index): wipe(nodes[index])
         case .rollBack(let index): rollBack(nodes[index])
@@ -55,7 +55,7 @@ extension World {
                 SlotRange(start: slot, end: min(slot + count, HashSlot.count) - 1), to: nodes[index]
             )
         case .ambush(let party, let step):
-            ambushes.append(Ambush(step: step, party: party, absence: fault.duration))
+            ambushes.ofMoves.append(Ambush(step: step, party: party, absence: fault.duration))
         case .cancel(let index): cancelMigrations(through: nodes[index])
         case .steer(let index, let way):
             steerMigrations(through: nodes[index], Fault.Action.steeringWays[way])
@@ -155,7 +155,7 @@ extension World {
     private func setDrift(_ node: SimNode, _ partsPerMillion: Int) {
         node.clock.setDrift(Int64(partsPerMillion), at: time)
         if let process = node.process {
-            process.timer = nil
+            process.timer.cancel()
             SimPorts(world: self, node: node, process: process)
                 .wake(at: process.summary.nextDeadline)
         }

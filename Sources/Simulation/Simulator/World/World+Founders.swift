@@ -128,8 +128,8 @@ extension World {
     /// From now on these nodes reach the second coordinator at the address of the first.
     func misdirect(_ group: UInt64) {
         guard plan.hasSecondCoordinator else { return }
-        let changed = group ^ misdirected
-        misdirected = group
+        let changed = group ^ network.misdirected
+        network.misdirected = group
         for node in nodes where changed >> UInt64(node.index) & 1 == 1 {
             // The runtime closes the streams to a name that has another address.
             node.process?.renewStreams(to: nodes[0].address)

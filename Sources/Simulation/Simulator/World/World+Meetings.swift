@@ -89,7 +89,7 @@ extension World {
             if !slots.isEmpty, state.slots(servedBy: own) != slots[node.index] {
                 found.append("n\(node.index) has lost its slots")
             }
-            if !process.answers.isEmpty { found.append("n\(node.index) owes answers") }
+            if !process.calls.isEmpty { found.append("n\(node.index) owes answers") }
         }
         for meeting in meetings
         where nodes[meeting.first].identity?.cluster != nodes[meeting.second].identity?.cluster {

@@ -114,9 +114,9 @@ extension World {
         guard var core = drawCore() else { return enter("no core") }
         healNetwork()
         // A copy between two nodes of the core must not cost it one of them.
-        let postponed = interruptions
-        interruptions = []
-        defer { interruptions = postponed }
+        let postponed = ambushes.ofCopies
+        ambushes.ofCopies = []
+        defer { ambushes.ofCopies = postponed }
         enter("core \(core)")
         isolate(core)
         // For as long as a leader takes the others to be in contact, it may still begin a change of
@@ -225,7 +225,7 @@ extension World {
         // The workload goes on for a moment, so that the healed nodes have something to follow.
         run(for: 500_000_000)
         isWorkloadOver = true
-        interruptions = []
+        ambushes.ofCopies = []
         repairKeys()
         let isDone = run(for: 40_000_000_000) { [self] in
             followLastMember()
@@ -266,7 +266,7 @@ extension World {
         guard let state = reference?.state else { return ["nobody has a state"] }
         var found = state.jobs.filter { !$0.status.isEnded }.map { "job \($0.id) runs" }
         if !state.quarantine.isEmpty { found.append("slots are in quarantine") }
-        if !members.allSatisfy({ $0.process?.answers.isEmpty == true }) {
+        if !members.allSatisfy({ $0.process?.calls.isEmpty == true }) {
             found.append("a call waits for its answer")
         }
         return found

@@ -74,89 +74,52 @@ package final class World: @unchecked Sendable {
     /// Nobody begins anything new any more.
     package internal(set) var isWorkloadOver = false
     package internal(set) var log: TraceLog
+    /// The cluster that the warm-up has made.
+    package internal(set) var cluster: ClusterID?
 
-    var network: NetworkState
-    var links: [SimLink] = []
-    var lastLink: UInt64 = 0
-    var networkRandom: SplitMix64
-    var diskRandom: SplitMix64
-    var turnRandom: SplitMix64
-    var releaseRandom: SplitMix64
-    /// Whether replies wait until pretended replicas have the effects they depend on.
-    let isSynchronous: Bool
-    /// Whether the cluster's durability is `sync`.
-    let hasPromises: Bool
-    /// How the nodes keep their keys; nil if they do not.
-    let persistence: PersistenceStatus.Flushing?
-    var promiseRandom: SplitMix64
-    var copyRandom: SplitMix64
+    private var queue = EventQueue<Event>()
+    let executor = JobExecutor()
+    let streams: RandomStreams
+    var network: SimNetwork
+    var storage: StorageModel
+    var threads: ThreadModel
+    /// For the victims of faults, for the data threads, and for the service layer.
+    var faultRandom: SplitMix64
+    var dataRandom: SplitMix64
+    var jobRandom: SplitMix64
     /// Whether nodes find wrong topologies on their disks.
     let hasDisputes: Bool
     /// Whether slots move with their keys.
     let hasMigrations: Bool
-    var threadRandom: SplitMix64
-    var flushRandom: SplitMix64
-    var faultRandom: SplitMix64
-    var dataRandom: SplitMix64
-    var jobRandom: SplitMix64
-    /// Between replicas and their primaries.
-    var dataLinks: [SimDataLink] = []
-    let executor = JobExecutor()
-    let streams: RandomStreams
-    private var queue = EventQueue<Event>()
-    /// Client tasks that have not returned.
-    var runningTasks = 0
-    private var nodeOfPort: [UInt16: Int] = [:]
     var activeFaults: [Int: Fault] = [:]
-    var ambushes: [Ambush] = []
-    /// See ``Plan/killsAfterWrites``.
-    var nextKillAfterWrite: Int64 = 0
-    /// They wait for copies, with the nanoseconds until the victims are started again.
-    var interruptions: [(failure: CopyFailure, absence: Int64)] = []
-    /// The cluster that the warm-up has made.
-    package internal(set) var cluster: ClusterID?
+    var ambushes = Ambushes()
     var attacker: (any Attacker)?
     var messageClients: MessageClients?
     /// Meetings of a scattered run that succeeded.
     var meetings: [Meeting] = []
     /// The nodes that an operator has tried to remove from a cluster of founders.
     var removals: [NodeID] = []
-    /// Bit mask of the nodes that reach the second coordinator.
-    var misdirected: UInt64 = 0
-    /// Whether the network has stopped losing packets, as in the phases that check liveness.
-    var isHealed = false
     private(set) var isOver = false
 
     package init(plan: Plan, seed: UInt64, keepsText: Bool = false) {
         self.plan = plan
         self.seed = seed
         streams = RandomStreams(seed: seed)
-        networkRandom = streams.stream("network")
-        diskRandom = streams.stream("disk")
-        turnRandom = streams.stream("turns")
-        releaseRandom = streams.stream("release")
-        isSynchronous = releaseRandom.chance(plan.synchronousShare)
-        promiseRandom = streams.stream("promises")
-        hasPromises = promiseRandom.chance(plan.promisingShare)
-        let keepsKeys = promiseRandom.chance(plan.keepingShare)
-        let flushing = promiseRandom.pick(PersistenceStatus.Flushing.allCases)
-        persistence = keepsKeys ? flushing : nil
         hasMigrations =
-            plan.openSlotClients > 0
+            plan.clients.openSlots > 0
             || plan.schedule.faults.contains { fault in
                 if case .migrate = fault.action { true } else { false }
             }
-        copyRandom = streams.stream("copies")
         hasDisputes = plan.schedule.faults.contains { fault in
             if case .mislead = fault.action { true } else { false }
         }
-        threadRandom = streams.stream("threads")
-        flushRandom = streams.stream("flushes")
+        storage = StorageModel(plan, streams)
+        threads = ThreadModel(plan, hasMigrations: hasMigrations, streams)
         faultRandom = streams.stream("faults")
         dataRandom = streams.stream("data")
         jobRandom = streams.stream("jobs")
         let count = plan.nodeCount + plan.spareCount
-        network = NetworkState(count: count)
+        network = SimNetwork(plan.network, count: count, random: streams.stream("network"))
         log = TraceLog(nodeCount: count, keepsText: keepsText)
         var clocks = streams.stream("clocks")
         for index in 0..<count {
@@ -172,7 +135,7 @@ package final class World: @unchecked Sendable {
             if plan.startsOld { node.highestLevel = .oldest }
             node.settingsRandom = streams.stream("settings of node \(index)")
             nodes.append(node)
-            nodeOfPort[address.busPort] = index
+            network.bind(address, to: index)
         }
         if plan.hasSecondCoordinator { nodes.last?.address = nodes[0].address }
     }
@@ -183,15 +146,6 @@ package final class World: @unchecked Sendable {
     }
 
     // MARK: Finding nodes
-
-    /// The node that listens at an address now; nil when nobody does.
-    func index(of address: NodeAddress) -> Int? { nodeOfPort[address.busPort] }
-
-    /// The node that the sender reaches at an address.
-    func index(of address: NodeAddress, from sender: SimNode) -> Int? {
-        let found = index(of: address)
-        return found == 0 && misdirected >> UInt64(sender.index) & 1 == 1 ? nodes.count - 1 : found
-    }
 
     /// Nil when the process has ended.
     func process(_ id: ProcessID) -> SimProcess? {
@@ -204,9 +158,9 @@ package final class World: @unchecked Sendable {
     }
 
     func move(_ node: SimNode, to address: NodeAddress) {
-        nodeOfPort[node.address.busPort] = nil
+        network.bind(node.address, to: nil)
         node.address = address
-        nodeOfPort[address.busPort] = node.index
+        network.bind(address, to: node.index)
     }
 
     package func describe(_ node: SimNode) -> String { "n\(node.index)" }
@@ -291,7 +245,7 @@ package final class World: @unchecked Sendable {
     private func endOfDataStall(before event: Event) -> Int64? {
         switch event {
         case .process(_, .dataWork), .dataAccept, .dataRefused, .data:
-            target(of: event)?.process.flatMap { time <= $0.dataBusyUntil ? $0.dataBusyUntil : nil }
+            (target(of: event)?.process?.dataThread.busyUntil).flatMap { time <= $0 ? $0 : nil }
         default: nil
         }
     }
@@ -338,6 +292,6 @@ package final class World: @unchecked Sendable {
             }
             executor.drain()
         }
-        precondition(runningTasks == 0, "\(runningTasks) clients never return")
+        precondition(executor.taskCount == 0, "\(executor.taskCount) clients never return")
     }
 }

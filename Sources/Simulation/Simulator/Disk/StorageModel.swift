@@ -1,0 +1,63 @@
+import ClusterService
+import EmberCluster
+
+/// How the writes of a run become safe, and how long disks and pretended replicas take for that.
+/// Times are in nanoseconds.
+struct StorageModel {
+    /// Whether replies wait until pretended replicas have the effects they depend on.
+    let isSynchronous: Bool
+    /// Whether the cluster's durability is `sync`.
+    let hasPromises: Bool
+    /// How the nodes keep their keys; nil if they do not.
+    let persistence: PersistenceStatus.Flushing?
+    private let latencyMean: Int64
+    private var diskRandom: SplitMix64
+    private var releaseRandom: SplitMix64
+    private var promiseRandom: SplitMix64
+    private var copyRandom: SplitMix64
+
+    init(_ plan: Plan, _ streams: RandomStreams) {
+        latencyMean = plan.diskLatencyMean
+        diskRandom = streams.stream("disk")
+        releaseRandom = streams.stream("release")
+        promiseRandom = streams.stream("promises")
+        copyRandom = streams.stream("copies")
+        isSynchronous = releaseRandom.chance(plan.synchronousShare)
+        hasPromises = promiseRandom.chance(plan.promisingShare)
+        let keepsKeys = promiseRandom.chance(plan.keepingShare)
+        let flushing = promiseRandom.pick(PersistenceStatus.Flushing.allCases)
+        persistence = keepsKeys ? flushing : nil
+    }
+
+    // MARK: The Raft log, and crashes
+
+    mutating func drawLogLatency() -> Int64 { 100_000 + diskRandom.exponential(mean: latencyMean) }
+
+    /// The number of operations that a disk still does for a process that dies.
+    mutating func drawLastOperations() -> Int { diskRandom.below(8) }
+
+    mutating func cutPower(of volume: SimVolume) { volume.losePower(using: &diskRandom) }
+
+    // MARK: Key files
+
+    mutating func drawLoadTime() -> Int64 { 100_000 + promiseRandom.exponential(mean: 50_000_000) }
+
+    mutating func drawFlushLatency() -> Int64 {
+        100_000 + promiseRandom.exponential(mean: latencyMean)
+    }
+
+    /// The mean pause between two steps of one rewrite.
+    mutating func drawRewritePace() -> Int64 { copyRandom.pick([1_000, 200_000_000, 200_000_000]) }
+
+    mutating func drawRewritePause(mean: Int64) -> Int64 { copyRandom.exponential(mean: mean) }
+
+    // MARK: Replicas
+
+    /// Whether operators would have a shard without replicas refuse writes.
+    mutating func drawRefusal() -> Bool { promiseRandom.chance(500) }
+
+    /// Replicas usually take an effect within milliseconds. Sometimes one of them stalls.
+    mutating func drawReplicaLag() -> Int64 {
+        releaseRandom.exponential(mean: releaseRandom.chance(50) ? 1_500_000_000 : 3_000_000)
+    }
+}
