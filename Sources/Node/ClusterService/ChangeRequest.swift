@@ -17,84 +17,87 @@ package enum ChangeRequest: Sendable {
 }
 
 extension ClusterService {
-    /// Makes the change.
+    /// What the state is in the way of is a blocker of the plan, and an error of the commit.
     ///
-    /// - Throws: What the state is in the way of. In a dry run that is a blocker of the plan.
-    package func perform(_ change: ChangeRequest) async throws(ClusterError) {
-        var change = change
-        if case .configure(let settings) = change {
-            change = .configure(try published.normalized(settings))
-        }
-        if let view = dryRunView { throw endDryRun(with: try await plan(for: change, in: view)) }
-        switch change {
-        case .configure(let settings): try await commitReviewed(.configure(settings), for: change)
-        case .automate(let step): try await commitReviewed(.automate(step), for: change)
+    /// - Throws: What is wrong with the settings of a request.
+    package func change(_ request: ChangeRequest) throws(ClusterError) -> PlannedChange<Void> {
+        switch request {
+        case .configure(let given):
+            let settings = try published.normalized(given)
+            return reviewed(.configure(settings)) { view throws(ClusterError) in
+                try await planSettings(settings, in: view)
+            }
+        case .automate(let change):
+            return reviewed(.automate(change)) { view throws(ClusterError) in
+                try Self.planWithHarm(.automate(change), as: .automate(view.state.id), in: view)
+            }
         case .describeNode(let id, let description):
-            try await commitReviewed(.describeNode(id, description), for: change)
-        case .removeNode(let id): try await removeNode(id)
-        case .replicate(let id, let primary): try await replicate(id, from: primary)
-        case .setVoting(let id, let preference): try await setVoting(of: id, to: preference)
+            let command = ClusterCommand.describeNode(id, description)
+            return reviewed(command) { view throws(ClusterError) in
+                try Self.planWithHarm(command, as: .describeNode(id), in: view)
+            }
+        case .removeNode(let id):
+            return PlannedChange { view throws(ClusterError) in
+                try Self.planRemoval(of: id, in: view)
+            } commit: { () throws(ClusterError) in
+                try await removeNode(id)
+            }
+        case .replicate(let id, let primary):
+            return PlannedChange { view throws(ClusterError) in
+                let memory = await published.memory(of: [id, primary], in: view)
+                return try Self.planReplication(of: id, from: primary, in: view, memory: memory)
+            } commit: { () throws(ClusterError) in
+                try await replicate(id, from: primary)
+            }
+        case .setVoting(let id, let preference):
+            return PlannedChange { view throws(ClusterError) in
+                try Self.planVoting(of: id, to: preference, in: view)
+            } commit: { () throws(ClusterError) in
+                try await setVoting(of: id, to: preference)
+            }
         }
     }
 
     /// Records that an operator has seen the failover, or that it was skipped. Failovers of its
-    /// shard up to then block no further ones.
-    ///
-    /// - Returns: False if the log has no such failover.
-    package func acknowledgeFailover(_ id: JobID) async throws(ClusterError) -> Bool {
-        guard let record = try await stableState().failoverRevision(of: id) else { return false }
+    /// shard up to then block no further ones. The result is false if the log has no such failover.
+    package func acknowledgeFailover(_ id: JobID) async throws(ClusterError) -> PlannedChange<Bool>
+    {
+        guard let record = try await stableState().failoverRevision(of: id) else {
+            return .unchanged(false)
+        }
         let summary = ChangeSummary("acknowledge_failover", of: "operation:\(id)")
-        try await commit(.automate(.acknowledge(record)), as: summary)
-        return true
+        return entry(.automate(.acknowledge(record)), as: summary).then { _ in true }
     }
 
-    /// Deletes data that this node has set aside.
-    ///
-    /// - Returns: False if there is none with this id.
-    package func removeSetAside(_ id: String) async throws(ClusterError) -> Bool {
+    /// Deletes data that this node has set aside. The result is false if none has this id.
+    package func removeSetAside(_ id: String) async throws(ClusterError) -> PlannedChange<Bool> {
         guard let persistence, try await persistence.listSetAside().contains(where: { $0.id == id })
-        else { return false }
+        else { return .unchanged(false) }
         let summary = ChangeSummary("remove_set_aside", of: "node:\(view.selfID)", id)
-        try endDryRun(before: summary)
-        guard try await persistence.removeSetAside(id) else { return false }
-        recordChange(summary)
-        return true
+        return PlannedChange(plan: { ChangePlan(of: summary, in: $0) }) { () throws(ClusterError) in
+            guard try await persistence.removeSetAside(id) else { return false }
+            recordChange(summary)
+            return true
+        }
     }
 
-    private func commitReviewed(
-        _ command: ClusterCommand, for change: ChangeRequest
-    ) async throws(ClusterError) {
-        // The plan asks other nodes, which a client without the role must not cause.
-        try authorize(command.requiredRole)
-        try await review { () async throws(ClusterError) in
-            try await plan(for: change, in: planningView())
+    private func reviewed(
+        _ command: ClusterCommand, plan: @escaping PlannedChange<Void>.Plan
+    ) -> PlannedChange<Void> {
+        PlannedChange(plan: plan) { () throws(ClusterError) in
+            // The plan asks other nodes, which a client without the role must not cause.
+            try authorize(command.requiredRole)
+            try await review(plan)
+            try await commit(command)
         }
-        try await commit(command)
     }
 
-    private func plan(
-        for change: ChangeRequest, in view: ClusterView
-    ) async throws(ClusterError) -> ChangePlan {
-        func plan(
-            _ command: ClusterCommand, as step: ChangePlan.Step
-        ) throws(ClusterError) -> ChangePlan {
-            var plan = try Self.plan(command, as: step, in: view)
-            plan.addHarm(of: .apply(command), in: view)
-            return plan
-        }
-        return switch change {
-        case .configure(let settings): try await planSettings(settings, in: view)
-        case .automate(let change): try plan(.automate(change), as: .automate(view.state.id))
-        case .describeNode(let id, let description):
-            try plan(.describeNode(id, description), as: .describeNode(id))
-        case .removeNode(let id): try Self.planRemoval(of: id, in: view)
-        case .replicate(let id, let primary):
-            try Self.planReplication(
-                of: id, from: primary, in: view,
-                memory: await published.memory(of: [id, primary], in: view))
-        case .setVoting(let id, let preference):
-            try Self.planVoting(of: id, to: preference, in: view)
-        }
+    private static func planWithHarm(
+        _ command: ClusterCommand, as step: ChangePlan.Step, in view: ClusterView
+    ) throws(ClusterError) -> ChangePlan {
+        var plan = try plan(command, as: step, in: view)
+        plan.addHarm(of: .apply(command), in: view)
+        return plan
     }
 
     private func planSettings(

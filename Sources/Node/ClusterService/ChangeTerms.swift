@@ -1,6 +1,6 @@
 // The one way by which a client's terms reach the log (DESIGN D9). A use case knows nothing of
-// them: it calls `commit`, which ends a dry run, skips a repeat, and adds the key and the condition
-// to the first entry.
+// them: it returns a `PlannedChange`, which `perform` shows or commits. `commit` skips a repeat,
+// and adds the key and the condition to the first entry.
 
 import ClusterEngine
 package import EmberCluster
@@ -9,8 +9,8 @@ import Synchronization
 
 /// What a client may demand of any change.
 package struct ChangeTerms: Sendable {
-    /// The object that is changed. A condition is about its revision.
-    package var subject: Precondition.Subject
+    /// Finds the object that is changed. A condition is about its revision.
+    let subject: @Sendable () throws -> Precondition.Subject
     /// Plan the change, and do not make it.
     package var isDryRun = false
     /// Make the change only if the subject has one of these revisions; empty if any will do. For a
@@ -21,14 +21,17 @@ package struct ChangeTerms: Sendable {
     /// The harm that the client accepts: some of ``Blocker/Code/overrides``.
     package var overrides: Set<Blocker.Code> = []
 
-    package init(of subject: Precondition.Subject) { self.subject = subject }
+    /// - Parameter subject: Evaluated only for a dry run or a condition, and not for a repeat.
+    package init(of subject: @autoclosure @escaping @Sendable () throws -> Precondition.Subject) {
+        self.subject = subject
+    }
 }
 
 /// The answer to a request that may be a dry run.
-package enum RequestOutcome<Result: Sendable>: Sendable {
+package enum RequestOutcome<Value> {
     /// A dry run: what the request would do in that state.
     case planned(ChangePlan, on: Reading)
-    case done(Result)
+    case done(Value)
 }
 
 /// One run of a use case under a client's terms.
@@ -42,8 +45,8 @@ final class ChangeContext: Sendable {
     let receipt: Receipt?
     /// A job has the key, and there is no receipt. The request may only ask for that job again.
     let repeatsJob: Bool
-    /// Whether the log has the request's first entry, and the result of a dry run.
-    let progress = Mutex<(hasCommitted: Bool, plan: ChangePlan?)>((false, nil))
+    /// Whether the log has the request's first entry.
+    let hasCommitted = Mutex(false)
 
     init(
         key: IdempotencyKey? = nil, condition: Precondition? = nil,
@@ -59,52 +62,77 @@ final class ChangeContext: Sendable {
     }
 
     /// Whether the terms still wait for an entry to carry them.
-    var isOpen: Bool { dryRun == nil && receipt == nil && !progress.withLock { $0.hasCommitted } }
+    var isOpen: Bool { receipt == nil && !hasCommitted.withLock { $0 } }
+
+    /// - Throws: ``ClusterError/idempotencyKeyReused(_:)`` if a job has the key, and the command
+    ///   does not ask for that job.
+    func checkKey(for command: ClusterCommand) throws(ClusterError) {
+        guard repeatsJob, isOpen, let key = key?.text else { return }
+        guard case .createJob(let job) = command.action, job.idempotencyKey == key else {
+            throw .idempotencyKeyReused(key)
+        }
+    }
 }
 
 extension ClusterService {
-    /// Runs a use case under the terms. A repeated request runs it again with the ``receipt`` of
-    /// the first, and commits nothing.
+    /// Runs a use case under the terms, and shows or commits its change. A repeated request runs it
+    /// again with the ``receipt`` of the first, and commits nothing.
     ///
-    /// - Returns: The plan of a dry run, or else the result of the use case.
-    /// - Throws: ``ClusterError/preconditionFailed(expected:actual:)`` and
+    /// - Parameter useCase: Gets the service for this request. The result of its change is the
+    ///   adapter's reply, which may be a refusal too.
+    /// - Throws: What the subject, the use case, its change or its reply throws.
+    ///   ``ClusterError/preconditionFailed(expected:actual:)`` and
     ///   ``ClusterError/idempotencyKeyReused(_:)``, also in a dry run.
-    package func change<Value: Sendable, Failure: Error>(
-        on terms: ChangeTerms, _ useCase: (ClusterService) async -> Result<Value, Failure>
-    ) async throws(ClusterError) -> RequestOutcome<Result<Value, Failure>> {
+    package func perform<Reply>(
+        on terms: ChangeTerms,
+        _ useCase: (ClusterService) async throws -> PlannedChange<Result<Reply, any Error>>
+    ) async throws -> RequestOutcome<Reply> {
+        let subject = try subject(of: terms)
         try authorize(.operator)
-        let context = try await context(for: terms)
-        if let reading = context.dryRun, context.receipt != nil {
-            return .planned(ChangePlan(revision: reading.view.state.revision), on: reading)
-        }
+        let context = try await context(for: terms, about: subject)
         let service = with(context)
-        let result = await useCase(service)
         if let reading = context.dryRun {
-            let found = context.progress.withLock { $0.plan }
-            if found == nil, case .failure = result { return .done(result) }
-            var plan =
-                found?.overriding(terms.overrides)
-                ?? ChangePlan(revision: reading.view.state.revision)
+            var plan = ChangePlan(revision: reading.view.state.revision)
+            guard context.receipt == nil else { return .planned(plan, on: reading) }
+            let change = try await useCase(service)
+            if let show = change.plan {
+                plan = try await show(reading.view).overriding(terms.overrides)
+            } else {
+                // There is nothing to commit, but the request may still be refused.
+                _ = try await change.commit().get()
+            }
             // The client sends this revision as its condition.
-            if !terms.subject.isInTopology {
-                plan.revision = (try? reading.view.state.revision(of: terms.subject)) ?? 0
+            if !subject.isInTopology {
+                plan.revision = (try? reading.view.state.revision(of: subject)) ?? 0
             }
             return .planned(plan, on: reading)
         }
-        guard let key = terms.key, context.isOpen else { return .done(result) }
-        if case .success = result {
+        let reply: Reply
+        do { reply = try await useCase(service).commit().get() } catch {
+            // The same request at another node may have come first.
+            guard context.isOpen, let first = try view.state.repeatContext(for: terms.key)
+            else { throw error }
+            return .done(try await useCase(with(first)).commit().get())
+        }
+        if terms.key != nil, context.isOpen {
             // There was nothing to do. A repeat must do nothing either, whatever the state is then.
             do { try await service.commit(.audit([])) } catch {
-                guard try view.state.receipt(repeating: key) != nil else { throw error }
+                guard try view.state.repeatContext(for: terms.key) != nil else { throw error }
             }
-            return .done(result)
         }
-        // The same request at another node may have come first.
-        guard let receipt = try view.state.receipt(repeating: key) else { return .done(result) }
-        return .done(await useCase(with(ChangeContext(key: key, receipt: receipt))))
+        return .done(reply)
     }
 
-    private func context(for terms: ChangeTerms) async throws(ClusterError) -> ChangeContext {
+    private func subject(of terms: ChangeTerms) throws -> Precondition.Subject {
+        guard terms.isDryRun || terms.revisions != nil else { return .topology }
+        // A repeat has no condition, and its subject may be gone.
+        if let key = terms.key, view.state.receipt(for: key.text) != nil { return .topology }
+        return try terms.subject()
+    }
+
+    private func context(
+        for terms: ChangeTerms, about subject: Precondition.Subject
+    ) async throws(ClusterError) -> ChangeContext {
         try Self.check(terms.key?.text)
         guard terms.key != nil || terms.revisions != nil else {
             return ChangeContext(
@@ -115,17 +143,13 @@ extension ClusterService {
         let isWithdrawal = view.state.seal != nil && terms.key == nil
         let view = isWithdrawal ? try await linearizableView() : try await planningView()
         let dryRun = terms.isDryRun ? Reading(view: view, consistency: .linearizable) : nil
-        if let key = terms.key {
-            if let receipt = try view.state.receipt(repeating: key) {
-                return ChangeContext(key: key, dryRun: dryRun, receipt: receipt)
-            }
-            // A job can outlive its receipt. The condition held when it was made.
-            if view.state.jobs.contains(where: { $0.idempotencyKey == key.text }) {
-                return ChangeContext(key: key, dryRun: dryRun, repeatsJob: true)
-            }
+        if let first = try view.state.repeatContext(for: terms.key, dryRun: dryRun) { return first }
+        // A job can outlive its receipt. The condition held when it was made.
+        if let key = terms.key, view.state.jobs.contains(where: { $0.idempotencyKey == key.text }) {
+            return ChangeContext(key: key, dryRun: dryRun, repeatsJob: true)
         }
         return ChangeContext(
-            key: terms.key, condition: try view.state.condition(for: terms),
+            key: terms.key, condition: try view.state.condition(on: subject, terms.revisions),
             overrides: terms.overrides, dryRun: dryRun)
     }
 
@@ -134,24 +158,15 @@ extension ClusterService {
     /// What the same request has made before; nil unless this is a repeat.
     package var receipt: Receipt? { context?.receipt }
 
-    /// The view to plan on; nil unless this is a dry run.
-    var dryRunView: ClusterView? { context?.dryRun?.view }
+    var isDryRun: Bool { context?.dryRun != nil }
 
     /// The same service without the client's terms, for steps that are safe to make again.
     var unconditional: ClusterService { with(nil) }
 
-    /// Makes the plan the result of the dry run.
-    ///
-    /// - Returns: An error to end the use case with. No client sees it.
-    func endDryRun(with plan: ChangePlan) -> ClusterError {
-        context?.progress.withLock { $0.plan = plan }
-        return .internal("the dry run has ended")
-    }
-
-    /// Ends a dry run of a change that is no entry of the log. Does nothing otherwise.
-    func endDryRun(before summary: ChangeSummary) throws(ClusterError) {
-        guard let view = dryRunView else { return }
-        throw endDryRun(with: ChangePlan(steps: [.change(summary)], revision: view.state.revision))
+    /// The view of the dry run, or else ``planningView()``.
+    func viewToPlanOn() async throws(ClusterError) -> ClusterView {
+        if let reading = context?.dryRun { return reading.view }
+        return try await planningView()
     }
 
     /// Commits a change for the caller and on its terms, and waits for it here.
@@ -161,18 +176,9 @@ extension ClusterService {
     func commit(
         _ command: ClusterCommand, as summary: ChangeSummary? = nil
     ) async throws(ClusterError) -> ApplyOutcome {
+        precondition(!isDryRun, "a dry run of \(caller.action) commits")
         if let receipt { return receipt.outcome }
-        if let context, context.repeatsJob, context.isOpen || context.dryRun != nil,
-            let key = context.key?.text
-        {
-            guard case .createJob(let job) = command.action, job.idempotencyKey == key else {
-                throw .idempotencyKeyReused(key)
-            }
-        }
-        if let view = dryRunView {
-            let step = ChangePlan.Step.change(summary ?? ChangeSummary(command, in: view.state.id))
-            throw endDryRun(with: try Self.plan(command, as: step, in: view))
-        }
+        try context?.checkKey(for: command)
         let state = await stableView().state
         try authorize(command.requiredRole)
         let open = context?.isOpen == true ? context : nil
@@ -181,23 +187,29 @@ extension ClusterService {
         let origin = ChangeOrigin(
             record(.change, of: caller, summary), key: open?.key, condition: open?.condition)
         let outcome = try await propose(.requested(origin, command), in: state.id)
-        open?.progress.withLock { $0.hasCommitted = true }
+        open?.hasCommitted.withLock { $0 = true }
         return outcome
     }
 }
 
 extension ClusterState {
+    /// The context of a request that repeats an earlier one; nil if the key has no receipt.
+    ///
     /// - Throws: ``ClusterError/idempotencyKeyReused(_:)`` if another request had the key.
-    fileprivate func receipt(repeating key: IdempotencyKey) throws(ClusterError) -> Receipt? {
-        guard let receipt = receipt(for: key.text) else { return nil }
+    fileprivate func repeatContext(
+        for key: IdempotencyKey?, dryRun: Reading? = nil
+    ) throws(ClusterError) -> ChangeContext? {
+        guard let key, let receipt = receipt(for: key.text) else { return nil }
         guard receipt.key == key else { throw .idempotencyKeyReused(key.text) }
-        return receipt
+        return ChangeContext(key: key, dryRun: dryRun, receipt: receipt)
     }
 
     /// Checks the client's condition, and returns the one that the log must check again.
-    fileprivate func condition(for terms: ChangeTerms) throws(ClusterError) -> Precondition? {
-        guard let expected = terms.revisions else { return nil }
-        let (subject, actual) = (terms.subject, try revision(of: terms.subject))
+    fileprivate func condition(
+        on subject: Precondition.Subject, _ expected: [Revision]?
+    ) throws(ClusterError) -> Precondition? {
+        guard let expected else { return nil }
+        let actual = try revision(of: subject)
         // Only what does not exist has the revision 0.
         if expected.isEmpty, actual > 0 { return nil }
         guard expected.contains(actual) else {

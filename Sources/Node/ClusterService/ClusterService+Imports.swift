@@ -148,23 +148,25 @@ extension ClusterService {
     /// - Throws: ``ClusterError/unsupported(_:)`` while it still copies.
     package func cutOver(
         _ text: String, waiting timeout: Duration
-    ) async throws(ClusterError) -> Job {
+    ) async throws(ClusterError) -> PlannedChange<Job> {
         _ = try await planningView()
-        let job = try job(text)
+        return try await cutOver(job(text)).then { job throws(ClusterError) in
+            try await follow(job, for: timeout)
+        }
+    }
+
+    private func cutOver(_ job: Job) async throws(ClusterError) -> PlannedChange<Job> {
         guard case .keyImport = job.kind else {
-            let change = MigrationOptionsChange(cutOver: .automatic)
-            return try await follow(controlMigration(job.id, change), for: timeout)
+            return try await controlMigration(job.id, MigrationOptionsChange(cutOver: .automatic))
         }
         try authorize(.admin)
-        if receipt != nil { return try await follow(job, for: timeout) }
-        if job.status == .succeeded { return job }
+        if receipt != nil || job.status == .succeeded { return .unchanged(job) }
         guard !job.status.isEnded else { throw .jobEnded(job.id) }
-        if job.phase == ImportOrder.cutOverPhase { return try await follow(job, for: timeout) }
+        if job.phase == ImportOrder.cutOverPhase { return .unchanged(job) }
         guard job.phase == ImportProgress.Phase.following.rawValue else {
             throw .unsupported("the keys are being copied; cut over in the phase \"following\"")
         }
-        try await commit(.advanceJob(job.id, phase: ImportOrder.cutOverPhase))
-        return try await follow(self.job(text), for: timeout)
+        return entry(.advanceJob(job.id, phase: ImportOrder.cutOverPhase), about: job.id)
     }
 
     /// Asks the node that runs an import to end it, and waits for that. Until then its last keys

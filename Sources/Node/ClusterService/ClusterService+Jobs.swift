@@ -100,22 +100,33 @@ extension ClusterService {
     /// The job of an open slot goes on until its keys are back at the source.
     ///
     /// - Throws: ``ClusterError/jobEnded(_:)`` when the job has already ended in another way.
-    package func cancelJob(_ text: String) async throws(ClusterError) -> Job {
+    package func cancelJob(_ text: String) async throws(ClusterError) -> PlannedChange<Job> {
         // The first request may have ended between its entries.
         if receipt != nil { return try await unconditional.cancelJob(text) }
         // The job may have been made through another node a moment ago.
         if let id = JobID(text), view.state.jobs[id] == nil { _ = try await planningView() }
         let job = try job(text)
-        if case .keyImport = job.kind { try await stopImport(job.id) }
-        if !(try self.job(text)).status.isEnded {
-            try await commit(.endJob(job.id, .cancelled, at: control.wallMilliseconds()))
+        guard !job.status.isEnded else { return .unchanged(try await cancelled(job.id)) }
+        var end: ClusterCommand { .endJob(job.id, .cancelled, at: wallMilliseconds()) }
+        let isImport = job.importOrder != nil
+        let first = isImport ? .advanceJob(job.id, phase: ImportOrder.cancelPhase) : end
+        return PlannedChange(plan: entry(first).plan) { () throws(ClusterError) in
+            if isImport { try await stopImport(job.id) }
+            if try !self.job(text).status.isEnded { try await commit(end) }
+            return try await cancelled(job.id)
         }
-        await waitForReturn(by: job.id)
-        let ended = try self.job(text)
-        guard ended.status == .cancelled || ended.status == .running else {
-            throw .jobEnded(job.id)
-        }
-        return ended
+    }
+
+    private func cancelled(_ id: JobID) async throws(ClusterError) -> Job {
+        await waitForReturn(by: id)
+        let job = try job(id.description)
+        guard job.status == .cancelled || job.status == .running else { throw .jobEnded(id) }
+        return job
+    }
+
+    /// An entry that changes a job. Its result is that job.
+    func entry(_ command: ClusterCommand, about id: JobID) -> PlannedChange<Job> {
+        entry(command).then { _ throws(ClusterError) in try job(id.description) }
     }
 
     /// The job when it has ended, or as it stands when the time is over.

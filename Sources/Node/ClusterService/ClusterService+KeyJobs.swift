@@ -32,12 +32,13 @@ extension ClusterService {
     }
 
     /// Sets the keys that each primary visits per second; 0 removes the limit.
-    package func limitKeyJob(_ id: JobID, to rate: UInt64) async throws(ClusterError) -> Job {
+    package func limitKeyJob(_ id: JobID, to rate: UInt64) async throws(ClusterError)
+        -> PlannedChange<Job>
+    {
         guard try await planningView().state.keyJobs[id] != nil else {
             throw .unknownJob(id.description)
         }
-        try await commit(.steerKeyJob(id, .limit(keysPerSecond: rate)))
-        return try job(id.description)
+        return entry(.steerKeyJob(id, .limit(keysPerSecond: rate)), about: id)
     }
 }
 

@@ -28,21 +28,13 @@ extension ClusterService {
     /// - Throws: ``ClusterError/blocked(_:)`` with a blocker for each member that holds it back.
     ///   ``ClusterError/invalidArgument(pointer:message:)`` for a level that this node does not
     ///   know or that the cluster has left behind.
-    package func raiseLevel(to number: Int) async throws(ClusterError) -> LevelStatus {
-        let change = try await planLevel(number)
-        if dryRunView != nil { throw endDryRun(with: change.plan) }
-        if let refusal = change.plan.blockers.first { throw refusal }
-        if let command = change.command { try await commit(command) }
-        return try await levelStatus()
-    }
-
-    /// The plan is empty, and the command nil, when the cluster has the level.
-    private func planLevel(
-        _ number: Int
-    ) async throws(ClusterError) -> (plan: ChangePlan, command: ClusterCommand?) {
+    package func raiseLevel(to number: Int) async throws(ClusterError) -> PlannedChange<LevelStatus>
+    {
         let state = try await stableState()
         var plan = ChangePlan(revision: state.revision)
-        if state.featureLevel.number == number { return (plan, nil) }
+        guard state.featureLevel.number != number else {
+            return PlannedChange(plan: { _ in plan }, commit: levelStatus)
+        }
         let survey = try await surveyLevels()
         let level = try Self.level(number, after: state.featureLevel, in: survey)
         plan.steps = [.raiseLevel(state.id)]
@@ -52,7 +44,11 @@ extension ClusterService {
                 message: Self.reason(of: member, level, state))
         }
         if !blockers.isEmpty { plan.blockers = [.blocked(blockers)] }
-        return (plan, survey.command(raisingTo: level))
+        return PlannedChange(plan: { _ in plan }) { () throws(ClusterError) in
+            if let refusal = plan.blockers.first { throw refusal }
+            try await commit(survey.command(raisingTo: level))
+            return try await levelStatus()
+        }
     }
 
     private static func level(

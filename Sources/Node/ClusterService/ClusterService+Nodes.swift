@@ -66,14 +66,17 @@ extension ClusterService {
     /// Cancels this node's join into another cluster. The node keeps its slots and keys.
     ///
     /// - Throws: ``ClusterError/notJoining`` when this node is not joining another cluster.
-    package func withdrawJoin() async throws(ClusterError) {
+    package func withdrawJoin() throws(ClusterError) -> PlannedChange<Void> {
         try authorize(.operator)
         let summary = ChangeSummary("withdraw_join", of: "node:\(view.selfID)")
-        if dryRunView != nil, view.state.seal == nil { throw .notJoining }
-        try endDryRun(before: summary)
-        _ = try await control.call(.withdrawJoin)
-        recordChange(summary)
-        _ = await control.published.view(by: deadline(.seconds(5))) { $0.state.seal == nil }
+        return PlannedChange { planned throws(ClusterError) in
+            guard view.state.seal != nil else { throw .notJoining }
+            return ChangePlan(of: summary, in: planned)
+        } commit: { () throws(ClusterError) in
+            _ = try await control.call(.withdrawJoin)
+            recordChange(summary)
+            _ = await control.published.view(by: deadline(.seconds(5))) { $0.state.seal == nil }
+        }
     }
 
     /// `CLUSTER RESET SOFT`: drops this node's slots and leaves the cluster. During a join into
@@ -81,7 +84,7 @@ extension ClusterService {
     ///
     /// - Throws: ``ClusterError/blocked(_:)`` while this node holds keys.
     package func resetThisNode() async throws(ClusterError) {
-        if view.state.seal != nil { return try await withdrawJoin() }
+        if view.state.seal != nil { return try await withdrawJoin().commit() }
         let view = try await planningView()
         guard let node = view.selfNode else { throw .notReady("the node has no cluster yet") }
         // A replica's keys are copies.

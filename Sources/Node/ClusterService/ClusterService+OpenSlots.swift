@@ -67,16 +67,19 @@ extension ClusterService {
     ///
     /// - Throws: ``ClusterError/unsupported(_:)`` for another job, or unless all nodes of exactly
     ///   one side are gone.
-    package func abandonSlot(of text: String) async throws(ClusterError) -> Job {
+    package func abandonSlot(of text: String) async throws(ClusterError) -> PlannedChange<Job> {
         let view = try await linearizableView()
         let job = try job(text)
         guard !job.status.isEnded else {
             guard let rest = view.state.pendingAssignment(of: job) else {
                 guard receipt != nil else { throw .jobEnded(job.id) }
+                return .unchanged(job)
+            }
+            return PlannedChange(plan: entry(.assignSlots([rest])).plan) {
+                () throws(ClusterError) in
+                try await (receipt == nil ? self : unconditional).assign([rest])
                 return job
             }
-            try await (receipt == nil ? self : unconditional).assign([rest])
-            return job
         }
         guard let open = view.state.openSlot(of: job.id) else {
             throw .unsupported("only the operation of an open slot can be cancelled unsafely")
@@ -94,11 +97,13 @@ extension ClusterService {
                 "replica \(replica) may have the keys of the primary that is gone; let it take "
                     + "over, if need be by an unsafe failover, or stop it")
         }
-        try await close(open, isSourceGone ? .sourceLost : .targetLost)
-        if isSourceGone {
-            try await assign([SlotAssignment(shard: open.target, slots: SlotSet(open.slot))])
+        let closing = closing(open, isSourceGone ? .sourceLost : .targetLost)
+        return entry(closing).then { _ throws(ClusterError) in
+            if isSourceGone {
+                try await assign([SlotAssignment(shard: open.target, slots: SlotSet(open.slot))])
+            }
+            return try self.job(text)
         }
-        return try self.job(text)
     }
 
     // MARK: Steps
@@ -116,7 +121,7 @@ extension ClusterService {
     private func stabilize(_ open: OpenSlot?) async throws(ClusterError) {
         guard let open else { return }
         do throws(ClusterError) {
-            _ = try await cancelJob(open.job.description)
+            try await cancelJob(open.job.description).commit()
         } catch {
             // Somebody else has closed the slot meanwhile.
             guard case .jobEnded = error else { throw error }
@@ -139,7 +144,7 @@ extension ClusterService {
                 return try await bring(SlotSet(slot), to: primary, createdBy: author)
             }
             guard open.target == shard else { throw open.conflict }
-            try await close(open, .moved(sourceSince: since))
+            try await commit(closing(open, .moved(sourceSince: since)))
         } catch {
             // Scripts may send the step to several nodes at the same time.
             let latest = try? await linearizableView()
@@ -161,12 +166,8 @@ extension ClusterService {
         }
     }
 
-    private func close(
-        _ open: OpenSlot, _ outcome: SlotClosing.Outcome
-    ) async throws(ClusterError) {
-        let time = control.wallMilliseconds()
-        try await commit(
-            .closeSlot(SlotClosing(open.slot, opening: open.opening, outcome, at: time)))
+    private func closing(_ open: OpenSlot, _ outcome: SlotClosing.Outcome) -> ClusterCommand {
+        .closeSlot(SlotClosing(open.slot, opening: open.opening, outcome, at: wallMilliseconds()))
     }
 
     /// Gives a cancelled job a moment to close its slot.

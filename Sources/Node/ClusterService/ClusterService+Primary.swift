@@ -24,13 +24,15 @@ extension ClusterService {
     /// Compares the keys of the replicas with those here. It throws as ``replication(of:in:)``.
     package func compareReplicas(
         of id: ShardID, in view: ClusterView
-    ) async throws(ClusterError) -> (Shard, ReplicaComparison) {
+    ) throws(ClusterError) -> PlannedChange<(Shard, ReplicaComparison)> {
         let (shard, primary) = try view.state.shardAndPrimary(id)
         guard primary.id == view.selfID else { throw Self.primaryChanged }
         // A comparison changes nothing, so its plan is empty.
-        if dryRunView != nil { throw endDryRun(with: ChangePlan(revision: view.state.revision)) }
-        guard let comparison = await replicas.compare() else { throw Self.noReplicaStatus }
-        return (shard, comparison)
+        let plan = ChangePlan(revision: view.state.revision)
+        return PlannedChange(plan: { _ in plan }) { () throws(ClusterError) in
+            guard let comparison = await replicas.compare() else { throw Self.noReplicaStatus }
+            return (shard, comparison)
+        }
     }
 
     /// The number of keys in the slot, and a page of them; see ``SlotKeys/keys(in:from:limit:)``.

@@ -21,11 +21,18 @@ extension ClusterService {
     /// - Returns: Who leads, since which term.
     package func transferLeadership(
         to node: NodeID?
-    ) async throws(ClusterError) -> (leader: NodeID, term: Term) {
+    ) throws(ClusterError) -> PlannedChange<(leader: NodeID, term: Term)> {
         try authorize(.operator)
-        if let view = dryRunView {
-            throw endDryRun(with: try Self.planTransfer(to: node, in: view))
+        return PlannedChange { view throws(ClusterError) in
+            try Self.planTransfer(to: node, in: view)
+        } commit: { () throws(ClusterError) in
+            try await transferOnce(to: node)
         }
+    }
+
+    private func transferOnce(
+        to node: NodeID?
+    ) async throws(ClusterError) -> (leader: NodeID, term: Term) {
         guard let key = context?.key else { return try await transfer(to: node) }
         // A transfer is no entry of the log. So the key is first committed with the target, and a
         // repeat cannot choose another one. A second key keeps the term; no client can send it.

@@ -12,7 +12,7 @@ extension ClusterService {
     ///   ``ClusterError/invalidArgument(pointer:message:)`` for bytes beyond the announced ones.
     package func upload(
         _ bytes: [UInt8], at offset: Int, to id: JobID
-    ) async throws(ClusterError) -> Job {
+    ) async throws(ClusterError) -> PlannedChange<Job> {
         try authorize(.admin)
         // The job may have been made through another node a moment ago.
         if view.state.jobs[id] == nil { _ = try await planningView() }
@@ -26,12 +26,13 @@ extension ClusterService {
                 pointer: "offset", message: "the upload ends after \(upload.byteCount) bytes")
         }
         let summary = ChangeSummary("import_keys", of: "operation:\(id)")
-        try endDryRun(before: summary)
-        guard order.node == view.selfID, !bytes.isEmpty else { return job }
-        // The audit has one record for an upload, and not one for each piece.
-        if offset == 0 { recordChange(summary) }
-        await imports.upload(bytes, at: offset, to: id)
-        return try self.job(id.description)
+        return PlannedChange(plan: { ChangePlan(of: summary, in: $0) }) { () throws(ClusterError) in
+            guard order.node == view.selfID, !bytes.isEmpty else { return job }
+            // The audit has one record for an upload, and not one for each piece.
+            if offset == 0 { recordChange(summary) }
+            await imports.upload(bytes, at: offset, to: id)
+            return try self.job(id.description)
+        }
     }
 
     /// Adds the steps of an upload to the plan, and what stands in its way. It asks all primaries.

@@ -36,42 +36,39 @@ extension ClusterService {
     /// - Throws: What ``assign(_:)`` throws.
     package func assignSlots(
         _ assignments: [SlotAssignment]
-    ) async throws(ClusterError) -> SlotReport {
+    ) async throws(ClusterError) -> PlannedChange<SlotReport> {
         let view = try await viewToPlanOn()
         let former = view.state.generations.formerOwners(besides: view.state.slots)
         let left = assignments.flatMap { assignment in
             leftBehind(
                 assignment.slots, of: former.filter { $0.shard != assignment.shard }, in: view)
         }
-        try await review { () throws(ClusterError) in
+        return reviewed(in: view) { view throws(ClusterError) in
             try Self.planAssignment(assignments, leaving: left, in: view)
+        } commit: { () throws(ClusterError) in
+            try await assign(assignments)
+            return SlotReport(shards: assignments.map(\.shard), leftBehind: left)
         }
-        try await assign(assignments)
-        return SlotReport(shards: assignments.map(\.shard), leftBehind: left)
     }
 
     /// Takes slots from all owners, or from one only. Slots without an owner do not change.
     /// The keys are served again when the same shard gets the slots back.
     package func unassignSlots(
         _ slots: SlotSet, from shard: ShardID?
-    ) async throws(ClusterError) -> SlotReport {
+    ) async throws(ClusterError) -> PlannedChange<SlotReport> {
         let view = try await viewToPlanOn()
         let runs = view.state.slots.runs.filter { shard == nil || $0.shard == shard }
         let left = leftBehind(slots, of: runs, in: view)
-        try await review { () throws(ClusterError) in
-            try Self.planUnassignment(of: slots, from: shard, leaving: left, in: view)
-        }
         let owners = view.state.shards.map(\.id).filter { owner in
             (shard == nil || shard == owner)
                 && !view.state.slots.slots(of: owner).intersection(slots).isEmpty
         }
-        try await commit(.unassignSlots(slots, from: shard))
-        return SlotReport(shards: owners, leftBehind: left)
-    }
-
-    private func viewToPlanOn() async throws(ClusterError) -> ClusterView {
-        if let view = dryRunView { return view }
-        return try await planningView()
+        return reviewed(in: view) { view throws(ClusterError) in
+            try Self.planUnassignment(of: slots, from: shard, leaving: left, in: view)
+        } commit: { () throws(ClusterError) in
+            try await commit(.unassignSlots(slots, from: shard))
+            return SlotReport(shards: owners, leftBehind: left)
+        }
     }
 
     private func leftBehind(

@@ -30,30 +30,22 @@ extension ClusterService {
     ///   ``startMigration(_:for:createdBy:idempotencyKey:expecting:)`` throws.
     package func migrate(
         _ request: MigrationRequest, createdBy author: String, idempotencyKey key: String? = nil
-    ) async throws(ClusterError) -> Job {
-        let view = try await planningView()
+    ) async throws(ClusterError) -> PlannedChange<Job> {
+        let view = try await viewToPlanOn()
         // A new plan would lack the slots that the earlier request has moved already.
-        if let earlier = try view.state.migration(repeating: key, of: request.slots) {
-            return earlier
+        if let earlier = try view.state.migration(repeating: key, of: request.slots), !isDryRun {
+            return .unchanged(earlier)
         }
-        let plan = try await moves(for: request, in: view).plan
-        try await review { () async throws(ClusterError) in
-            try await planMigration(plan, idempotencyKey: key, in: view)
-        }
-        return try await startMigration(
-            plan, for: .migration(request.goal), createdBy: author, idempotencyKey: key,
-            expecting: condition(of: request))
-    }
-
-    /// The plan of ``migrate(_:createdBy:idempotencyKey:)``.
-    func planRequest(
-        _ request: MigrationRequest, idempotencyKey key: String?, in view: ClusterView
-    ) async throws(ClusterError) -> ChangePlan {
-        _ = try view.state.migration(repeating: key, of: request.slots)
         let (moves, warnings) = try await moves(for: request, in: view)
-        var plan = try await planMigration(moves, idempotencyKey: key, in: view)
-        plan.warnings += warnings
-        return plan
+        return reviewed(in: view) { view throws(ClusterError) in
+            var plan = try await planMigration(moves, idempotencyKey: key, in: view)
+            plan.warnings += warnings
+            return plan
+        } commit: { () throws(ClusterError) in
+            try await startMigration(
+                moves, for: .migration(request.goal), createdBy: author, idempotencyKey: key,
+                expecting: condition(of: request))
+        }
     }
 
     /// Changes how an operation moves its slots, and returns it.
@@ -62,19 +54,17 @@ extension ClusterService {
     ///   ``ClusterError/unsupported(_:)`` if it moves no slots.
     package func controlMigration(
         _ id: JobID, _ change: MigrationOptionsChange
-    ) async throws(ClusterError) -> Job {
+    ) async throws(ClusterError) -> PlannedChange<Job> {
         guard let found = try await stableState().operation(id) else {
             throw .unknownJob(id.description)
         }
         if case .keyJob = found.kind, let isPaused = change.isPaused {
-            try await commit(.steerKeyJob(id, .pause(isPaused)))
-            return try job(id.description)
+            return entry(.steerKeyJob(id, .pause(isPaused)), about: id)
         }
         guard case .migration = found.kind else {
             throw .unsupported("operation \(id) moves no slots, so this does not apply to it")
         }
-        try await steerMigration(id, change)
-        return try job(id.description)
+        return entry(.steerMigration(id, change), about: id)
     }
 
     /// Reviewed moves need the revision of their dry run.

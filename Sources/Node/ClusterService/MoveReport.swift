@@ -41,7 +41,7 @@ extension ClusterService {
         var count = 0
         for job in jobs.sorted() {
             do throws(ClusterError) {
-                _ = try await cancelJob(job.description)
+                try await cancelJob(job.description).commit()
                 count += 1
             } catch {
                 guard case .jobEnded = error else { throw error }

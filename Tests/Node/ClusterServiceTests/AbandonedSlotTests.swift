@@ -21,7 +21,7 @@ import Testing
     @Test func `keys are not given up while a replica may have them`() async {
         let control = ScriptedControl(draft)
         let error = await #expect(throws: ClusterError.self) {
-            try await ClusterService(control).abandonSlot(of: id.description)
+            try await ClusterService(control).abandonSlot(of: id.description).commit()
         }
         #expect("\(String(describing: error))".contains("let it take over"))
         #expect(control.calls.isEmpty)
@@ -33,10 +33,10 @@ import Testing
         draft.apply(.closeSlot(SlotClosing(slot(0), opening: opening, .sourceLost, at: 1)))
         draft.apply(.releaseSlots(shard(1), upTo: draft.applied))
         let service = ClusterService(ScriptedControl(draft))
-        _ = try await service.abandonSlot(of: id.description)
+        try await service.abandonSlot(of: id.description).commit()
         #expect(service.view.state.slots.owner(of: slot(0)) == shard(2))
         await #expect(throws: ClusterError.jobEnded(id)) {
-            try await service.abandonSlot(of: id.description)
+            try await service.abandonSlot(of: id.description).commit()
         }
     }
 }

@@ -24,7 +24,7 @@ import Testing
     private func put(_ name: String, role: AccessRole?, password: String = "pw") async throws {
         try await service.changeUser(named: name) {
             ($0.isEnabled, $0.role, $0.passwordHashes) = (true, role, [hash(password)])
-        }
+        }.commit()
     }
 
     private func token(_ secret: String, role: AccessRole, expiresAt: Int64? = nil) -> Token {
@@ -72,7 +72,7 @@ import Testing
         #expect(gate.table.renewed(ann)?.principal.role == .admin)
         try await put("ann", role: .admin, password: "new")
         #expect(gate.table.renewed(ann) == nil)
-        try await service.changeUser(named: "ann") { $0.isEnabled = false }
+        try await service.changeUser(named: "ann") { $0.isEnabled = false }.commit()
         #expect(check("ann", "new") == .refused)
     }
 
@@ -90,7 +90,7 @@ import Testing
         // As a password it would bring all the rules of its user.
         #expect(check("ann", "low") == .refused)
         #expect(check("bob", "high") == .refused)
-        #expect(try await service.deleteUsers(["ann", "bob", "ann"]).count == 1)
+        #expect(try await service.deleteUsers(["ann", "bob", "ann"]).commit().count == 1)
         #expect(service.view.state.tokens.isEmpty)
     }
 
@@ -127,17 +127,17 @@ import Testing
         #expect(service.view.state.users["default"]?.isEnabled == false)
         gate.setBootstrapTokens(nil)
         #expect(gate.table.anonymous == nil && gate.table.renewed(admin) == nil)
-        try await service.changeUser(named: "default") { $0.isEnabled = true }
+        try await service.changeUser(named: "default") { $0.isEnabled = true }.commit()
         #expect(gate.table.anonymous?.principal == Principal(name: "default", role: nil))
     }
 
     @Test func `an open default with restricted rules is an admin only on request`() async throws {
         var fields = UserFields()
         fields.rules = ["+ping"]
-        _ = try await service.setUser(named: "default", to: fields, isReplacing: false)
+        try await service.setUser(named: "default", to: fields, isReplacing: false).commit()
         #expect(gate.table.anonymous?.principal == Principal(name: "default", role: nil))
         fields.role = .some(.admin)
-        _ = try await service.setUser(named: "default", to: fields, isReplacing: false)
+        try await service.setUser(named: "default", to: fields, isReplacing: false).commit()
         #expect(gate.table.anonymous?.principal.role == .admin)
     }
 
@@ -173,7 +173,8 @@ import Testing
         let changes: [() async throws -> Void] = [
             { try await ann.addSlotsHere(slots(9_000, 9_000)) },
             { try await ann.meet(host: "10.0.0.9", respPort: 7_009) },
-            { try await ann.withdrawJoin() }, { _ = try await ann.transferLeadership(to: nil) },
+            { try await ann.withdrawJoin().commit() },
+            { try await ann.transferLeadership(to: nil).commit() },
             { try await ann.removeNode(node(2)) },
         ]
         for change in changes {
@@ -183,15 +184,15 @@ import Testing
         try await put("ann", role: .operator)
         try await changes[0]()
         await #expect(throws: ClusterError.forbidden(needs: .admin)) {
-            try await ann.changeUser(named: "ann") { $0.role = .admin }
+            try await ann.changeUser(named: "ann") { $0.role = .admin }.commit()
         }
         control.published.parseParameters { name, value in (name, value) }
         for name in ["maxmemory", "maxmemory-policy"] {
             await #expect(throws: ClusterError.forbidden(needs: .admin)) {
-                try await ann.perform(.configure(SettingsChange(parameters: [name: "1"])))
+                try await ann.change(.configure(SettingsChange(parameters: [name: "1"]))).commit()
             }
         }
-        try await service.deleteUsers(["ann"])
+        try await service.deleteUsers(["ann"]).commit()
         await #expect(throws: ClusterError.unauthenticated) { try await changes[0]() }
     }
 
@@ -204,7 +205,7 @@ import Testing
             other.rules = ["+get"]
             if attempts == 1 { control.publish { $0.apply(.changeAccess(.putUsers([other]))) } }
             user.role = .admin
-        }
+        }.commit()
         let ann = service.view.state.users["ann"]
         #expect(attempts == 2 && ann?.rules == ["+get"] && ann?.role == .admin)
     }
@@ -217,14 +218,14 @@ import Testing
         let error = await #expect(throws: ClusterError.self) { try await put("ann", role: nil) }
         let text = error.map(String.init(describing:)) ?? ""
         #expect(text.contains("--cluster-secret-file"))
-        try await service.changeUser(named: "default") { $0.needsNoPassword = true }
+        try await service.changeUser(named: "default") { $0.needsNoPassword = true }.commit()
         #expect(control.calls.isEmpty)
     }
 
     @Test func `a node does not open while it replays its log, or after its removal`()
         async throws
     {
-        try await service.changeUser(named: "default") { $0.isEnabled = false }
+        try await service.changeUser(named: "default") { $0.isEnabled = false }.commit()
         let closed = service.view
         var blank = Self.ready
         blank.state = ClusterState(id: blank.state.id)

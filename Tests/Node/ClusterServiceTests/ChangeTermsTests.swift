@@ -13,19 +13,17 @@ extension Caller {
 extension ClusterService {
     /// Runs a use case as an adapter does. Nil is a dry run.
     @discardableResult
-    func run<Value: Sendable>(
-        on terms: ChangeTerms, _ useCase: (ClusterService) async throws -> Value
+    func run<Value>(
+        on terms: ChangeTerms, _ useCase: (ClusterService) async throws -> PlannedChange<Value>
     ) async throws -> Value? {
-        guard case .done(let result) = try await outcome(on: terms, useCase) else { return nil }
-        return try result.get()
+        guard case .done(let value) = try await outcome(on: terms, useCase) else { return nil }
+        return value
     }
 
-    func outcome<Value: Sendable>(
-        on terms: ChangeTerms, _ useCase: (ClusterService) async throws -> Value
-    ) async throws -> RequestOutcome<Result<Value, any Error>> {
-        try await change(on: terms) { service -> Result<Value, any Error> in
-            do { return .success(try await useCase(service)) } catch { return .failure(error) }
-        }
+    func outcome<Value>(
+        on terms: ChangeTerms, _ useCase: (ClusterService) async throws -> PlannedChange<Value>
+    ) async throws -> RequestOutcome<Value> {
+        try await perform(on: terms) { try await useCase($0).then { .success($0) } }
     }
 }
 
@@ -41,7 +39,7 @@ extension ChangeTerms {
     }
 }
 
-/// Any use case gets dry runs, conditions and keys from `commit`, without code of its own.
+/// Any use case gets dry runs, conditions and keys from `perform`, without code of its own.
 @Suite struct ChangeTermsTests {
     private let control = ScriptedControl(.three)
     private let service: ClusterService
@@ -54,10 +52,9 @@ extension ChangeTerms {
         .describeNode(node(2), NodeDescription(zone: zone))
     }
 
-    @Test func `a dry run ends at the first entry, and shows it`() async throws {
+    @Test func `a dry run shows the first entry, and takes no step`() async throws {
         let outcome = try await service.outcome(on: ChangeTerms(key: "k", isDryRun: true)) {
-            try await $0.commit(label("a"))
-            Issue.record("the use case went on")
+            $0.entry(label("a")).then { _ in _ = Issue.record("the use case went on") }
         }
         guard case .planned(let plan, _) = outcome else { throw ClusterError.internal("no plan") }
         let summary = ChangeSummary("update_node", of: "node:\(node(2))", "zone=a")
@@ -65,16 +62,40 @@ extension ChangeTerms {
         #expect(control.calls.isEmpty)
     }
 
+    @Test func `a dry run with nothing to change has an empty plan, or the refusal of the request`()
+        async throws
+    {
+        let terms = ChangeTerms(isDryRun: true)
+        let outcome = try await service.outcome(on: terms) { try await $0.deleteUsers(["bob"]) }
+        guard case .planned(let plan, _) = outcome else { throw ClusterError.internal("no plan") }
+        #expect(plan == ChangePlan(revision: state.revision))
+        await #expect(throws: ClusterError.unknownUser("bob")) {
+            try await service.run(on: terms) { try await $0.deleteUser(named: "bob") }
+        }
+    }
+
+    @Test func `a real request does not make a plan that nobody reviews`() async throws {
+        let value = try await service.run(on: ChangeTerms()) { _ in
+            PlannedChange { _ in
+                Issue.record("the plan was made")
+                return ChangePlan(revision: 0)
+            } commit: {
+                7
+            }
+        }
+        #expect(value == 7)
+    }
+
     @Test func `a repeat does not undo what has happened since`() async throws {
-        try await service.run(on: ChangeTerms(key: "k")) { try await $0.commit(label("a")) }
+        try await service.run(on: ChangeTerms(key: "k")) { $0.entry(label("a")) }
         try await service.commit(label("b"))
         let again = try await service.run(on: ChangeTerms(key: "k")) {
-            try await $0.commit(label("a"))
+            $0.entry(label("a"))
         }
         #expect(again == .changed)
         #expect(state.nodes[node(2)]?.zone == "b")
         await #expect(throws: ClusterError.idempotencyKeyReused("k")) {
-            try await service.run(on: ChangeTerms(key: "k", request: 2)) { _ in }
+            try await service.run(on: ChangeTerms(key: "k", request: 2)) { _ in .unchanged(()) }
         }
     }
 
@@ -85,11 +106,11 @@ extension ChangeTerms {
         let second = try await service.run(on: terms) { late in
             if late.receipt == nil {
                 first = try await service.run(on: terms) {
-                    try await $0.startJoin(target, createdBy: "", idempotencyKey: nil)
+                    try await $0.submit(.join(target), createdBy: "", waiting: .zero)
                 }
                 control.publish { $0.apply(.endJob(first!.id, .succeeded, at: 1)) }
             }
-            return try await late.startJoin(target, createdBy: "", idempotencyKey: nil)
+            return try await late.submit(.join(target), createdBy: "", waiting: .zero)
         }
         #expect(second?.id == first?.id)
         #expect(state.jobs.count == 1)
@@ -100,11 +121,11 @@ extension ChangeTerms {
     {
         await #expect(throws: ClusterError.unknownNode(node(9))) {
             try await service.run(on: ChangeTerms(key: "k")) {
-                try await $0.commit(.removeNode(node(9)))
+                $0.entry(.removeNode(node(9)))
             }
         }
         #expect(state.receipts.isEmpty)
-        try await service.run(on: ChangeTerms(key: "k")) { _ in }
+        try await service.run(on: ChangeTerms(key: "k")) { _ in .unchanged(()) }
         #expect(state.receipts.count == 1)
         #expect(state.auditedChanges.isEmpty)
     }
@@ -114,7 +135,7 @@ extension ChangeTerms {
         let error = await #expect(throws: ClusterError.self) {
             try await service.run(on: ChangeTerms(.shard(shard(2)), revision: revision)) {
                 control.publish { $0.apply(.unassignSlots(slots(6_000, 6_000), from: nil)) }
-                try await $0.commit(label("a"))
+                return $0.entry(label("a"))
             }
         }
         guard case .preconditionFailed? = error else { throw ClusterError.internal("no refusal") }
@@ -124,8 +145,10 @@ extension ChangeTerms {
     @Test func `a condition guards the first entry, and may name the whole topology`() async throws
     {
         try await service.run(on: ChangeTerms(.node(node(2)), revision: state.revision)) {
-            try await $0.commit(label("a"))
-            try await $0.commit(label("b"))
+            service in
+            service.entry(label("a")).then { _ throws(ClusterError) in
+                try await service.commit(label("b"))
+            }
         }
         #expect(state.nodes[node(2)]?.zone == "b")
     }
@@ -150,7 +173,7 @@ extension ChangeTerms {
             "node \(node(3)) has no vote; promote it first, and wait")
         await #expect(throws: refusal) {
             try await service.run(on: ChangeTerms(isDryRun: true)) {
-                _ = try await $0.transferLeadership(to: node(3))
+                try $0.transferLeadership(to: node(3))
             }
         }
     }

@@ -6,7 +6,7 @@ import Testing
 
 /// Each change is a dry run first, and then the real request, which must agree with it.
 @Suite struct HarmTests {
-    private typealias UseCase = (ClusterService) async throws -> Void
+    private typealias UseCase = (ClusterService) async throws -> PlannedChange<Void>
 
     /// Nodes 4, 5 and 6 replicate nodes 1, 2 and 3.
     private static let six = ViewDraft(replicas: [1, 1, 1])
@@ -72,10 +72,10 @@ import Testing
         try await service.run(on: ChangeTerms(of: .topology), useCase)
     }
 
-    private func perform(_ change: ChangeRequest) -> UseCase { { try await $0.perform(change) } }
+    private func perform(_ change: ChangeRequest) -> UseCase { { try $0.change(change) } }
 
     private func submit(_ job: JobRequest) -> UseCase {
-        { _ = try await $0.submit(job, createdBy: "test", waiting: .zero) }
+        { try await $0.submit(job, createdBy: "test", waiting: .zero).then { _ in } }
     }
 
     // MARK: Members
@@ -126,7 +126,7 @@ import Testing
         var draft = Self.six.synchronous
         draft.selfNumber = 5
         let strict = service(draft).acting(for: client)
-        let commands: [UseCase] = [
+        let commands: [(ClusterService) async throws -> Void] = [
             { try await $0.forgetNode(node(4)) }, { try await $0.resetThisNode() },
             { try await $0.replicate(node(5), from: node(1)) },
         ]
@@ -168,13 +168,13 @@ import Testing
     @Test func `slots lose their owner and their keys only by name`() async throws {
         var draft = Self.six
         try await expectBlocked(by: .stopsWrites, service(draft)) {
-            _ = try await $0.unassignSlots(slots(0, 9), from: nil)
+            try await $0.unassignSlots(slots(0, 9), from: nil).then { _ in }
         }
         draft.apply(.unassignSlots(draft.state.slots.slots(of: shard(2)), from: nil))
         draft.apply(.releaseSlots(shard(2), upTo: draft.applied))
         func assign(to number: Int) -> UseCase {
             let assignment = SlotAssignment(shard: shard(number), slots: slots(6_000, 6_009))
-            return { _ = try await $0.assignSlots([assignment]) }
+            return { try await $0.assignSlots([assignment]).then { _ in } }
         }
         try await expectWarning(nil, service(draft), assign(to: 2))
         try await expectBlocked(by: .losesKeys, service(draft), assign(to: 1))

@@ -22,7 +22,7 @@ import Testing
 
     @Test func `a library stays while a source has it, and those of the cluster stay`() async throws
     {
-        _ = try await service.setLibrary(named: "own", to: code("own", "own"))
+        try await service.setLibrary(named: "own", to: code("own", "own")).commit()
         var libraries = ImportedLibraries()
         libraries.note(.load([code("a", "old"), code("b", "b")], deletingOthers: false), of: 0)
         libraries.note(.load([code("a", "new")], deletingOthers: false), of: 1)

@@ -117,7 +117,7 @@ import Testing
                         : .endJob(job.id, .cancelled, at: 7))
             }
         } during: {
-            try await service.cancelJob(job.id.description)
+            try await service.cancelJob(job.id.description).commit()
         }
         #expect(ended.status == .cancelled && ended.endedAt == 7)
         let asking = EngineCall.propose(.advanceJob(job.id, phase: ImportOrder.cancelPhase))
@@ -129,7 +129,7 @@ import Testing
         let ended = try await ticking { [control] in
             control.advance(by: .milliseconds(200))
         } during: {
-            try await service.cancelJob(job.id.description)
+            try await service.cancelJob(job.id.description).commit()
         }
         #expect(ended.status == .cancelled)
     }

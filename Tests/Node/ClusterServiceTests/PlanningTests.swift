@@ -40,7 +40,8 @@ import Testing
         let control = ScriptedControl(three)
         let job = migration(slots(0, 0), from: 1, to: 2)
         control.lag { $0.apply(.createJob(job)) }
-        #expect(try await ClusterService(control).cancelJob("\(job.id)").status == .cancelled)
+        #expect(
+            try await ClusterService(control).cancelJob("\(job.id)").commit().status == .cancelled)
     }
 
     @Test func `nothing is planned on a state that no quorum confirms`() async {

@@ -20,16 +20,18 @@ import Testing
         var request = move
         request.options = MigrationOptionsChange(priority: 7)
         let job = try await service.migrate(request, createdBy: "test", idempotencyKey: "k")
+            .commit()
         guard case .migration(let plan) = job.kind else { throw ClusterError.internal("\(job)") }
         #expect(plan.options.priority == 7)
         control.publish { $0.finish(job) }
         let again = try await service.migrate(request, createdBy: "test", idempotencyKey: "k")
+            .commit()
         #expect(again.id == job.id)
         #expect(state.jobs.count == 1)
     }
 
     @Test func `the key of a migration is refused for other slots`() async throws {
-        _ = try await service.migrate(move, createdBy: "test", idempotencyKey: "k")
+        try await service.migrate(move, createdBy: "test", idempotencyKey: "k").commit()
         let other = MigrationRequest(.move(slots(20, 29), from: nil, to: shard(2)))
         for isDryRun in [false, true] {
             await #expect(throws: ClusterError.idempotencyKeyReused("k")) {
@@ -62,7 +64,7 @@ import Testing
         let service = ClusterService(control)
         let change = ChangeRequest.configure(SettingsChange(failsOver: false))
         let outcome = try await service.outcome(on: ChangeTerms(isDryRun: true)) {
-            try await $0.perform(change)
+            try $0.change(change)
         }
         guard case .planned(let plan, let reading) = outcome else {
             throw ClusterError.internal("\(outcome)")
@@ -71,7 +73,7 @@ import Testing
         #expect(reading.consistency == .local)
         let terms = ChangeTerms(revision: draft.state.revision, isDryRun: true)
         await #expect(throws: ClusterError.noLeader) {
-            try await service.run(on: terms) { try await $0.perform(change) }
+            try await service.run(on: terms) { try $0.change(change) }
         }
         #expect(control.calls.isEmpty)
     }
@@ -84,6 +86,7 @@ import Testing
                 "operation \(job.id) moves no slots, so this does not apply to it")
         ) {
             try await service.controlMigration(job.id, MigrationOptionsChange(isPaused: true))
+                .commit()
         }
         #expect(state.jobs[job.id]?.status == .running)
     }

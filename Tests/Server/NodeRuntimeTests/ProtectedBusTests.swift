@@ -158,7 +158,7 @@ import WireCodec
         _ = try await other.meet(one)
         await expectTogether([one, other])
         one.runtime.published.access.configure(hasClusterSecret: true)
-        try await one.service.changeUser(named: "default") { $0.isEnabled = false }
+        try await one.service.changeUser(named: "default") { $0.isEnabled = false }.commit()
         await other.sees("the user") { $0.state.users["default"] != nil }
         try await one.service.removeNode(other.id)
         let cluster = one.service.view.state.id
@@ -178,7 +178,7 @@ import WireCodec
         _ = try await other.meet(one)
         await expectTogether([one, other])
         one.runtime.published.access.configure(hasClusterSecret: true)
-        try await one.service.changeUser(named: "ann") { $0.isEnabled = true }
+        try await one.service.changeUser(named: "ann") { $0.isEnabled = true }.commit()
         await other.sees("the user") { $0.state.users["ann"] != nil }
         let outsider = try RawSocket(.datagram, to: other.address.busPort)
         outsider.send([UInt8]("EMBG in clear".utf8))

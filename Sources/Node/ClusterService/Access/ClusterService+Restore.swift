@@ -11,32 +11,33 @@ extension ClusterService {
     package func restore(
         _ backup: ClusterState, as manifest: BootstrapManifest, createdBy author: String,
         waiting timeout: Duration
-    ) async throws(ClusterError) -> Job {
+    ) async throws -> PlannedChange<Job> {
         try authorize(.admin)
         if backup.hasCredentials { try requireClusterSecret() }
         // The users of the backup may lock the caller out, and the job must still begin.
         let service = pinningCaller
-        let key = context?.key?.text
         let takeovers = try await takeovers(of: backup)
-        if !takeovers.isEmpty, receipt == nil {
-            if let view = dryRunView {
-                var whole = try await self.plan(JobRequest.bootstrap(manifest), key, in: view)
-                let isFormed = view.state.jobs.contains(where: \.formsCluster)
-                for takeover in takeovers.reversed() where !isFormed {
-                    let step = ChangePlan.Step.change(ChangeSummary(takeover, in: view.state.id))
-                    let first = try Self.plan(takeover, as: step, in: view)
-                    whole.steps = first.steps + whole.steps
-                    whole.blockers = first.blockers + whole.blockers
-                }
-                throw endDryRun(with: whole)
+        let job = try await service.submit(
+            .bootstrap(manifest), createdBy: author, waiting: timeout)
+        guard !takeovers.isEmpty, receipt == nil, let planOfJob = job.plan else { return job }
+        return PlannedChange { view throws(ClusterError) in
+            var whole = try await planOfJob(view)
+            let isFormed = view.state.jobs.contains(where: \.formsCluster)
+            for takeover in takeovers.reversed() where !isFormed {
+                let first = try Self.plan(entry: takeover, in: view)
+                whole.steps = first.steps + whole.steps
+                whole.blockers = first.blockers + whole.blockers
             }
+            return whole
+        } commit: { () throws(ClusterError) in
             let view = try await planningView()
-            let plan = try Self.planBootstrap(manifest, idempotencyKey: key, in: view)
+            let plan = try Self.planBootstrap(
+                manifest, idempotencyKey: context?.key?.text, in: view)
             if plan.blockers.isEmpty, !view.state.jobs.contains(where: \.formsCluster) {
                 for takeover in takeovers { try await service.unconditional.commit(takeover) }
             }
+            return try await job.commit()
         }
-        return try await service.submit(.bootstrap(manifest), createdBy: author, waiting: timeout)
     }
 
     private func takeovers(of backup: ClusterState) async throws(ClusterError) -> [ClusterCommand] {
@@ -62,9 +63,9 @@ extension ClusterService {
     ///   locked out.
     package func restoreUsers(
         of backup: ClusterState, wasClosed: Bool
-    ) async throws(ClusterError) -> AccessOutcome {
+    ) async throws(ClusterError) -> PlannedChange<AccessOutcome> {
         try authorize(.admin)
-        if receipt != nil { return await outcome(count: 0) }
+        if receipt != nil { return await unchangedAccess() }
         let view = try await planningView()
         var warnings: [ChangePlan.Warning] = []
         let users = restoredUsers(of: backup, wasClosed: wasClosed, in: view.state, &warnings)
@@ -74,17 +75,17 @@ extension ClusterService {
             if !users.isEmpty || !tokens.isEmpty { try requireClusterSecret() }
             try requireAdminRole(among: users)
         } catch {
-            guard dryRunView != nil else { throw error }
-            throw endDryRun(with: ChangePlan(blockers: [error], revision: view.state.revision))
+            let plan = ChangePlan(blockers: [error], revision: view.state.revision)
+            return PlannedChange(plan: { _ in plan }) { () throws(ClusterError) in throw error }
         }
-        if let view = dryRunView {
-            let step = ChangePlan.Step.change(ChangeSummary(command, in: view.state.id))
-            var plan = try Self.plan(command, as: step, in: view)
+        return PlannedChange { view throws(ClusterError) in
+            var plan = try Self.plan(entry: command, in: view)
             plan.warnings = warnings + view.state.warnings(replacingBy: users, tokens)
-            throw endDryRun(with: plan)
+            return plan
+        } commit: { () throws(ClusterError) in
+            try await commit(command)
+            return await outcome(count: users.count)
         }
-        try await commit(command)
-        return await outcome(count: users.count)
     }
 
     private func restoredUsers(

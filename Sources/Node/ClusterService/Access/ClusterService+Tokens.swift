@@ -37,9 +37,11 @@ extension ClusterService {
     ///
     /// - Throws: ``ClusterError/unknownUser(_:)``, ``ClusterError/tokenExists(_:)``, and
     ///   ``ClusterError/blocked(_:)`` for a role above the user's.
-    package func createToken(_ request: TokenRequest) async throws(ClusterError) -> AccessOutcome {
+    package func createToken(_ request: TokenRequest) async throws(ClusterError) -> PlannedChange<
+        AccessOutcome
+    > {
         try authorize(.admin)
-        if receipt != nil { return await outcome(count: 0) }
+        if receipt != nil { return await unchangedAccess() }
         guard request.hasValidName else {
             throw .invalidArgument(
                 pointer: "/name",
@@ -71,16 +73,19 @@ extension ClusterService {
         let token = Token(
             name: request.name, user: user.name, role: request.role ?? highest, hash: request.hash,
             createdAt: now, createdBy: caller.principal.name, expiresAt: request.expiresAt)
-        let result = try await commit(.changeAccess(.addToken(token)))
-        return await outcome(count: result == .changed ? 1 : 0)
+        return entry(.changeAccess(.addToken(token))).then {
+            await outcome(count: $0 == .changed ? 1 : 0)
+        }
     }
 
-    /// - Returns: Nil if there is no such token.
-    package func deleteToken(named name: String) async throws(ClusterError) -> AccessOutcome? {
+    /// The result is nil if there is no such token.
+    package func deleteToken(
+        named name: String
+    ) async throws(ClusterError) -> PlannedChange<AccessOutcome?> {
         try authorize(.admin)
-        if receipt != nil { return await outcome(count: 0) }
-        guard let token = try await stableState().tokens[name] else { return nil }
-        try await commit(.changeAccess(.removeToken(name, revision: token.revision)))
-        return await outcome(count: 1)
+        if receipt != nil { return .unchanged(await outcome(count: 0)) }
+        guard let token = try await stableState().tokens[name] else { return .unchanged(nil) }
+        let command = ClusterCommand.changeAccess(.removeToken(name, revision: token.revision))
+        return entry(command).then { _ in await outcome(count: 1) }
     }
 }

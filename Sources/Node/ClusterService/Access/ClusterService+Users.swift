@@ -47,38 +47,42 @@ extension ClusterService {
     ///
     /// - Parameter change: Runs again if somebody else has changed the user meanwhile.
     /// - Throws: ``ClusterError/blocked(_:)`` without a cluster secret.
-    @discardableResult
     package func changeUser(
-        named name: String, _ change: (inout User) throws(ClusterError) -> Void
-    ) async throws(ClusterError) -> AccessOutcome {
+        named name: String, _ change: @escaping (inout User) throws(ClusterError) -> Void
+    ) async throws(ClusterError) -> PlannedChange<AccessOutcome> {
         try authorize(.admin)
-        if receipt != nil { return await outcome(count: 0) }
-        for _ in 0..<Self.attemptLimit {
-            let state = try await stableState()
-            let known = user(named: name, in: state)
-            var user = known ?? User(name: name)
-            try change(&user)
-            if let refusal = user.refusal { throw refusal }
-            if user == known { return await outcome(count: 0) }
-            try requireClusterSecret()
-            let command = ClusterCommand.changeAccess(.putUsers(withDefault([user], in: state)))
-            if let view = dryRunView {
-                let step = ChangePlan.Step.change(ChangeSummary(command, in: state.id))
-                var plan = try Self.plan(command, as: step, in: view)
-                if known?.hasSameRules(as: user) != true { plan.warnings += user.warnings }
-                throw endDryRun(with: plan)
-            }
-            do throws(ClusterError) {
-                try await commit(command)
-                return await outcome(count: known == nil ? 1 : 0)
-            } catch {
+        if receipt != nil { return await unchangedAccess() }
+        return try await changeUser(named: name, attemptsLeft: Self.attemptLimit, change)
+    }
+
+    private func changeUser(
+        named name: String, attemptsLeft: Int,
+        _ change: @escaping (inout User) throws(ClusterError) -> Void
+    ) async throws(ClusterError) -> PlannedChange<AccessOutcome> {
+        guard attemptsLeft > 0 else { throw .overloaded }
+        let state = try await stableState()
+        let known = user(named: name, in: state)
+        var user = known ?? User(name: name)
+        try change(&user)
+        if let refusal = user.refusal { throw refusal }
+        if user == known { return await unchangedAccess() }
+        try requireClusterSecret()
+        let command = ClusterCommand.changeAccess(.putUsers(withDefault([user], in: state)))
+        return PlannedChange { view throws(ClusterError) in
+            var plan = try Self.plan(entry: command, in: view)
+            if known?.hasSameRules(as: user) != true { plan.warnings += user.warnings }
+            return plan
+        } commit: { () throws(ClusterError) in
+            do throws(ClusterError) { try await commit(command) } catch {
                 // The condition may be the client's own.
                 guard case .preconditionFailed = error, context?.condition == nil else {
                     throw error
                 }
+                return try await changeUser(named: name, attemptsLeft: attemptsLeft - 1, change)
+                    .commit()
             }
+            return await outcome(count: known == nil ? 1 : 0)
         }
-        throw .overloaded
     }
 
     /// - Parameter isReplacing: The user need not exist. It is enabled, and has nothing but the
@@ -86,7 +90,7 @@ extension ClusterService {
     /// - Throws: ``ClusterError/unknownUser(_:)``.
     package func setUser(
         named name: String, to fields: UserFields, isReplacing: Bool
-    ) async throws(ClusterError) -> AccessOutcome {
+    ) async throws(ClusterError) -> PlannedChange<AccessOutcome> {
         try await changeUser(named: name) { user throws(ClusterError) in
             if isReplacing {
                 let revision = user.revision
@@ -100,23 +104,29 @@ extension ClusterService {
     }
 
     /// Like ``deleteUsers(_:)``, but throws ``ClusterError/unknownUser(_:)``.
-    package func deleteUser(named name: String) async throws(ClusterError) -> AccessOutcome {
-        let outcome = try await deleteUsers([name])
-        guard outcome.count > 0 || receipt != nil else { throw .unknownUser(name) }
-        return outcome
+    package func deleteUser(named name: String) async throws(ClusterError) -> PlannedChange<
+        AccessOutcome
+    > {
+        try await deleteUsers([name]).then { outcome throws(ClusterError) in
+            guard outcome.count > 0 || receipt != nil else { throw .unknownUser(name) }
+            return outcome
+        }
     }
 
     /// Deletes those of the users that exist, with their tokens.
     ///
     /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` for the user `default`.
-    @discardableResult
-    package func deleteUsers(_ names: [String]) async throws(ClusterError) -> AccessOutcome {
+    package func deleteUsers(_ names: [String]) async throws(ClusterError) -> PlannedChange<
+        AccessOutcome
+    > {
         try authorize(.admin)
         guard !names.contains(User.defaultName) else { throw .defaultUserStays }
         let state = try await stableState()
         let known = Set(names.filter { state.users[$0] != nil }).sorted()
-        if !known.isEmpty { try await commit(.changeAccess(.removeUsers(known))) }
-        return await outcome(count: known.count)
+        guard !known.isEmpty else { return await unchangedAccess() }
+        return entry(.changeAccess(.removeUsers(known))).then { _ in
+            await outcome(count: known.count)
+        }
     }
 
     /// All users, with `default`, in no order.
@@ -153,7 +163,12 @@ extension ClusterService {
         ])
     }
 
-    /// Waits for the other members. A repeated request does so too, and shows who still lags.
+    /// A request that changes nothing waits for the other members too, and shows who still lags.
+    func unchangedAccess() async -> PlannedChange<AccessOutcome> {
+        .unchanged(await outcome(count: 0))
+    }
+
+    /// Waits for the other members.
     func outcome(count: Int) async -> AccessOutcome {
         AccessOutcome(count: count, pending: await pendingNodes(of: view.state.accessRevision))
     }
@@ -161,7 +176,7 @@ extension ClusterService {
     /// Waits until the other members have applied the entry, and returns those that have not.
     func pendingNodes(of revision: Revision) async -> [NodeID] {
         let view = view
-        guard revision > 0, context?.dryRun == nil, view.state.nodes.count > 1 else { return [] }
+        guard revision > 0, !isDryRun, view.state.nodes.count > 1 else { return [] }
         guard case .lagging(let nodes)? = try? await control.call(.awaitApplied(revision)) else {
             return view.state.nodes.map(\.id).filter { $0 != view.selfID }
         }

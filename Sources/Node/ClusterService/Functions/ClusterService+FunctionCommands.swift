@@ -49,7 +49,7 @@ extension ClusterService {
         for name in names where policy == .append && table.libraries[name] != nil {
             guard isFirstRepeat(of: name, in: table) else { throw .libraryExists(name) }
         }
-        try await make(.load(libraries, policy), of: table)
+        try await make(.load(libraries, policy), of: table).commit()
         // Another client may have changed a library again.
         let latest = view.state.functions
         let loaded = libraries.filter { latest.libraries[$0.name]?.code == $0.code }
@@ -64,7 +64,7 @@ extension ClusterService {
         guard table.libraries[name] != nil || isFirstRepeat(of: name, in: table) else {
             throw .unknownLibrary(name)
         }
-        try await make(.delete(name), of: table)
+        try await make(.delete(name), of: table).commit()
         let latest = view.state.functions
         if latest.libraries[name] == nil { published.answeredChanges.add([name], in: latest) }
     }
@@ -77,7 +77,7 @@ extension ClusterService {
         var table = view.functions
         let mayLag = !view.knowsFunctions || view.state.nodes.count > 1 && view.raft.leader != nil
         if !table.libraries.isEmpty || mayLag { table = try await stableState().functions }
-        if !table.libraries.isEmpty { try await make(.flush, of: table) }
+        if !table.libraries.isEmpty { try await make(.flush, of: table).commit() }
         published.answeredChanges.add(table.deletions.map(\.id), in: table)
     }
 

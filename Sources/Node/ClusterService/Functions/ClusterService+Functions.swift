@@ -12,7 +12,7 @@ extension ClusterService {
     ///   has this name; ``ClusterError/functionExists(_:)``.
     package func setLibrary(
         named name: String, to source: [UInt8]
-    ) async throws(ClusterError) -> AccessOutcome {
+    ) async throws(ClusterError) -> PlannedChange<AccessOutcome> {
         try authorize(.admin)
         let own = try LibraryCompiler.name(of: source)
         guard own.hasSameBytes(as: name) else {
@@ -20,46 +20,41 @@ extension ClusterService {
         }
         let table = try await currentFunctions()
         let libraries = try await compile([source], .replace, for: table)
-        let pending = try await make(.load(libraries, .replace), of: table)
-        return AccessOutcome(count: table.libraries[name] == nil ? 1 : 0, pending: pending)
+        return make(
+            .load(libraries, .replace), of: table, count: table.libraries[name] == nil ? 1 : 0)
     }
 
     /// - Throws: ``ClusterError/unknownLibrary(_:)``.
-    package func deleteLibrary(named name: String) async throws(ClusterError) -> AccessOutcome {
+    package func deleteLibrary(named name: String) async throws(ClusterError) -> PlannedChange<
+        AccessOutcome
+    > {
         try authorize(.admin)
         let table = try await stableState().functions
         guard table.libraries[name] != nil else { throw .unknownLibrary(name) }
-        return AccessOutcome(count: 1, pending: try await make(.delete(name), of: table))
+        return make(.delete(name), of: table, count: 1)
     }
 
     /// Takes over the libraries of a backup. They replace those of the same name.
     package func restoreFunctions(
         of backup: ClusterState
-    ) async throws(ClusterError) -> AccessOutcome {
+    ) async throws(ClusterError) -> PlannedChange<AccessOutcome> {
         try authorize(.admin)
         // A repeated request changes nothing, whatever has become of the libraries.
         let sources = receipt == nil ? backup.functions.libraries.map(\.code) : []
-        if let view = dryRunView, !sources.isEmpty {
-            let table = try await currentFunctions()
-            let libraries = try await compile(sources, .replace, for: table)
-            let command = ClusterCommand.changeFunctions(.load(libraries, .replace))
-            let step = ChangePlan.Step.change(ChangeSummary(command, in: view.state.id))
-            var plan = try Self.plan(command, as: step, in: view)
-            plan.warnings += table.warnings(replacingBy: sources)
-            throw endDryRun(with: plan)
-        }
-        return AccessOutcome(count: sources.count, pending: try await replaceLibraries(sources))
+        return try await replaceLibraries(sources)
     }
 
     // MARK: Steps
 
-    /// - Returns: The members that have not confirmed the change.
-    @discardableResult
-    func replaceLibraries(_ sources: [[UInt8]]) async throws(ClusterError) -> [NodeID] {
-        guard !sources.isEmpty else { return [] }
+    func replaceLibraries(
+        _ sources: [[UInt8]]
+    ) async throws(ClusterError) -> PlannedChange<AccessOutcome> {
+        guard !sources.isEmpty else { return .unchanged(AccessOutcome(count: 0, pending: [])) }
         let table = try await currentFunctions()
         let libraries = try await compile(sources, .replace, for: table)
-        return try await make(.load(libraries, .replace), of: table)
+        return make(
+            .load(libraries, .replace), of: table, count: sources.count,
+            warnings: table.warnings(replacingBy: sources))
     }
 
     /// The table with every change that was committed before the call.
@@ -87,15 +82,20 @@ extension ClusterService {
 
     /// Commits the change, unless the table refuses it or has it already.
     ///
-    /// - Returns: The members that have not confirmed the change.
-    @discardableResult
+    /// - Parameter count: For the outcome.
     func make(
-        _ change: FunctionChange, of table: FunctionTable
-    ) async throws(ClusterError) -> [NodeID] {
-        // A dry run ends in `commit`, and shows a refusal as a blocker.
-        var isNeeded = dryRunView != nil
-        if !isNeeded { isNeeded = try table.applying(change, at: table.revision + 1) != table }
-        if isNeeded { try await commit(.changeFunctions(change)) }
-        return await pendingNodes(of: view.state.functions.revision)
+        _ change: FunctionChange, of table: FunctionTable, count: Int = 0,
+        warnings: [ChangePlan.Warning] = []
+    ) -> PlannedChange<AccessOutcome> {
+        PlannedChange { view throws(ClusterError) in
+            var plan = try Self.plan(entry: .changeFunctions(change), in: view)
+            plan.warnings += warnings
+            return plan
+        } commit: { () throws(ClusterError) in
+            let isNeeded = try table.applying(change, at: table.revision + 1) != table
+            if isNeeded { try await commit(.changeFunctions(change)) }
+            let pending = await pendingNodes(of: view.state.functions.revision)
+            return AccessOutcome(count: count, pending: pending)
+        }
     }
 }

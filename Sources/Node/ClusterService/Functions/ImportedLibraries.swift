@@ -43,14 +43,16 @@ package struct ImportedLibraries: Sendable {
 
     private mutating func writeAll(with service: ClusterService) async throws(ClusterError) {
         for name in deletions.sorted() {
-            try await service.make(.delete(name), of: service.stableState().functions)
+            try await service.make(.delete(name), of: service.stableState().functions).commit()
             deletions.remove(name)
         }
         // Together they can exchange functions. One by one, a bad library spoils no other.
         let sorted = loads.sorted { $0.key < $1.key }
-        if (try? await service.replaceLibraries(sorted.map(\.value))) != nil { loads = [:] }
+        if (try? await service.replaceLibraries(sorted.map(\.value)).commit()) != nil {
+            loads = [:]
+        }
         for (name, code) in sorted where loads[name] != nil {
-            do throws(ClusterError) { try await service.replaceLibraries([code]) } catch {
+            do throws(ClusterError) { try await service.replaceLibraries([code]).commit() } catch {
                 guard !error.isRetryable else { throw error }
                 refusals.append(error)
             }

@@ -10,18 +10,30 @@ extension ClusterService {
     /// rules.
     private var checksHarm: Bool { receipt == nil && (context != nil || !caller.isNode) }
 
-    /// Ends a dry run with the plan. For a real request, checks what the plan would harm.
+    /// A change that is refused for the harm that its plan names.
+    ///
+    /// - Parameter view: The one that the use case has read already; nil for the latest.
+    func reviewed<Value>(
+        in view: ClusterView? = nil, plan: @escaping PlannedChange<Value>.Plan,
+        commit: @escaping () async throws(ClusterError) -> Value
+    ) -> PlannedChange<Value> {
+        PlannedChange(plan: plan) { () throws(ClusterError) in
+            try await review(plan, in: view)
+            return try await commit()
+        }
+    }
+
+    /// Checks what the plan would harm in the view, or in the latest one.
     ///
     /// - Parameter implied: The overrides of a command of Redis, which has no way to name any.
     /// - Throws: ``ClusterError/blocked(_:)`` with the harm that the client has not overridden.
     func review(
-        implying implied: Set<Blocker.Code> = [],
-        _ plan: () async throws(ClusterError) -> ChangePlan
+        _ plan: PlannedChange<Void>.Plan, in view: ClusterView? = nil,
+        implying implied: Set<Blocker.Code> = []
     ) async throws(ClusterError) {
-        if dryRunView != nil { throw endDryRun(with: try await plan()) }
         guard checksHarm else { return }
-        let overrides = context?.overrides ?? implied
-        let errors = try await plan().overriding(overrides).blockers
+        let view = if let view { view } else { try await planningView() }
+        let errors = try await plan(view).overriding(context?.overrides ?? implied).blockers
         let harms = errors.flatMap(\.overridable)
         guard !harms.isEmpty else { return }
         // An override would not help against any other blocker, so that one comes first.
@@ -42,9 +54,7 @@ extension ClusterService {
             // `redis-cli --cluster` forgets failed nodes, and resets those that it has emptied.
             let isLiveCopy =
                 view.state.role(of: node) == .replica && view.health(of: node).isPresent
-            try await review(implying: isLiveCopy ? [] : [.losesKeys]) { () throws(ClusterError) in
-                try plan(view)
-            }
+            try await review(plan, in: view, implying: isLiveCopy ? [] : [.losesKeys])
             let condition = checksHarm ? view.state.condition(onShardOfReplica: node) : nil
             do {
                 try await commit(command.expecting(condition))

@@ -29,18 +29,18 @@ extension ControlHandlers {
         return try self.pause(pause, reading)
     }
 
-    func pauseAutomation(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func pauseAutomation(_ request: HTTPRequest) throws -> Change {
         _ = try request.query()
         let pause = try request.json(PauseRequestDocument.self).pause(
             of: try scope(request), by: origin(of: request), at: service.wallMilliseconds())
-        return try self.pause(pause, await perform(.automate(.pause(pause))))
+        return try service.change(.automate(.pause(pause))).replying {
+            try self.pause(pause, localReading)
+        }
     }
 
-    func resumeAutomation(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func resumeAutomation(_ request: HTTPRequest) throws -> Change {
         _ = try request.query()
-        let scope = try scope(request)
-        return HTTPResponse(
-            status: 204, headers: try await perform(.automate(.resume(scope))).headers)
+        return try service.change(.automate(.resume(scope(request)))).replying { noContent() }
     }
 
     private func pause(

@@ -7,9 +7,19 @@ import ClusterService
 import EmberCluster
 import HTTPServer
 
+/// What the handler of a change returns: the change of its use case, with the reply as its result.
+typealias Change = PlannedChange<Result<HTTPResponse, any Error>>
+
+extension PlannedChange {
+    func replying(_ reply: @escaping (Value) throws -> HTTPResponse) -> Change {
+        then { value in Result { try reply(value) } }
+    }
+}
+
 extension ControlHandlers {
-    /// A method that is not bound yet, because each change has a service of its own.
-    typealias ChangeHandler = @Sendable (ControlHandlers) -> Route.Deferred
+    /// A method that is not bound yet, because each change has a service of its own. It throws a
+    /// ``Problem`` or a `ClusterError`.
+    typealias ChangeHandler = @Sendable (ControlHandlers) -> (HTTPRequest) async throws -> Change
 
     func changing(_ subject: RouteRow.Subject, by handler: @escaping ChangeHandler)
         -> Route.Choosing
@@ -25,19 +35,21 @@ extension ControlHandlers {
         var caller = try caller(of: request)
         caller.reason = try request.reason
         let terms = try terms(of: request, about: subject, by: caller)
-        let outcome: RequestOutcome<Result<HTTPResponse, Problem>>
-        do throws(ClusterError) {
-            outcome = try await service.acting(for: caller).change(on: terms) { service in
+        do {
+            let outcome = try await service.acting(for: caller).perform(on: terms) { service in
                 var handlers = self
                 handlers.service = service
-                return await run(handler(handlers), request)
+                return try await handler(handlers)(request)
             }
-        } catch {
+            switch outcome {
+            case .planned(let plan, let reading):
+                return try reply(PlanDocument(plan), from: reading)
+            case .done(let response): return response
+            }
+        } catch let error as ClusterError {
             throw problem(error)
-        }
-        switch outcome {
-        case .planned(let plan, let reading): return try reply(PlanDocument(plan), from: reading)
-        case .done(let result): return try result.get()
+        } catch {
+            throw error as? Problem ?? Problem(.internalError, "\(error)")
         }
     }
 
@@ -50,29 +62,14 @@ extension ControlHandlers {
         return Caller(login, address: "\(request.clientAddress)", action: action)
     }
 
-    private func run(
-        _ handler: Route.Deferred, _ request: HTTPRequest
-    ) async -> Result<HTTPResponse, Problem> {
-        do throws(Problem) {
-            return .success(try await handler(request))
-        } catch {
-            return .failure(error)
-        }
-    }
-
     private func terms(
         of request: HTTPRequest, about subject: RouteRow.Subject, by caller: Caller
     ) throws(Problem) -> ChangeTerms {
-        var terms = ChangeTerms(of: .topology)
+        var terms = ChangeTerms(of: try resolve(subject, in: request))
         terms.isDryRun = try QueryParameters(request.queryItems).flag("dry_run")
         terms.overrides = try overrides(of: request)
         terms.revisions = try IfMatch(request)?.revisions(in: service.view.state.id)
         terms.key = request.idempotencyKey(of: caller.principal.name)
-        // A repeat has no condition, and its subject may be gone.
-        let receipt = terms.key.flatMap { service.view.state.receipt(for: $0.text) }
-        if receipt == nil, terms.isDryRun || terms.revisions != nil {
-            terms.subject = try resolve(subject, in: request)
-        }
         return terms
     }
 

@@ -16,18 +16,17 @@ extension ControlHandlers {
             ClusterDocument(reading.view, at: service.wallMilliseconds()), from: reading)
     }
 
-    func bootstrapCluster(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func bootstrapCluster(_ request: HTTPRequest) async throws -> Change {
         let manifest = try request.json(ClusterManifestDocument.self).manifest(service)
         return try await submit(.bootstrap(manifest), by: request)
     }
 
-    func restoreCluster(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func restoreCluster(_ request: HTTPRequest) async throws -> Change {
         let wait = try wait(request.query("wait"))
         let (state, manifest) = try request.json(RestoreRequestDocument.self).contents(service)
-        return try accepted(
-            await result(
-                of: await service.restore(
-                    state, as: manifest, createdBy: origin(of: request), waiting: wait)))
+        return try await service.restore(
+            state, as: manifest, createdBy: origin(of: request), waiting: wait
+        ).replying(accepted)
     }
 
     func getFeatureLevel(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
@@ -42,11 +41,10 @@ extension ControlHandlers {
             FeatureLevelDocument(status), from: reading, taggedBy: reading.view.state.revision)
     }
 
-    func setFeatureLevel(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func setFeatureLevel(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         let level = try request.json(FeatureLevelRequestDocument.self).level
-        let status = try await result(of: await service.raiseLevel(to: level))
-        return try reply(to: status)
+        return try await service.raiseLevel(to: level).replying { try reply(to: $0) }
     }
 }
 

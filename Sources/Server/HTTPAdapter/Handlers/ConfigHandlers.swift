@@ -13,10 +13,10 @@ extension ControlHandlers {
         return try config(reading)
     }
 
-    func updateConfig(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func updateConfig(_ request: HTTPRequest) throws -> Change {
         _ = try request.query()
         let settings = try request.json(ClusterConfigChangeDocument.self).change
-        return try config(await perform(.configure(settings)))
+        return try service.change(.configure(settings)).replying { try config(localReading) }
     }
 
     private func config(_ reading: Reading) throws(Problem) -> HTTPResponse {

@@ -59,26 +59,17 @@ extension ControlHandlers {
         do { return try call() } catch { throw problem(error) }
     }
 
-    /// Makes a change, and returns the state that shows it.
-    func perform(_ change: ChangeRequest) async throws(Problem) -> Reading {
-        try await result(of: await service.perform(change))
-        return localReading
-    }
+    func noContent() -> HTTPResponse { HTTPResponse(status: 204, headers: localReading.headers) }
 
     /// Starts an operation, and waits for it as long as `wait` asks.
     ///
     /// - Parameter decode: Runs when the query has been checked. A repeat does not need it.
     func submit(
-        _ decode: @autoclosure () throws(Problem) -> JobRequest, by request: HTTPRequest
-    ) async throws(Problem) -> HTTPResponse {
+        _ decode: @autoclosure () throws -> JobRequest, by request: HTTPRequest
+    ) async throws -> Change {
         let wait = try wait(request.query("wait"))
-        if let first = try await result(of: await service.repeatedJob(waiting: wait)) {
-            return try accepted(first)
-        }
-        let job = try decode()
-        return try accepted(
-            await result(
-                of: await service.submit(job, createdBy: origin(of: request), waiting: wait)))
+        return try await service.submit(decode(), createdBy: origin(of: request), waiting: wait)
+            .replying(accepted)
     }
 
     func problem(_ error: ClusterError) -> Problem { Problem(error).at(service.view) }

@@ -17,13 +17,16 @@ extension ControlHandlers {
         try read(.failover, request, reading)
     }
 
-    func acknowledgeFailover(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func acknowledgeFailover(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         let id = try jobID(in: request)
-        guard try await result(of: await service.acknowledgeFailover(id)) else {
-            throw missing("There is no record of failover \(id); the latest decisions are kept.")
+        return try await service.acknowledgeFailover(id).replying { isKnown in
+            guard isKnown else {
+                throw missing(
+                    "There is no record of failover \(id); the latest decisions are kept.")
+            }
+            return try operation(job(nil, in: request, localReading))
         }
-        return try operation(job(nil, in: request, localReading))
     }
 
     func getFailoverPreview(_ request: HTTPRequest, _ reading: Reading) throws(Problem)
@@ -47,7 +50,7 @@ extension ControlHandlers {
                 }), from: reading, taggedBy: shard.revision)
     }
 
-    func startFailover(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func startFailover(_ request: HTTPRequest) async throws -> Change {
         try await submit(failoverJob(in: request), by: request)
     }
 

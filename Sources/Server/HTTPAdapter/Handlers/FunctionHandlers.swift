@@ -24,30 +24,31 @@ extension ControlHandlers {
         return try reply(document, from: reading, taggedBy: library.revision)
     }
 
-    func setLibrary(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func setLibrary(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         let name = request.parameter("name")
         let code = Array(try request.json(LibraryRequestDocument.self).code.utf8)
-        let outcome = try await result(of: await service.setLibrary(named: name, to: code))
-        let reading = localReading
-        let library = try library(named: name, in: reading)
-        let document = LibraryResultDocument(
-            library: LibraryDocument(library), pending_node_ids: outcome.pendingIDs)
-        return try reply(
-            document, status: outcome.count > 0 ? 201 : 200, from: reading,
-            taggedBy: library.revision)
+        return try await service.setLibrary(named: name, to: code).replying { outcome in
+            let reading = localReading
+            let library = try library(named: name, in: reading)
+            let document = LibraryResultDocument(
+                library: LibraryDocument(library), pending_node_ids: outcome.pendingIDs)
+            return try reply(
+                document, status: outcome.count > 0 ? 201 : 200, from: reading,
+                taggedBy: library.revision)
+        }
     }
 
-    func deleteLibrary(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func deleteLibrary(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
-        let name = request.parameter("name")
-        return try await revocation(result(of: await service.deleteLibrary(named: name)))
+        return try await service.deleteLibrary(named: request.parameter("name")).replying(
+            revocation)
     }
 
-    func restoreFunctions(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func restoreFunctions(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         let backup = try request.json(FunctionRestoreRequestDocument.self).snapshot.restoredState
-        return try await revocation(result(of: await service.restoreFunctions(of: backup)))
+        return try await service.restoreFunctions(of: backup).replying(revocation)
     }
 
     private func library(

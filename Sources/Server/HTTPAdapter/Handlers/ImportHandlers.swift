@@ -10,22 +10,23 @@ import KeyImport
 import RDBFormat
 
 extension ControlHandlers {
-    func startImport(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func startImport(_ request: HTTPRequest) async throws -> Change {
         try await submit(.keyImport(request.json(ImportRequestDocument.self).checked), by: request)
     }
 
-    func uploadImportData(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func uploadImportData(_ request: HTTPRequest) async throws -> Change {
         let query = try request.query("offset")
         guard let offset = try query.integer("offset", in: 0...ImportUpload.countLimit) else {
             throw Problem(parameter: "offset", "is required")
         }
         let id = try jobID(in: request)
-        let job = try await result(of: await service.upload(request.body, at: offset, to: id))
-        let view = service.view
-        guard let node = job.importer, node != view.selfID else { return try operation(job) }
-        let suffix = view.state.nodes[node].map { " at \($0.baseURL)" } ?? ""
-        throw Problem(.wrongNode, "Send the data to node \(node)\(suffix), which runs the import.")
-            .at(view)
+        return try await service.upload(request.body, at: offset, to: id).replying { job in
+            let view = service.view
+            guard let node = job.importer, node != view.selfID else { return try operation(job) }
+            let url = view.state.nodes[node].map { " at \($0.baseURL)" } ?? ""
+            throw Problem(.wrongNode, "Send the data to node \(node)\(url), which runs the import.")
+                .at(view)
+        }
     }
 
     func listImports(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {

@@ -9,7 +9,7 @@ import HTTPServer
 import JSONCoding
 
 extension ControlHandlers {
-    func startKeyOperation(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func startKeyOperation(_ request: HTTPRequest) async throws -> Change {
         try await submit(
             .keyJob(request.json(KeyOperationRequestDocument.self).checked()), by: request)
     }
@@ -26,11 +26,11 @@ extension ControlHandlers {
         try read(.keyOperation, request, reading)
     }
 
-    func updateKeyOperation(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func updateKeyOperation(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         let rate = try checkedRate(request.json(KeyOperationChangeDocument.self).keys_per_second)
         let id = try jobID(in: request)
-        return try operation(await result(of: await service.limitKeyJob(id, to: rate)))
+        return try await service.limitKeyJob(id, to: rate).replying { try operation($0) }
     }
 
     func getKeyOperationResult(_ request: HTTPRequest, _ reading: Reading) throws(Problem)

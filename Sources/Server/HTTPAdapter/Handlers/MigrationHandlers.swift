@@ -9,7 +9,7 @@ import HTTPServer
 import HostSystem
 
 extension ControlHandlers {
-    func startMigration(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func startMigration(_ request: HTTPRequest) async throws -> Change {
         try await submit(migrationJob(in: request), by: request)
     }
 
@@ -44,7 +44,7 @@ extension ControlHandlers {
     }
 
     /// Has other nodes serve what this one serves.
-    func startDrain(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func startDrain(_ request: HTTPRequest) async throws -> Change {
         let node = try request.json(DrainRequestDocument.self).node_id
         return try await submit(.drain(nodeID(node, at: "/node_id")), by: request)
     }
@@ -76,24 +76,24 @@ extension ControlHandlers {
     }
 
     /// Changes its rate, its priority, or when its slots change hands.
-    func updateOperation(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func updateOperation(_ request: HTTPRequest) async throws -> Change {
         try await steer(request.json(MigrationOptionsDocument.self).change(at: ""), by: request)
     }
 
-    func pauseOperation(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func pauseOperation(_ request: HTTPRequest) async throws -> Change {
         try await steer(MigrationOptionsChange(isPaused: true), by: request)
     }
 
-    func resumeOperation(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func resumeOperation(_ request: HTTPRequest) async throws -> Change {
         try await steer(MigrationOptionsChange(isPaused: false), by: request)
     }
 
     private func steer(
         _ change: MigrationOptionsChange, by request: HTTPRequest
-    ) async throws(Problem) -> HTTPResponse {
+    ) async throws -> Change {
         _ = try request.query()
         let id = try jobID(in: request)
-        return try operation(await result(of: await service.controlMigration(id, change)))
+        return try await service.controlMigration(id, change).replying { try operation($0) }
     }
 }
 

@@ -35,33 +35,34 @@ extension ControlHandlers {
         return try node(id, reading)
     }
 
-    func addNode(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func addNode(_ request: HTTPRequest) async throws -> Change {
         let target = try request.json(NodeAdditionDocument.self).target(service)
         return try await submit(.join(target), by: request)
     }
 
-    func removeNode(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func removeNode(_ request: HTTPRequest) throws -> Change {
         _ = try request.query()
-        let id = try nodeID(in: request)
-        return HTTPResponse(status: 204, headers: try await perform(.removeNode(id)).headers)
+        return try service.change(.removeNode(nodeID(in: request))).replying { noContent() }
     }
 
-    func setReplication(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func setReplication(_ request: HTTPRequest) throws -> Change {
         _ = try request.query()
         let id = try nodeID(in: request)
         let primary = try nodeID(
             request.json(ReplicationDocument.self).primary_id, at: "/primary_id")
-        return try node(id, await perform(.replicate(id, primary: primary)))
+        return try service.change(.replicate(id, primary: primary)).replying {
+            try node(id, localReading)
+        }
     }
 
-    func updateNode(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func updateNode(_ request: HTTPRequest) throws -> Change {
         _ = try request.query()
         let id = try nodeID(in: request)
         let document = try request.json(NodeDescriptionDocument.self)
         let rule = try document.promotion_rule?.choice(\PromotionRule.name, at: "/promotion_rule")
         let change = ChangeRequest.describeNode(
             id, NodeDescription(promotion: rule, zone: document.zone))
-        return try node(id, await perform(change))
+        return try service.change(change).replying { try node(id, localReading) }
     }
 
     func node(_ id: NodeID, _ reading: Reading) throws(Problem) -> HTTPResponse {
@@ -71,10 +72,9 @@ extension ControlHandlers {
             NodeDocument(node, reading.view, ownership), from: reading, taggedBy: node.revision)
     }
 
-    func withdrawJoin(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func withdrawJoin(_ request: HTTPRequest) throws -> Change {
         _ = try request.query()
-        try await result(of: await service.withdrawJoin())
-        return HTTPResponse(status: 204, headers: localReading.headers)
+        return try service.withdrawJoin().replying { noContent() }
     }
 }
 

@@ -94,18 +94,17 @@ extension ControlHandlers {
         return job
     }
 
-    func cancelOperation(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func cancelOperation(_ request: HTTPRequest) async throws -> Change {
         let isUnsafe = try request.query("unsafe").flag("unsafe")
         let id = try jobID(in: request).description
-        let job = try await result(
-            of: isUnsafe ? await service.abandonSlot(of: id) : await service.cancelJob(id))
-        return try operation(job)
+        let change = try await isUnsafe ? service.abandonSlot(of: id) : service.cancelJob(id)
+        return change.replying { try operation($0) }
     }
 
-    func cutOverOperation(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func cutOverOperation(_ request: HTTPRequest) async throws -> Change {
         let wait = try wait(try request.query("wait"))
         let id = try jobID(in: request).description
-        return try accepted(await result(of: await service.cutOver(id, waiting: wait)))
+        return try await service.cutOver(id, waiting: wait).replying(accepted)
     }
 
     /// The reply to a request that made a job, or found the one it had made before.

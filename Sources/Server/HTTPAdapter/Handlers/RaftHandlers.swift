@@ -40,23 +40,24 @@ extension ControlHandlers {
         view.raft.members.map { RaftMemberDocument($0, view, now: service.now()) }
     }
 
-    func setVoting(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func setVoting(_ request: HTTPRequest) throws -> Change {
         _ = try request.query()
         let id = try nodeID(in: request)
         let wanted = try request.json(VotingDocument.self).voting
             .choice(\VotingPreference.name, at: "/voting")
-        return try node(id, await perform(.setVoting(id, wanted)))
+        return try service.change(.setVoting(id, wanted)).replying { try node(id, localReading) }
     }
 
-    func transferLeadership(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func transferLeadership(_ request: HTTPRequest) throws -> Change {
         _ = try request.query()
         let body = try request.json(LeaderTransferDocument.self)
         // A repeat has the target of the first request.
         let name = service.receipt == nil ? body.target_node_id : nil
         let target = try nodeID(ifGiven: name, at: "/target_node_id")
-        let (leader, term) = try await result(of: await service.transferLeadership(to: target))
-        return try reply(
-            LeaderDocument(leader_id: leader.description, term: term.rawValue), from: localReading)
+        return try service.transferLeadership(to: target).replying { leader, term in
+            let document = LeaderDocument(leader_id: leader.description, term: term.rawValue)
+            return try reply(document, from: localReading)
+        }
     }
 }
 

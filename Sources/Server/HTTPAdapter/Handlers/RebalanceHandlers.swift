@@ -17,7 +17,7 @@ extension ControlHandlers {
         try read(.rebalance, request, reading)
     }
 
-    func startRebalance(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func startRebalance(_ request: HTTPRequest) async throws -> Change {
         try await submit(rebalanceJob(in: request), by: request)
     }
 

@@ -15,12 +15,12 @@ extension ControlHandlers {
         return try reply(ShardReplicationDocument(shard, status), from: reading)
     }
 
-    func verifyShard(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func verifyShard(_ request: HTTPRequest) throws -> Change {
         _ = try request.query()
         let (id, reading) = (try shardID(in: request), localReading)
-        let (shard, comparison) = try await result(
-            of: await service.compareReplicas(of: id, in: reading.view))
-        return try reply(ShardComparisonDocument(shard, comparison), from: reading)
+        return try service.compareReplicas(of: id, in: reading.view).replying { shard, comparison in
+            try reply(ShardComparisonDocument(shard, comparison), from: reading)
+        }
     }
 }
 

@@ -26,13 +26,12 @@ extension ControlHandlers {
             from: reading)
     }
 
-    func removeSetAside(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func removeSetAside(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
-        let id = request.parameter("id")
-        guard try await result(of: await service.removeSetAside(id)) else {
+        return try await service.removeSetAside(request.parameter("id")).replying { isRemoved in
+            if isRemoved { return noContent() }
             throw Problem(
                 .notFound, "This node has set nothing aside under that id; see GET /v1/set_aside.")
         }
-        return HTTPResponse(status: 204, headers: localReading.headers)
     }
 }

@@ -58,19 +58,19 @@ extension ControlHandlers {
         return try reply(KeySlotDocument(key, reading.view), from: reading)
     }
 
-    func assignSlots(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func assignSlots(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         let assignments = try checked(request.json(SlotAssignmentsDocument.self).assignments)
-        return try reply(to: await result(of: await service.assignSlots(assignments)))
+        return try await service.assignSlots(assignments).replying { try reply(to: $0) }
     }
 
-    func unassignSlots(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func unassignSlots(_ request: HTTPRequest) async throws -> Change {
         let query = try request.query("slots", "shard_id")
         let shard = try shardID(ifGiven: query.text("shard_id"), at: "shard_id")
         guard let slots = try query.slots("slots") ?? shard.map({ _ in SlotSet.all }) else {
             throw Problem(parameter: "slots", "is required, or shard_id for all slots of a shard")
         }
-        return try reply(to: await result(of: await service.unassignSlots(slots, from: shard)))
+        return try await service.unassignSlots(slots, from: shard).replying { try reply(to: $0) }
     }
 
     private func reply(to report: SlotReport) throws(Problem) -> HTTPResponse {

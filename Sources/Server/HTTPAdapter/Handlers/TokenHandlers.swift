@@ -24,7 +24,7 @@ extension ControlHandlers {
         return try reply(document(of: token), from: reading, taggedBy: token.revision)
     }
 
-    func createToken(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func createToken(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         let body = try request.json(TokenRequestDocument.self)
         let secret = Secrets.newToken()
@@ -32,25 +32,25 @@ extension ControlHandlers {
             name: body.name, user: body.user,
             role: try body.role?.choice(\AccessRole.name, at: "/role"),
             expiresAt: try body.expiry, hash: SecretHash(hashing: secret.utf8))
-        let outcome = try await result(of: await service.createToken(order))
-        let reading = localReading
-        let token = try token(named: body.name, in: reading)
-        let isNew = token.hash == order.hash
-        let created = TokenResultDocument(
-            token: document(of: token), secret: isNew ? secret : nil,
-            pending_node_ids: outcome.pendingIDs)
-        return try reply(
-            created, status: isNew ? 201 : 200, from: reading,
-            headers: [("Location", "/v1/tokens/\(token.name)"), ("Cache-Control", "no-store")])
+        return try await service.createToken(order).replying { outcome in
+            let reading = localReading
+            let token = try token(named: body.name, in: reading)
+            let isNew = token.hash == order.hash
+            let created = TokenResultDocument(
+                token: document(of: token), secret: isNew ? secret : nil,
+                pending_node_ids: outcome.pendingIDs)
+            return try reply(
+                created, status: isNew ? 201 : 200, from: reading,
+                headers: [("Location", "/v1/tokens/\(token.name)"), ("Cache-Control", "no-store")])
+        }
     }
 
-    func deleteToken(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func deleteToken(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
-        let name = request.parameter("name")
-        guard let outcome = try await result(of: await service.deleteToken(named: name)) else {
-            throw missingToken
+        return try await service.deleteToken(named: request.parameter("name")).replying { outcome in
+            guard let outcome else { throw missingToken }
+            return try revocation(outcome)
         }
-        return try revocation(outcome)
     }
 
     private func token(named name: String, in reading: Reading) throws(Problem) -> Token {

@@ -45,27 +45,25 @@ extension ControlHandlers {
         return try reply(UserDocument(user), from: reading, taggedBy: user.revision)
     }
 
-    func setUser(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func setUser(_ request: HTTPRequest) async throws -> Change {
         try await changeUser(request, isReplacing: true)
     }
 
-    func updateUser(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func updateUser(_ request: HTTPRequest) async throws -> Change {
         try await changeUser(request, isReplacing: false)
     }
 
-    func deleteUser(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func deleteUser(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
-        let name = request.parameter("name")
-        return try await revocation(result(of: await service.deleteUser(named: name)))
+        return try await service.deleteUser(named: request.parameter("name")).replying(revocation)
     }
 
-    func restoreUsers(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func restoreUsers(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         let body = try request.json(UserRestoreRequestDocument.self)
         let backup = try body.snapshot.restoredState
-        return try await revocation(
-            result(
-                of: await service.restoreUsers(of: backup, wasClosed: body.was_closed ?? false)))
+        return try await service.restoreUsers(of: backup, wasClosed: body.was_closed ?? false)
+            .replying(revocation)
     }
 
     /// The reply to a deletion or a restore. It names the nodes that have not applied it yet.
@@ -73,19 +71,18 @@ extension ControlHandlers {
         try reply(RevocationDocument(pending_node_ids: outcome.pendingIDs), from: localReading)
     }
 
-    private func changeUser(
-        _ request: HTTPRequest, isReplacing: Bool
-    ) async throws(Problem) -> HTTPResponse {
+    private func changeUser(_ request: HTTPRequest, isReplacing: Bool) async throws -> Change {
         _ = try request.query()
         let name = request.parameter("name")
         let fields = try request.json(UserRequestDocument.self).fields
-        let outcome = try await result(
-            of: await service.setUser(named: name, to: fields, isReplacing: isReplacing))
-        let reading = localReading
-        let user = try user(named: name, in: reading)
-        return try reply(
-            UserResultDocument(user: UserDocument(user), pending_node_ids: outcome.pendingIDs),
-            status: outcome.count > 0 ? 201 : 200, from: reading, taggedBy: user.revision)
+        let change = try await service.setUser(named: name, to: fields, isReplacing: isReplacing)
+        return change.replying { outcome in
+            let reading = localReading
+            let user = try user(named: name, in: reading)
+            return try reply(
+                UserResultDocument(user: UserDocument(user), pending_node_ids: outcome.pendingIDs),
+                status: outcome.count > 0 ? 201 : 200, from: reading, taggedBy: user.revision)
+        }
     }
 
     private func user(named name: String, in reading: Reading) throws(Problem) -> User {

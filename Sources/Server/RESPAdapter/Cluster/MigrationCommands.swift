@@ -117,7 +117,8 @@ enum MigrationCommands {
         }
         return PendingReply { service throws(ClusterError) in
             let migration = MigrationRequest(.move(slots, from: nil, to: shard))
-            return .text(try await service.migrate(migration, createdBy: author).id.description)
+            let job = try await service.migrate(migration, createdBy: author).commit()
+            return .text(job.id.description)
         }
     }
 

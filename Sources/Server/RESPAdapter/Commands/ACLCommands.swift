@@ -40,7 +40,7 @@ enum ACLCommands {
                 } catch {
                     throw .invalidArgument(pointer: "", message: error.description)
                 }
-            }
+            }.commit()
             report(outcome, to: server.logger)
         }
     }
@@ -49,7 +49,7 @@ enum ACLCommands {
     static func deleteUsers(_ request: Request) -> PendingReply {
         let (names, logger) = ((2..<request.count).map(request.text), request.server.logger)
         return PendingReply { service throws(ClusterError) in
-            let outcome = try await service.deleteUsers(names)
+            let outcome = try await service.deleteUsers(names).commit()
             report(outcome, to: logger)
             return .integer(outcome.count)
         }

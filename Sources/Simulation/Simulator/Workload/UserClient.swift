@@ -77,11 +77,12 @@ final class UserClient: @unchecked Sendable {
             try await acting.changeUser(named: user) { user in
                 user.isEnabled = true
                 if !user.passwordHashes.contains(hash) { user.passwordHashes.append(hash) }
-            }
+            }.commit()
             checker.granted(.init(user: user, hash: hash, token: nil), by: request)
         case 3..<5:
-            _ = try await acting.createToken(
-                TokenRequest(name: request, user: user, role: nil, expiresAt: nil, hash: hash))
+            try await acting.createToken(
+                TokenRequest(name: request, user: user, role: nil, expiresAt: nil, hash: hash)
+            ).commit()
             checker.granted(.init(user: user, hash: hash, token: request), by: request)
         case 5..<9:
             guard !checker.valid.isEmpty else { return }
@@ -89,7 +90,7 @@ final class UserClient: @unchecked Sendable {
         case 9:
             guard user != AccessChecker.lastingUser else { return }
             let secrets = checker.beginRevoking { $0.user == user }
-            let outcome = try await acting.deleteUsers([user])
+            let outcome = try await acting.deleteUsers([user]).commit()
             checker.revoked(secrets, except: outcome.pending, in: world)
         default:
             // As for `FLUSHALL`, the record waits at the node for an entry of its own.
@@ -105,11 +106,11 @@ final class UserClient: @unchecked Sendable {
         let secrets = checker.beginRevoking { $0 == secret }
         let outcome: AccessOutcome?
         if let token = secret.token {
-            outcome = try await service.deleteToken(named: token)
+            outcome = try await service.deleteToken(named: token).commit()
         } else {
             outcome = try await service.changeUser(named: secret.user) { user in
                 user.passwordHashes.removeAll { $0 == secret.hash }
-            }
+            }.commit()
         }
         // A token that is gone already gets no list of nodes, and so no promise.
         if let outcome { checker.revoked(secrets, except: outcome.pending, in: world) }

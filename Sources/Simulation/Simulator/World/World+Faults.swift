@@ -231,13 +231,13 @@ extension World {
     private func setLease(_ milliseconds: Int, through node: SimNode) {
         guard node.process != nil else { return }
         let change = SettingsChange(leaseLength: .milliseconds(milliseconds))
-        spawn(on: node) { api in _ = try? await api.service.perform(.configure(change)) }
+        spawn(on: node) { api in try? await api.service.change(.configure(change)).commit() }
     }
 
     private func letLead(_ node: SimNode) {
         guard let contact = anyMember(but: node), let id = node.identity?.node else { return }
         spawn(on: contact) { api in
-            _ = try? await api.service.transferLeadership(to: id)
+            _ = try? await api.service.transferLeadership(to: id).commit()
         }
     }
 

@@ -1,0 +1,65 @@
+import ClusterEngine
+package import EmberCluster
+
+/// What a use case returns: a change that has been checked, and is not made yet.
+///
+/// ``ClusterService/perform(on:_:)`` shows or commits it under a client's terms. A caller without
+/// terms calls ``commit()``.
+package struct PlannedChange<Value> {
+    /// It may ask other nodes, so it runs only for a dry run and for a review of the harm.
+    typealias Plan = (ClusterView) async throws(ClusterError) -> ChangePlan
+
+    /// Nil if there is nothing to change. Then ``commit()`` only reads, and a dry run calls it too.
+    let plan: Plan?
+    private let steps: () async throws(ClusterError) -> Value
+
+    init(plan: Plan?, commit: @escaping () async throws(ClusterError) -> Value) {
+        self.plan = plan
+        steps = commit
+    }
+
+    /// For a use case that has nothing to change, and knows its result.
+    static func unchanged(_ value: Value) -> Self { Self(plan: nil) { value } }
+
+    /// Makes the change, and returns when this node has applied it.
+    @discardableResult
+    package func commit() async throws(ClusterError) -> Value { try await steps() }
+
+    /// The same change, with one more step that makes its result.
+    package func then<Next>(
+        _ next: @escaping (Value) async throws(ClusterError) -> Next
+    ) -> PlannedChange<Next> {
+        PlannedChange<Next>(plan: plan) { () throws(ClusterError) in try await next(commit()) }
+    }
+}
+
+extension ClusterService {
+    /// The change that is one entry of the log.
+    ///
+    /// - Parameter summary: What the plan and the audit say, if the command does not say it.
+    func entry(
+        _ command: ClusterCommand, as summary: ChangeSummary? = nil
+    ) -> PlannedChange<ApplyOutcome> {
+        PlannedChange { view throws(ClusterError) in
+            try context?.checkKey(for: command)
+            return try Self.plan(entry: command, as: summary, in: view)
+        } commit: { () throws(ClusterError) in
+            try await commit(command, as: summary)
+        }
+    }
+
+    /// The plan of an entry that has no step of its own.
+    static func plan(
+        entry command: ClusterCommand, as summary: ChangeSummary? = nil, in view: ClusterView
+    ) throws(ClusterError) -> ChangePlan {
+        try plan(
+            command, as: .change(summary ?? ChangeSummary(command, in: view.state.id)), in: view)
+    }
+}
+
+extension ChangePlan {
+    /// The plan of a change that is no entry of the log.
+    init(of summary: ChangeSummary, in view: ClusterView) {
+        self.init(steps: [.change(summary)], revision: view.state.revision)
+    }
+}
