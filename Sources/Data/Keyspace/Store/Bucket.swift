@@ -9,7 +9,6 @@
 
 struct Bucket: Equatable {
     static let byteCount = 64
-    private static let cellCount = 7
     private static let chainedBit: UInt64 = 0x80
 
     let base: UnsafeMutableRawPointer

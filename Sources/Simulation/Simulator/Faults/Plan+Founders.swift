@@ -21,9 +21,7 @@ extension Plan {
         plan.diskLatencyMean *= Int64(random.pick([1, 1, 10]))
         plan.settings.forming.replicasPerShard = replicas
         plan.settings.forming.founders = (0..<plan.nodeCount).shuffled(using: &random).map {
-            let address = World.address(port: UInt16(7_001 + $0))
-            return JoinTarget(
-                host: address.host, respPort: address.respPort, busPort: address.busPort)
+            JoinTarget(World.address(port: UInt16(7_001 + $0)))
         }
         let shape = random.below(10)
         if shape == 0 {

@@ -29,8 +29,7 @@ extension World {
         _ spare: SimNode, asReplicaOf primary: NodeID, _ random: inout SplitMix64
     ) {
         let address = spare.address
-        let target = JoinTarget(
-            host: address.host, respPort: address.respPort, busPort: address.busPort)
+        let target = JoinTarget(address)
         let created = nodes[0].clock.wallMilliseconds(at: time)
         let job = Job(
             id: JobID(at: created, using: &random), kind: .join(target), createdAt: created,

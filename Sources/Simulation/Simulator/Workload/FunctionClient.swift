@@ -28,13 +28,8 @@ final class FunctionClient: @unchecked Sendable {
     func run() async {
         while !world.isWorkloadOver {
             await world.sleep(random.exponential(mean: 2 * world.plan.clients.thinkTime))
-            let nodes = world.nodes.filter(\.isUp)
-            guard !world.isWorkloadOver, !nodes.isEmpty else { continue }
-            let node = random.pick(nodes)
-            guard let service = world.api(of: node)?.service,
-                service.view.state.id == world.cluster
-            else { continue }
-            do throws(ClusterError) { try await send(to: service) } catch {
+            guard let (node, api) = world.drawContact(using: &random) else { continue }
+            do throws(ClusterError) { try await send(to: api.service) } catch {
                 world.trace(.client, node, 0) { "a change of functions has failed: \(error)" }
             }
         }

@@ -26,6 +26,16 @@ extension World {
         spawn { await body(api) }
     }
 
+    /// Any running node, for the next request of a client. Nil if that node is not in the cluster,
+    /// and when the workload is over.
+    func drawContact(using random: inout SplitMix64) -> (node: SimNode, api: ServiceAPI)? {
+        let running = nodes.filter(\.isUp)
+        guard !isWorkloadOver, !running.isEmpty else { return nil }
+        let node = random.pick(running)
+        guard let api = api(of: node), api.service.view.state.id == cluster else { return nil }
+        return (node, api)
+    }
+
     func startTopologyClients() {
         for number in 0..<plan.clients.topology {
             let client = TopologyClient(
@@ -52,13 +62,8 @@ final class TopologyClient: @unchecked Sendable {
     func run() async {
         while !world.isWorkloadOver {
             await world.sleep(random.exponential(mean: 4 * world.plan.clients.thinkTime))
-            let nodes = world.nodes.filter(\.isUp)
-            guard !world.isWorkloadOver, !nodes.isEmpty else { continue }
-            let node = random.pick(nodes)
-            guard let cluster = world.cluster, let api = world.api(of: node),
-                api.service.view.state.id == cluster
-            else { continue }
-            await ask(api, node, cluster)
+            guard let (node, api) = world.drawContact(using: &random) else { continue }
+            await ask(api, node, api.service.view.state.id)
         }
     }
 

@@ -49,15 +49,10 @@ final class UserClient: @unchecked Sendable {
         guard let checker = world.accessChecker else { return }
         while !world.isWorkloadOver {
             await world.sleep(random.exponential(mean: 2 * world.plan.clients.thinkTime))
-            let nodes = world.nodes.filter(\.isUp)
-            guard !world.isWorkloadOver, !nodes.isEmpty else { continue }
-            let node = random.pick(nodes)
-            guard let service = world.api(of: node)?.service,
-                service.view.state.id == world.cluster
-            else { continue }
+            guard let (node, api) = world.drawContact(using: &random) else { continue }
             requestCount += 1
             let request = "request-\(number)-\(requestCount)"
-            do throws(ClusterError) { try await send(request, to: service, checker) } catch {
+            do throws(ClusterError) { try await send(request, to: api.service, checker) } catch {
                 world.trace(.client, node, 0) { "\(request) has failed: \(error)" }
             }
         }

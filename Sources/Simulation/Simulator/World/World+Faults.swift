@@ -213,9 +213,7 @@ extension World {
 
     private func letJoin(_ node: SimNode) {
         guard let contact = anyMember(but: node) else { return }
-        let target = JoinTarget(
-            host: node.address.host, respPort: node.address.respPort,
-            busPort: node.address.busPort)
+        let target = JoinTarget(node.address)
         spawn(on: contact) { api in
             _ = try? await api.control.call(.meet(target, .invite))
         }

@@ -100,15 +100,9 @@ extension World {
 
     // MARK: Operators
 
-    private func target(_ node: SimNode) -> JoinTarget {
-        JoinTarget(
-            host: node.address.host, respPort: node.address.respPort,
-            busPort: node.address.busPort)
-    }
-
     /// `CLUSTER MEET`
     func letMeet(_ first: SimNode, _ second: SimNode) {
-        let target = target(second)
+        let target = JoinTarget(second.address)
         let (left, right) = (first.index, second.index)
         spawn(on: first) { [self] api in
             guard case .met? = try? await api.control.call(.meet(target, .meet)) else { return }
@@ -122,7 +116,8 @@ extension World {
         let time = node.clock.wallMilliseconds(at: time)
         let job = Job(
             id: JobID(at: time, using: &faultRandom),
-            kind: .bootstrap(BootstrapManifest(nodes: order.map(target))), createdAt: time,
+            kind: .bootstrap(BootstrapManifest(nodes: order.map { JoinTarget($0.address) })),
+            createdAt: time,
             createdBy: "simulator", idempotencyKey: nil)
         spawn(on: node) { api in
             _ = try? await api.control.call(.propose(.createJob(job)))

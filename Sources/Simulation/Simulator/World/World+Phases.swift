@@ -58,11 +58,7 @@ extension World {
         let first = nodes[0]
         run(for: 2_000_000_000) { first.process?.engine.state.nodes.isEmpty == false }
         cluster = first.process?.engine.identity.cluster
-        let targets = nodes.prefix(plan.nodeCount).map { node in
-            JoinTarget(
-                host: node.address.host, respPort: node.address.respPort,
-                busPort: node.address.busPort)
-        }
+        let targets = nodes.prefix(plan.nodeCount).map { JoinTarget($0.address) }
         var random = streams.stream("workload")
         let job = Job(
             id: JobID(at: first.clock.wallMilliseconds(at: time), using: &random),

@@ -295,3 +295,9 @@ package final class World: @unchecked Sendable {
         precondition(executor.taskCount == 0, "\(executor.taskCount) clients never return")
     }
 }
+
+extension JoinTarget {
+    init(_ address: NodeAddress) {
+        self.init(host: address.host, respPort: address.respPort, busPort: address.busPort)
+    }
+}
