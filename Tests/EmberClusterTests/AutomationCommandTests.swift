@@ -45,22 +45,41 @@ import Testing
         journal.expectChange(.automate(.resume(.failover)))
         #expect(journal.state.restraint(on: id, at: 0) == nil)
         journal.expect(.unchanged, of: .automate(.resume(.failover)))
-        journal.expectChange(.configure(SettingsChange(failsOver: false)))
+        journal.expectChange(.configure(SettingsChange(\.failsOver, false)))
         #expect(journal.state.restraint(on: id, at: 0) == .turnedOff)
     }
 
     @Test func `settings have limits`() {
         var journal = Journal(members: 1)
-        journal.expectChange(
-            .configure(SettingsChange(replicaMigrationBarrier: 2, lagMax: .seconds(60))))
+        var both = SettingsChange(\.replicaMigrationBarrier, 2)
+        both.set(\.lagMax, to: .seconds(60))
+        journal.expectChange(.configure(both))
         for change in [
-            SettingsChange(replicaMigrationBarrier: 0), SettingsChange(lagMax: .zero),
+            SettingsChange(\.replicaMigrationBarrier, 0), SettingsChange(\.lagMax, .zero),
         ] {
             guard case .refused(.invalidArgument) = journal.apply(.configure(change)) else {
                 return #expect(Bool(false), "\(change) was taken")
             }
         }
         #expect(journal.state.settings.replicaMigrationBarrier == 2)
+    }
+
+    @Test func `each setting has its own tag, name and field`() {
+        let all = ClusterSetting.all
+        #expect(Set(all.map(\.tag) + [7]).count == all.count + 1)
+        #expect(Set(all.map(\.name)).count == all.count)
+        var highest = ClusterSettings()
+        for setting in all { highest.set(setting, to: setting.range.upperBound) }
+        for setting in all {
+            var settings = highest
+            settings.set(setting, to: setting.range.lowerBound)
+            #expect(all.filter { settings[$0] != highest[$0] }.map(\.name) == [setting.name])
+            #expect(settings[setting] == setting.range.lowerBound)
+        }
+    }
+
+    @Test func `a setting that 0.6.0 does not know needs a later level`() {
+        #expect(ClusterSetting.all.allSatisfy { ($0.level == .oldest) == ($0.tag < 7) })
     }
 
     @Test func `parameters change one by one`() {

@@ -9,18 +9,18 @@ import { table } from "./table.js";
 import { card, muted, pageHead, pending } from "./widgets.js";
 
 const PATH = "/v1/cluster/config";
-const CHOICES = { durability: ["async", "sync"], sync_without_replicas: ["refuse", "degrade"] };
-const MEANINGS = {
-  durability: "With sync, a write is acknowledged only when the replicas in sync have it.",
-  sync_without_replicas: "In sync, a primary without replicas refuses writes or takes them alone.",
-  automatic_failover: "The leader replaces a lost primary.",
-  max_lag_ms: "In async, a replica that lags more takes over only in an unsafe failover.",
-  lease_ms: "A primary serves for so long without hearing from the leader.",
-  replica_migration: "A shard that has lost all replicas gets one from another shard.",
-  replica_migration_barrier: "A shard that gives a replica away keeps so many.",
-};
 /** These can make a cache evict all its keys, so they need an admin. */
 const EVICTING = ["maxmemory", "maxmemory-policy"];
+
+/** The contract has the choices and the meaning of each setting. */
+function schemaOf(name) {
+  const contract = read("/openapi.json", { every: 3_600_000, isCostly: true }).value;
+  return contract?.components.schemas.ClusterConfig.properties[name] ?? {};
+}
+
+/** The contract writes code between backticks. */
+const prose = (text = "") =>
+  text.split("`").map((part, index) => (index % 2 ? el("code", part) : part));
 
 const patch = (body) => ({ method: "PATCH", path: PATH, body });
 const input = (name, value, more) => el("input", { name, value, autocomplete: "off", ...more });
@@ -31,7 +31,7 @@ const step = (name, old, next) =>
   el("ol.steps", el("li", "Change ", el("code", name), " from ", shown(old), " to ", shown(next)));
 
 function changeSetting(name, present) {
-  const choices = typeof present === "boolean" ? ["true", "false"] : CHOICES[name];
+  const choices = typeof present === "boolean" ? ["true", "false"] : schemaOf(name).enum;
   const typed = (text) => ({ boolean: text === "true", number: Number(text) })[typeof present];
   return {
     label: "Change",
@@ -86,7 +86,11 @@ const VALUE = {
     name === "maxmemory" && muted(` ${value > 0 ? bytes(Number(value)) : "no limit"}`),
   ],
 };
-const MEANING = { title: "Meaning", kind: "text.minor", cell: ([name]) => muted(MEANINGS[name]) };
+const MEANING = {
+  title: "Meaning",
+  kind: "text.minor",
+  cell: ([name]) => muted(prose(schemaOf(name).description)),
+};
 
 const buttons = (actions) => ({
   title: "",

@@ -6,13 +6,13 @@ extension ClusterCommand {
         case .automate(.report(let outages)) where outages.contains { $0.kind == .memoryFull }:
             .seventh
         case .expireLeases: .seventh
-        case .configure(let change) where change.leaseLength != nil: .seventh
+        case .configure(let change): change.level
         // These two set the level, so every log must take them before that.
         case .found, .raiseLevel: .oldest
         case .form, .addNode, .updateNode, .removeNode, .assignSlots, .unassignSlots, .releaseSlots,
             .bumpEpoch, .seal, .unseal, .createJob, .advanceJob, .endJob, .labelNode, .preferVoting,
             .readmitNode, .admitProcess, .admitNode, .withdrawNode, .arriveNode, .obstructJob,
-            .replicate, .setInSync, .failOver, .configure, .describeNode, .automate, .pauseSlots,
+            .replicate, .setInSync, .failOver, .describeNode, .automate, .pauseSlots,
             .moveSlots, .resumeSlots, .steerMigration, .countKeys, .openSlot, .closeSlot,
             .steerImport, .steerKeyJob, .changeAccess, .changeFunctions, .audit, .announceTLS,
             .formation:

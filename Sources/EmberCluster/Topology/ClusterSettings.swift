@@ -1,4 +1,6 @@
 /// The settings of the whole cluster. The log holds them, so all nodes agree.
+///
+/// A setting is a field here and a row of the table below.
 public struct ClusterSettings: Hashable, Sendable {
     /// When a client hears that its write is done (DESIGN D6).
     public enum Durability: UInt8, Hashable, Sendable, CaseIterable {
@@ -22,10 +24,9 @@ public struct ClusterSettings: Hashable, Sendable {
     public var withoutReplicas = WithoutReplicas.refuse
     /// Whether the leader replaces a primary that is gone without being asked.
     public var failsOver = true
-    /// Whether a shard that has lost its replicas gets one from a shard that can spare it (Redis:
-    /// `cluster-allow-replica-migration`).
+    /// Whether a shard that has lost its replicas gets one from a shard that can spare it.
     public var migratesReplicas = true
-    /// Replicas that a shard keeps when it gives one away (Redis: `cluster-migration-barrier`).
+    /// Replicas that a shard keeps when it gives one away.
     /// Default 1. Higher: fewer shards can help another one.
     public var replicaMigrationBarrier = 1
     /// In ``Durability/async``: a replica whose data was older when its primary was last heard does
@@ -44,10 +45,6 @@ public struct ClusterSettings: Hashable, Sendable {
     /// Index of the entry that changed them last; 0: none has.
     public var revision: Revision = 0
 
-    /// With 0, two shards would pass the only replica to and fro.
-    public static let replicaMigrationBarrierRange = 1...255
-    /// In milliseconds. Replicas report ten times a second, and lag by that much without any fault.
-    public static let lagMaxRange: ClosedRange<Int64> = 1_000...3_600_000
     /// In milliseconds. The lower end is a few round trips and a flush.
     public static let leaseLengthRange: ClosedRange<Int64> = 200...120_000
     /// It outlasts an election, so the loss of the leader alone refuses no write.
@@ -64,88 +61,25 @@ public struct ClusterSettings: Hashable, Sendable {
     public var requiresReplicas: Bool { durability == .sync && withoutReplicas == .refuse }
 }
 
-/// The settings that a change names. All others stay as they are.
-public struct SettingsChange: Hashable, Sendable {
-    /// See ``ClusterSettings/durability``.
-    public var durability: ClusterSettings.Durability?
-    /// See ``ClusterSettings/withoutReplicas``.
-    public var withoutReplicas: ClusterSettings.WithoutReplicas?
-    /// See ``ClusterSettings/failsOver``.
-    public var failsOver: Bool?
-    /// See ``ClusterSettings/migratesReplicas``.
-    public var migratesReplicas: Bool?
-    /// Within ``ClusterSettings/replicaMigrationBarrierRange``.
-    public var replicaMigrationBarrier: Int?
-    /// Within ``ClusterSettings/lagMaxRange``, in whole milliseconds.
-    public var lagMax: Duration?
-    /// Within ``ClusterSettings/leaseLengthRange``, in whole milliseconds.
-    public var leaseLength: Duration?
-    /// See ``ClusterSettings/parameters``. A nil value removes the parameter.
-    public var parameters: [String: String?]
-
-    /// Checks nothing. ``ClusterCommand/configure(_:)`` is refused if a value is out of its range.
-    public init(
-        durability: ClusterSettings.Durability? = nil,
-        withoutReplicas: ClusterSettings.WithoutReplicas? = nil, failsOver: Bool? = nil,
-        migratesReplicas: Bool? = nil, replicaMigrationBarrier: Int? = nil, lagMax: Duration? = nil,
-        leaseLength: Duration? = nil, parameters: [String: String?] = [:]
-    ) {
-        self.durability = durability
-        self.withoutReplicas = withoutReplicas
-        self.failsOver = failsOver
-        self.migratesReplicas = migratesReplicas
-        self.replicaMigrationBarrier = replicaMigrationBarrier
-        self.lagMax = lagMax
-        self.leaseLength = leaseLength
-        self.parameters = parameters
-    }
-
-    /// The settings after the change. Their revision stays.
-    public func changed(_ settings: ClusterSettings) -> ClusterSettings {
-        var settings = settings
-        settings.durability = durability ?? settings.durability
-        settings.withoutReplicas = withoutReplicas ?? settings.withoutReplicas
-        settings.failsOver = failsOver ?? settings.failsOver
-        settings.migratesReplicas = migratesReplicas ?? settings.migratesReplicas
-        settings.replicaMigrationBarrier =
-            replicaMigrationBarrier ?? settings.replicaMigrationBarrier
-        settings.lagMax = lagMax ?? settings.lagMax
-        settings.leaseLength = leaseLength ?? settings.leaseLength
-        for (name, value) in parameters { settings.parameters[name] = value }
-        return settings
-    }
-}
-
-extension ClusterState {
-    mutating func configure(_ change: SettingsChange, _ index: Revision) -> ApplyOutcome {
-        guard change.leaseLength == nil || featureLevel >= .seventh else {
-            return .refused(.needs(.seventh))
-        }
-        var changed = change.changed(settings)
-        guard changed.areValid else { return .refused(.wrongSettings) }
-        guard changed != settings else { return .unchanged }
-        changed.noteLeases(of: settings, at: index)
-        settings = changed
-        settings.revision = index
-        // Nodes that are not in the Raft group poll for a later revision.
-        revision = index
-        return .changed
-    }
-}
-
-extension ClusterSettings {
-    fileprivate var areValid: Bool {
-        Self.replicaMigrationBarrierRange.contains(replicaMigrationBarrier)
-            && Self.lagMaxRange.contains(lagMax.wholeMilliseconds)
-            && leaseLength.map { Self.leaseLengthRange.contains($0.wholeMilliseconds) } != false
-            && parameters.count <= Self.parameterLimit
-            && parameters.allSatisfy {
-                max($0.utf8.count, $1.utf8.count) <= Self.parameterByteLimit
-            }
-    }
-}
-
-extension ClusterError {
-    fileprivate static let wrongSettings = ClusterError.invalidArgument(
-        pointer: "", message: "a setting of the cluster is out of its range")
+extension ClusterSetting {
+    /// In the order in which the API and the audit show them. A new row takes the next tag, and a
+    /// level that no release has yet. Its default is the behaviour of older versions.
+    package static let all = [
+        ClusterSetting(1, "durability", .choice(\.durability)),
+        ClusterSetting(2, "sync_without_replicas", .choice(\.withoutReplicas)),
+        ClusterSetting(3, "automatic_failover", .flag(\.failsOver)),
+        // Replicas report ten times a second, and lag by that much without any fault.
+        ClusterSetting(6, "max_lag_ms", .milliseconds(\.lagMax, 1_000...3_600_000)),
+        // Its length belongs to the network of a cluster, not to its data.
+        ClusterSetting(
+            8, "lease_ms", .milliseconds(\.leaseLength, ClusterSettings.leaseLengthRange),
+            redis: "cluster-node-timeout", level: .seventh, isRestored: false),
+        ClusterSetting(
+            4, "replica_migration", .flag(\.migratesReplicas),
+            redis: "cluster-allow-replica-migration"),
+        // With 0, two shards would pass the only replica to and fro.
+        ClusterSetting(
+            5, "replica_migration_barrier", .number(\.replicaMigrationBarrier, 1...255),
+            redis: "cluster-migration-barrier"),
+    ]
 }

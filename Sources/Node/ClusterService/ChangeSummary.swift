@@ -78,13 +78,9 @@ extension User {
 
 extension SettingsChange {
     fileprivate var summary: String {
-        let own = list(
-            ("durability", durability), ("sync_without_replicas", withoutReplicas),
-            ("automatic_failover", failsOver), ("max_lag_ms", lagMax?.wholeMilliseconds),
-            ("lease_ms", leaseLength?.wholeMilliseconds), ("replica_migration", migratesReplicas),
-            ("replica_migration_barrier", replicaMigrationBarrier))
+        let own = assignments.map { "\($0.name)=\($0.text(of: $1))" }
         let changed = parameters.map { "\($0)=\($1 ?? "null")" }.sorted()
-        return ((own.isEmpty ? [] : [own]) + changed).joined(separator: " ")
+        return (own + changed).joined(separator: " ")
     }
 }
 

@@ -66,7 +66,7 @@ extension FailoverTests {
 
     @Test func `a requested failover that leaves the same primary has not succeeded`() throws {
         let cluster = try ledByAnother(seed: 54)
-        cluster.expectChange(.configure(SettingsChange(failsOver: false)))
+        cluster.expectChange(.configure(SettingsChange(\.failsOver, false)))
         let shard = try #require(cluster.state(2)?.nodes[cluster.node(0)]).shard
         let job = Job(
             id: JobID(high: 1, low: 1), kind: .failover(FailoverOrder(shard: shard, mode: .forced)),

@@ -150,7 +150,7 @@ import WireCodec
     @Test func `what clients have heard of is lost in async only`() throws {
         #expect(try lostBytes(in: try replicated(seed: 11)) == nil)
         let cluster = try replicated(seed: 12)
-        cluster.expectChange(.configure(SettingsChange(durability: .sync)))
+        cluster.expectChange(.configure(SettingsChange(\.durability, .sync)))
         // The primary hears of the rule before it renews its lease.
         cluster.run(for: .seconds(1))
         #expect(try lostBytes(in: cluster) == 0)
@@ -286,7 +286,7 @@ import WireCodec
         throws
     {
         let cluster = try replicated(seed: 43)
-        cluster.expectChange(.configure(SettingsChange(durability: .sync)))
+        cluster.expectChange(.configure(SettingsChange(\.durability, .sync)))
         cluster.run(for: .seconds(1))
         let replica = cluster.report(1)
         cluster.report = { $0 == 0 ? .empty : replica }
@@ -322,7 +322,7 @@ import WireCodec
 
     @Test func `a paused failover names a replica that is gone, too, as what it is`() throws {
         let cluster = try replicated(seed: 15)
-        cluster.expectChange(.configure(SettingsChange(failsOver: false)))
+        cluster.expectChange(.configure(SettingsChange(\.failsOver, false)))
         cluster.kill(1)
         // Another node votes in its place, so a quorum is left without the primary.
         let replica = try #require(cluster.state(2)?.nodes[cluster.node(1)]).raftID

@@ -126,7 +126,7 @@ import WireCodec
         #expect(cluster.runUntilAssigned([primary]))
         let replicas = [cluster.addNode(), cluster.addNode()]
         #expect(cluster.runUntilAssigned(replicas))
-        _ = cluster.answer(0, .propose(.configure(SettingsChange(failsOver: false))))
+        _ = cluster.answer(0, .propose(.configure(SettingsChange(\.failsOver, false))))
         let former = cluster.id(primary)
         cluster.wipe(primary)
         #expect(cluster.runUntilAssigned([primary]), "\(cluster.trace)")
@@ -143,7 +143,7 @@ import WireCodec
         let state = try #require(cluster.state(0))
         let shard = try #require(state.shards.first { $0.primary != cluster.id(0) })
         let primary = try #require((0..<6).first { cluster.id($0) == shard.primary })
-        _ = cluster.answer(0, .propose(.configure(SettingsChange(failsOver: false))))
+        _ = cluster.answer(0, .propose(.configure(SettingsChange(\.failsOver, false))))
         let slots = state.slots.slots(of: shard.id)
         _ = cluster.answer(0, .propose(.unassignSlots(slots, from: nil)))
         cluster.wipe(primary)
@@ -161,7 +161,7 @@ import WireCodec
             #expect(cluster.runUntilAssigned([node]))
             return node
         }
-        _ = cluster.answer(0, .propose(.configure(SettingsChange(failsOver: false))))
+        _ = cluster.answer(0, .propose(.configure(SettingsChange(\.failsOver, false))))
         return (cluster, shard)
     }
 

@@ -72,11 +72,11 @@ import WireCodec
     func `a lowering does not shorten the leases before it`(leader: Int) throws {
         let cluster = try replicated(longAt: [])
         lead(leader, in: cluster)
-        cluster.expectChange(.configure(SettingsChange(leaseLength: Self.long)))
+        cluster.expectChange(.configure(SettingsChange(\.leaseLength, Self.long)))
         cluster.run(for: .seconds(1))
         let deadline = try #require(cluster.nodes[1].engine?.leaseDeadline)
         #expect(cluster.now.duration(to: deadline) > .seconds(8))
-        cluster.expectChange(.configure(SettingsChange(leaseLength: Self.short)))
+        cluster.expectChange(.configure(SettingsChange(\.leaseLength, Self.short)))
         cluster.run(for: .seconds(4))
         expectFailover(in: cluster, within: .seconds(13))
     }
@@ -85,7 +85,7 @@ import WireCodec
         let cluster = try replicated(longAt: [])
         lead(1, in: cluster)
         for length in [Self.long, .seconds(5), Self.short] {
-            cluster.expectChange(.configure(SettingsChange(leaseLength: length)))
+            cluster.expectChange(.configure(SettingsChange(\.leaseLength, length)))
         }
         cluster.run(for: .seconds(9))
         #expect(cluster.state(0)?.settings.longestLease == Self.long)
@@ -98,7 +98,7 @@ import WireCodec
     func `the shortest lease alone makes a failover fast`(leader: Int, limit: Int) throws {
         let cluster = try replicated(longAt: [])
         lead(leader, in: cluster)
-        cluster.expectChange(.configure(SettingsChange(leaseLength: LeaseTiming.leaseMin)))
+        cluster.expectChange(.configure(SettingsChange(\.leaseLength, LeaseTiming.leaseMin)))
         cluster.run(for: .seconds(3))
         #expect(!cluster.run(for: .seconds(5)) { !cluster.holdsLease(1) })
         #expect(cluster.leaders == [leader])
@@ -150,7 +150,7 @@ import WireCodec
         lead(0, in: cluster)
         #expect(cluster.conflict(1) == .otherLease(own: Self.long, ofLeader: Self.short))
         #expect(cluster.conflict(0) == nil && cluster.conflict(2) == nil)
-        let change = ClusterCommand.configure(SettingsChange(leaseLength: Self.long))
+        let change = ClusterCommand.configure(SettingsChange(\.leaseLength, Self.long))
         #expect("\(String(describing: cluster.answer(0, .propose(change))))".contains("level 7"))
         guard case .success(.levels(let survey))? = cluster.answer(2, .surveyLevels) else {
             throw ClusterError.internal("no survey")

@@ -82,7 +82,7 @@ import Testing
         #expect(cluster.meet(1, 0) != nil)
         cluster.run(for: .seconds(3))
         for node in 0...1 { #expect(timings(of: node, in: cluster) == [150, 50, 200, 80]) }
-        cluster.expectChange(.configure(SettingsChange(leaseLength: .seconds(3))))
+        cluster.expectChange(.configure(SettingsChange(\.leaseLength, .seconds(3))))
         cluster.run(for: .seconds(3))
         for node in 0...1 { #expect(timings(of: node, in: cluster) == [600, 200, 400, 160]) }
         cluster.kill(0)
@@ -114,7 +114,7 @@ import Testing
         let risk = try #require(cluster.view(node)?.condition.leaseRisk)
         let stall = try #require(risk.stall)
         #expect((800...1_100).contains(stall.wholeMilliseconds))
-        cluster.expectChange(.configure(SettingsChange(leaseLength: risk.fittingLease)))
+        cluster.expectChange(.configure(SettingsChange(\.leaseLength, risk.fittingLease)))
         cluster.run(for: .seconds(1))
         #expect(cluster.view(node)?.condition.leaseRisk == nil)
     }

@@ -89,8 +89,8 @@ import Testing
             .failover, reason: "r", createdBy: "t", createdAt: 1_700_000_000_000,
             expiresAt: 1_700_000_600_000)
         let changes: [ClusterCommand] = [
-            .automate(.pause(pause)), .configure(SettingsChange(migratesReplicas: false)),
-            .configure(SettingsChange(replicaMigrationBarrier: 2)),
+            .automate(.pause(pause)), .configure(SettingsChange(\.migratesReplicas, false)),
+            .configure(SettingsChange(\.replicaMigrationBarrier, 2)),
         ]
         for change in changes {
             let cluster = try lopsided(seed: 5)

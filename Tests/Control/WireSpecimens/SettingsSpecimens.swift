@@ -2,20 +2,14 @@ import EmberCluster
 
 extension Draw {
     mutating func settings() -> ClusterSettings {
+        let level = bool() ? FeatureLevel.highest : .oldest
         var settings = ClusterSettings()
-        settings.durability = ClusterSettings.Durability.allCases.randomElement(using: &generator)!
-        settings.withoutReplicas =
-            ClusterSettings.WithoutReplicas.allCases.randomElement(using: &generator)!
+        for setting in ClusterSetting.all where setting.level <= level {
+            settings.set(setting, to: .random(in: setting.range, using: &generator))
+        }
         settings.revision = counter()
-        settings.failsOver = bool()
-        settings.migratesReplicas = bool()
-        settings.replicaMigrationBarrier = .random(
-            in: ClusterSettings.replicaMigrationBarrierRange, using: &generator)
-        settings.lagMax = .milliseconds(
-            Int64.random(in: ClusterSettings.lagMaxRange, using: &generator))
         if bool() { settings.parameters = ["maxmemory": "\(counter())", "other": ""] }
-        guard bool() else { return settings }
-        settings.leaseLength = leaseLength()
+        guard settings.leaseLength != nil else { return settings }
         settings.formerLease = optional {
             FormerLease(length: $0.leaseLength(), revision: $0.counter())
         }
@@ -27,14 +21,11 @@ extension Draw {
     }
 
     mutating func settingsChange() -> SettingsChange {
-        let settings = settings()
-        return SettingsChange(
-            durability: bool() ? settings.durability : nil,
-            withoutReplicas: bool() ? settings.withoutReplicas : nil,
-            failsOver: bool() ? settings.failsOver : nil,
-            migratesReplicas: bool() ? settings.migratesReplicas : nil,
-            replicaMigrationBarrier: bool() ? settings.replicaMigrationBarrier : nil,
-            lagMax: bool() ? settings.lagMax : nil, leaseLength: settings.leaseLength,
-            parameters: bool() ? ["maxmemory": "\(counter())", "other": nil] : [:])
+        var change = SettingsChange()
+        if bool() { change.parameters = ["maxmemory": "\(counter())", "other": nil] }
+        for setting in ClusterSetting.all where bool() {
+            change[setting] = Int64.random(in: setting.range, using: &generator)
+        }
+        return change
     }
 }

@@ -14,10 +14,10 @@ import Testing
     private var state: ClusterState { control.published.view.state }
 
     @Test func `a client's change is in the audit, and the node's own is not`() async throws {
-        let change = ClusterCommand.configure(SettingsChange(failsOver: false))
+        let change = ClusterCommand.configure(SettingsChange(\.failsOver, false))
         for _ in 0..<2 { try await service.acting(for: .alice).commit(change) }
         let revision = state.revision
-        try await service.commit(.configure(SettingsChange(failsOver: true)))
+        try await service.commit(.configure(SettingsChange(\.failsOver, true)))
         let record = try #require(state.auditedChanges.first)
         #expect(state.auditedChanges.count == 1)
         #expect(

@@ -71,7 +71,7 @@ import Testing
         #expect(summary(draft).readOnlyShards == [record.id])
         draft.apply(.automate(.report([])))
         #expect(summary(draft).readOnlyShards == [])
-        draft.apply(.configure(SettingsChange(durability: .sync)))
+        draft.apply(.configure(SettingsChange(\.durability, .sync)))
         #expect(summary(draft).health == .failing)
         #expect(summary(draft).readOnlyShards == [shard(2)])
     }

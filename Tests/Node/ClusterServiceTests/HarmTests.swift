@@ -208,17 +208,17 @@ import Testing
     // MARK: Settings
 
     @Test func `sync needs a replica in each shard, and warns of only one`() async throws {
-        let sync = perform(.configure(SettingsChange(durability: .sync)))
+        let sync = perform(.configure(SettingsChange(\.durability, .sync)))
         try await expectBlocked(by: .stopsWrites, service(ViewDraft(replicas: [2, 0])), sync)
         try await expectWarning("whenever a node is down", service(Self.six), sync)
         try await expectWarning(nil, service(ViewDraft(replicas: [2, 2])), sync)
-        let async = perform(.configure(SettingsChange(durability: .async)))
+        let async = perform(.configure(SettingsChange(\.durability, .async)))
         try await expectWarning("could lose writes", service(Self.six.synchronous), async)
     }
 
     @Test func `a lease that may end during an election is a warning`() async throws {
         for (length, text) in [(449, "below 450 ms"), (450, "shorter stalls"), (3_000, nil)] {
-            let change = SettingsChange(leaseLength: .milliseconds(length))
+            let change = SettingsChange(\.leaseLength, .milliseconds(length))
             try await expectWarning(text, service(Self.six), perform(.configure(change)))
         }
     }
@@ -228,7 +228,7 @@ import Testing
         let pause = AutomationPause(
             .failover, reason: "r", createdBy: "", createdAt: 0, expiresAt: 9)
         try await expectWarning(nil, service(draft), perform(.automate(.pause(pause))))
-        let off = perform(.configure(SettingsChange(failsOver: false)))
+        let off = perform(.configure(SettingsChange(\.failsOver, false)))
         try await expectWarning("until an operator acts", service(draft), off)
         draft.health[2] = .dead
         try await expectBlocked(by: .stopsWrites, service(draft), perform(.automate(.pause(pause))))

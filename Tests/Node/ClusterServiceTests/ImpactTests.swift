@@ -32,7 +32,7 @@ extension ViewDraft {
     /// The same cluster with the durability `sync`.
     var synchronous: ViewDraft {
         var draft = self
-        draft.apply(.configure(SettingsChange(durability: .sync)))
+        draft.apply(.configure(SettingsChange(\.durability, .sync)))
         return draft
     }
 }
@@ -47,7 +47,7 @@ extension ViewDraft {
         #expect(left.shards.map(\.primary).compactMap(\.self).sorted() == [1, 3, 5].map(node))
         #expect(left.shards[shard(2)]?.copies == [node(5)])
         #expect(left.shards[shard(2)]?.takesWrites == true)
-        draft.apply(.configure(SettingsChange(failsOver: false)))
+        draft.apply(.configure(SettingsChange(\.failsOver, false)))
         #expect(Impact(stopping: [node(2)], in: draft.view).shards[shard(2)]?.takesWrites == false)
     }
 

@@ -62,7 +62,7 @@ import Testing
         draft.leader = nil
         let control = ScriptedControl(draft, reads: [.failure(.noLeader)])
         let service = ClusterService(control)
-        let change = ChangeRequest.configure(SettingsChange(failsOver: false))
+        let change = ChangeRequest.configure(SettingsChange(\.failsOver, false))
         let outcome = try await service.outcome(on: ChangeTerms(isDryRun: true)) {
             try $0.change(change)
         }

@@ -44,7 +44,7 @@ import Testing
         #expect(full.primaryRole.reason.contains("disk of the primary is full"))
 
         var alone = ViewDraft.replicated
-        alone.apply(.configure(SettingsChange(durability: .sync)))
+        alone.apply(.configure(SettingsChange(\.durability, .sync)))
         #expect(service(alone).primaryRole.reason.contains("-NOREPLICAS"))
 
         let uncovered = service(ViewDraft(nodes: 3, slots: 16_000))

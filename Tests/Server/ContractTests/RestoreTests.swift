@@ -133,7 +133,7 @@ import Testing
             api.cluster.follow { $0.reportedSlots = .all }
             api.uploads.info.withLock { $0 = nil }
             try await expect(request, blockedBy: "node_unreachable", at: api)
-            api.cluster.apply(.configure(SettingsChange(durability: .sync)))
+            api.cluster.apply(.configure(SettingsChange(\.durability, .sync)))
             try await expect(request, blockedBy: "no_candidate", at: api)
         }
         try await RunningAPI.run { api in

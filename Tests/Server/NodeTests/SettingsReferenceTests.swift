@@ -4,7 +4,6 @@ import Foundation
 import TestKit
 import Testing
 
-@testable import HTTPAdapter
 @testable import ember_node
 
 /// The reference of the settings is made from the table of `ember-node`, from `openapi.json` and
@@ -97,18 +96,23 @@ import Testing
         let found = ["components", "schemas", "ClusterConfigChange", "properties"]
             .reduce(contract) { ($0 as? [String: Any])?[$1] }
         let properties = try #require(found as? [String: [String: Any]])
-        let defaults = Mirror(reflecting: ClusterConfigDocument(ClusterSettings())).children
-        #expect(Set(defaults.compactMap(\.label)) == Set(properties.keys))
-        let rows = try defaults.map { field -> [String] in
-            let name = try #require(field.label)
+        let names = ClusterSetting.all.map(\.name) + ["parameters"]
+        #expect(Set(names) == Set(properties.keys))
+        let defaults = ClusterConfigDocument(ClusterSettings(), at: .highest).values
+        let rows = try names.map { name -> [String] in
             let schema = try #require(properties[name])
             var limits = (schema["enum"] as? [String] ?? []).joined(separator: " or ")
             if let minimum = schema["minimum"], let maximum = schema["maximum"] {
                 limits = "\(minimum) to \(maximum)"
             }
+            switch ClusterSetting.all.first(where: { $0.name == name })?.form {
+            case .choice(let choices): #expect(limits == choices.joined(separator: " or "))
+            case .number(let range): #expect(limits == "\(range.lowerBound) to \(range.upperBound)")
+            case .flag, nil: #expect(limits.isEmpty)
+            }
             let type = try #require(schema["type"] as? String)
             let meaning = try #require(schema["description"] as? String)
-            var value = type == "object" ? "empty" : "\(field.value)"
+            var value = defaults[name]?.description ?? "empty"
             if name == "lease_ms" { value = "`--lease-ms` of the founder" }
             return ["`\(name)`", type, value, limits, meaning]
         }

@@ -1,44 +1,41 @@
 import EmberCluster
 
-// ClusterSettings  u8 durability, u8 without replicas, varint revision, bool fails over, bool
-//                  migrates replicas, varint replica migration barrier, varint lag max in
-//                  milliseconds, Parameters, lease length, optional FormerLease; later settings
-//                  follow. Without a lease length it ends before that, and without Parameters
+// ClusterSettings  settings 1 and 2, varint revision, settings 3 to 6, Parameters, lease length,
+//                  optional FormerLease, the settings after 8 up to the last that is not its
+//                  default. Without a lease length it ends before that, and without Parameters
 //                  before those
 // FormerLease      lease length, varint revision
 // lease length     varint milliseconds
-// SettingsChange   varint count, then for each setting: u8 number, varint value
-//                    1 durability   2 without replicas   3 fails over   4 migrates replicas
-//                    5 replica migration barrier   6 lag max in milliseconds
-//                    7 Parameters, in place of the varint   8 lease length
+// SettingsChange   varint count, then in the order of the tags: u8 tag, setting; tag 7 has
+//                  Parameters in place of a setting
+// setting          varint; see ``ClusterSetting/all`` for the tags and the meanings
 // Parameters       varint count, then in the order of the names: text name, bool has value, and
 //                  text value if it has one
 
 extension ClusterSettings: WireCodable {
+    private static let beforeRevision = ClusterSetting.byTag.filter { $0.tag <= 2 }
+    private static let afterRevision = ClusterSetting.byTag.filter { (3...6).contains($0.tag) }
+    /// Their levels are those at which the log has a lease length.
+    private static let trailing = ClusterSetting.byTag.filter { $0.tag > 8 }
+
     package func encode(into writer: inout WireWriter) {
-        writer.uint8(durability.rawValue)
-        writer.uint8(withoutReplicas.rawValue)
+        encode(Self.beforeRevision, into: &writer)
         writer.varint(revision)
-        writer.bool(failsOver)
-        writer.bool(migratesReplicas)
-        writer.varint(UInt64(replicaMigrationBarrier))
-        writer.varint(UInt64(lagMax.wholeMilliseconds))
+        encode(Self.afterRevision, into: &writer)
         guard !parameters.isEmpty || leaseLength != nil else { return }
         writer.parameters(parameters.mapValues { $0 })
         guard let leaseLength else { return }
         writer.leaseLength(leaseLength)
         writer.optional(formerLease)
+        guard let last = Self.trailing.lastIndex(where: { !isDefault($0) }) else { return }
+        encode(Array(Self.trailing[...last]), into: &writer)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
         self.init()
-        durability = try reader.choice("durability")
-        withoutReplicas = try reader.choice("without replicas")
+        for setting in Self.beforeRevision { set(setting, to: try reader.value(of: setting)) }
         revision = try reader.counter("revision")
-        failsOver = try reader.bool("fails over")
-        migratesReplicas = try reader.bool("migrates replicas")
-        replicaMigrationBarrier = try reader.replicaMigrationBarrier()
-        lagMax = try reader.lagMax()
+        for setting in Self.afterRevision { set(setting, to: try reader.value(of: setting)) }
         guard reader.remaining > 0 else { return }
         let read = try reader.parameters()
         parameters = read.compactMapValues { $0 }
@@ -47,6 +44,21 @@ extension ClusterSettings: WireCodable {
         }
         leaseLength = try reader.trailingLeaseLength()
         if leaseLength != nil { formerLease = try reader.optional("former lease") }
+        for setting in Self.trailing where reader.remaining > 0 {
+            set(setting, to: try reader.value(of: setting))
+            try reader.refuseDefaults("setting", isDefault(setting))
+        }
+    }
+
+    private func encode(_ settings: [ClusterSetting], into writer: inout WireWriter) {
+        for setting in settings {
+            guard let value = self[setting] else { preconditionFailure("no \(setting.name)") }
+            writer.varint(UInt64(value))
+        }
+    }
+
+    private func isDefault(_ setting: ClusterSetting) -> Bool {
+        self[setting] == ClusterSettings()[setting]
     }
 }
 
@@ -62,58 +74,37 @@ extension FormerLease: WireCodable {
 }
 
 extension SettingsChange: WireCodable {
-    private static let numberLimit = Int(UInt8.max)
+    private static let parametersTag: UInt8 = 7
 
     package func encode(into writer: inout WireWriter) {
-        let values: [UInt64?] = [
-            durability.map { UInt64($0.rawValue) }, withoutReplicas.map { UInt64($0.rawValue) },
-            failsOver.map { $0 ? 1 : 0 }, migratesReplicas.map { $0 ? 1 : 0 },
-            replicaMigrationBarrier.map { UInt64($0) },
-            lagMax.map { UInt64($0.wholeMilliseconds) },
-        ]
-        let changes = values.enumerated().compactMap { index, value in
-            value.map { (number: UInt8(index + 1), value: $0) }
-        }
-        let laterCount = [!parameters.isEmpty, leaseLength != nil].count { $0 }
-        writer.varint(UInt64(changes.count + laterCount))
-        for (number, value) in changes {
-            writer.uint8(number)
-            writer.varint(value)
-        }
-        if !parameters.isEmpty {
-            writer.uint8(7)
-            writer.parameters(parameters)
-        }
-        if let leaseLength {
-            writer.uint8(8)
-            writer.leaseLength(leaseLength)
+        var entries: [(tag: UInt8, value: Int64?)] = assignments.map { ($0.setting.tag, $0.value) }
+        if !parameters.isEmpty { entries.append((Self.parametersTag, nil)) }
+        writer.varint(UInt64(entries.count))
+        for (tag, value) in entries.sorted(by: { $0.tag < $1.tag }) {
+            writer.uint8(tag)
+            if let value { writer.varint(UInt64(value)) } else { writer.parameters(parameters) }
         }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
         self.init()
-        let count = try reader.count("settings", limit: Self.numberLimit, elementByteCountMin: 2)
+        let count = try reader.count("settings", limit: Int(UInt8.max), elementByteCountMin: 2)
         var last: UInt8 = 0
         for _ in 0..<count {
-            let number = try reader.uint8("setting")
-            guard number > last else {
-                throw reader.error("setting", .malformed("\(number) out of order"))
+            let tag = try reader.uint8("setting")
+            guard tag > last else {
+                throw reader.error("setting", .malformed("\(tag) out of order"))
             }
-            last = number
-            switch number {
-            case 1: durability = try reader.choice("durability")
-            case 2: withoutReplicas = try reader.choice("without replicas")
-            case 3: failsOver = try reader.bool("fails over")
-            case 4: migratesReplicas = try reader.bool("migrates replicas")
-            case 5: replicaMigrationBarrier = try reader.replicaMigrationBarrier()
-            case 6: lagMax = try reader.lagMax()
-            case 7:
+            last = tag
+            if tag == Self.parametersTag {
                 parameters = try reader.parameters()
                 if parameters.isEmpty { throw reader.error("parameters", .malformed("none")) }
-            case 8 where reader.level >= FeatureLevel.seventh.number:
-                leaseLength = try reader.leaseLength()
-            default: throw reader.error("setting", .unknownKind(UInt64(number)))
+                continue
             }
+            guard let setting = ClusterSetting.all.first(where: { $0.tag == tag }),
+                setting.level.number <= reader.level
+            else { throw reader.error("setting", .unknownKind(UInt64(tag))) }
+            self[setting] = try reader.value(of: setting)
         }
     }
 }
@@ -164,13 +155,11 @@ extension WireReader {
         return parameters
     }
 
-    fileprivate mutating func replicaMigrationBarrier() throws(WireError) -> Int {
-        try number(
-            "replica migration barrier",
-            limit: ClusterSettings.replicaMigrationBarrierRange.upperBound)
-    }
-
-    fileprivate mutating func lagMax() throws(WireError) -> Duration {
-        .milliseconds(try number("lag max", limit: Int(ClusterSettings.lagMaxRange.upperBound)))
+    fileprivate mutating func value(of setting: ClusterSetting) throws(WireError) -> Int64 {
+        let value = Int64(clamping: try varint("setting"))
+        guard setting.range.contains(value) else {
+            throw error("setting", .malformed("\(setting.name) cannot be \(value)"))
+        }
+        return value
     }
 }

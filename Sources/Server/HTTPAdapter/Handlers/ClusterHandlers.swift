@@ -109,7 +109,7 @@ extension ClusterDocument {
             node_id: view.selfID.description, leader_id: view.leader?.id.description,
             term: view.raft.term.rawValue, revision: view.state.revision, is_stale: view.isStale,
             feature_level: view.state.featureLevel.number,
-            durability: view.state.settings.durability.name,
+            durability: "\(view.state.settings.durability)",
             node_count: view.state.nodes.count, nodes: NodeCountsDocument(summary),
             shard_count: view.state.shards.count, serving_shard_count: summary.servingShards,
             slots_assigned: summary.slotsAssigned,

@@ -1,5 +1,5 @@
-// `/v1/cluster/config`: the settings that the Raft log holds, and their names in JSON. The settings
-// of a single node are not part of the API.
+// `/v1/cluster/config`: the settings that the Raft log holds. The settings of a single node
+// are not part of the API.
 
 import APIDocuments
 import ClusterEngine
@@ -21,62 +21,32 @@ extension ControlHandlers {
 
     private func config(_ reading: Reading) throws(Problem) -> HTTPResponse {
         let state = reading.view.state
-        return try reply(
-            ClusterConfigDocument(state.settings), from: reading, taggedBy: state.revision)
-    }
-}
-
-extension ClusterConfigDocument {
-    init(_ settings: ClusterSettings) {
-        self.init(
-            durability: settings.durability.name,
-            sync_without_replicas: settings.withoutReplicas.name,
-            automatic_failover: settings.failsOver,
-            max_lag_ms: settings.lagMax.wholeMilliseconds,
-            lease_ms: settings.leaseLength?.wholeMilliseconds,
-            replica_migration: settings.migratesReplicas,
-            replica_migration_barrier: settings.replicaMigrationBarrier,
-            parameters: settings.parameters)
+        let document = ClusterConfigDocument(state.settings, at: state.featureLevel)
+        return try reply(document, from: reading, taggedBy: state.revision)
     }
 }
 
 extension ClusterConfigChangeDocument {
     var change: SettingsChange {
         get throws(Problem) {
-            let lagRange = ClusterSettings.lagMaxRange
-            let leaseRange = ClusterSettings.leaseLengthRange
-            return SettingsChange(
-                durability: try durability?.choice(
-                    \ClusterSettings.Durability.name, at: "/durability"),
-                withoutReplicas: try sync_without_replicas?.choice(
-                    \ClusterSettings.WithoutReplicas.name, at: "/sync_without_replicas"),
-                failsOver: automatic_failover, migratesReplicas: replica_migration,
-                replicaMigrationBarrier: try replica_migration_barrier?.limited(
-                    to: ClusterSettings.replicaMigrationBarrierRange,
-                    at: "/replica_migration_barrier"),
-                lagMax: (try max_lag_ms?.limited(to: lagRange, at: "/max_lag_ms"))
-                    .map { .milliseconds($0) },
-                leaseLength: (try lease_ms?.limited(to: leaseRange, at: "/lease_ms"))
-                    .map { .milliseconds($0) },
-                parameters: parameters ?? [:])
+            var change = SettingsChange(parameters: parameters ?? [:])
+            for setting in ClusterSetting.byTag {
+                guard let value = values[setting.name] else { continue }
+                change[setting] = try setting.number(of: value)
+            }
+            return change
         }
     }
 }
 
-extension ClusterSettings.Durability {
-    var name: String {
-        switch self {
-        case .async: "async"
-        case .sync: "sync"
+extension ClusterSetting {
+    /// - Parameter value: Of the type of the setting, as the document has checked.
+    fileprivate func number(of value: SettingValue) throws(Problem) -> Int64 {
+        if case .number(let number) = value { return try number.limited(to: range, at: "/\(name)") }
+        guard let number = range.first(where: { text(of: $0) == value.description }) else {
+            let names = range.map(text).joined(separator: ", ")
+            throw Problem(fault: "must be one of \(names)", at: "/\(name)")
         }
-    }
-}
-
-extension ClusterSettings.WithoutReplicas {
-    fileprivate var name: String {
-        switch self {
-        case .refuse: "refuse"
-        case .degrade: "degrade"
-        }
+        return number
     }
 }

@@ -32,13 +32,24 @@ struct ConfigParameter: Sendable {
     /// Only the hash of `requirepass` is kept. A tool that writes this back changes nothing.
     static let hiddenPassword = "(redacted)"
 
-    static let all = (node + connections + encodings + ScriptCommands.parameters).sorted {
-        "\($0.names[0])" < "\($1.names[0])"
-    }
+    static let all = (node + cluster + connections + encodings + ScriptCommands.parameters)
+        .sorted { "\($0.names[0])" < "\($1.names[0])" }
 
     /// In either case.
     static func named(_ name: UnsafeRawBufferPointer) -> ConfigParameter? {
         all.first { $0.names.contains { equalsIgnoringCase(name, $0) } }
+    }
+
+    private static let cluster: [Self] = ClusterSetting.all.compactMap { setting in
+        guard let name = setting.redisName else { return nil }
+        return Self(names: [name], kind: .shared) { server in
+            var settings = server.published.view.state.settings
+            // Until the log has the length of leases, each node has its own.
+            settings.leaseLength = settings.leaseLength ?? server.settings.leaseLength
+            guard let value = settings[setting] else { return "" }
+            if case .flag = setting.form { return value == 0 ? "no" : "yes" }
+            return setting.text(of: value)
+        }
     }
 
     private static let node: [Self] = [
@@ -55,18 +66,7 @@ struct ConfigParameter: Sendable {
         } set: {
             $0.serving.allowsReadsWhenDown = $1
         },
-        Self(names: ["cluster-allow-replica-migration"], kind: .shared) {
-            $0.published.view.state.settings.migratesReplicas ? "yes" : "no"
-        },
         .fixed("cluster-enabled") { _ in "yes" },
-        Self(names: ["cluster-migration-barrier"], kind: .shared) {
-            "\($0.published.view.state.settings.replicaMigrationBarrier)"
-        },
-        // A primary that is cut off is replaced when its lease has ended.
-        Self(names: ["cluster-node-timeout"], kind: .shared) {
-            let length = $0.published.view.state.settings.leaseLength ?? $0.settings.leaseLength
-            return "\(length.wholeMilliseconds)"
-        },
         .flag("cluster-require-full-coverage") {
             $0.published.requiresFullCoverage
         } set: {

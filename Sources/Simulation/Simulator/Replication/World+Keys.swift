@@ -31,9 +31,9 @@ extension World {
         let isAlone = reference?.state.shards.contains(where: \.replicas.isEmpty) == true
         let refuses =
             storage.drawRefusal() && !hasMigrations && !(plan.clients.hasKeyJobs && isAlone)
-        let change = SettingsChange(
-            durability: .sync, withoutReplicas: refuses ? .refuse : .degrade)
-        spawn(on: nodes[0]) { api in
+        var change = SettingsChange(\.durability, .sync)
+        change.set(\.withoutReplicas, to: refuses ? .refuse : .degrade)
+        spawn(on: nodes[0]) { [change] api in
             _ = try? await api.control.call(.propose(.configure(change)))
         }
         let isDone = run(for: 10_000_000_000) { [self] in

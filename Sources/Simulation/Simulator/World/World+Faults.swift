@@ -228,7 +228,7 @@ extension World {
 
     private func setLease(_ milliseconds: Int, through node: SimNode) {
         guard node.process != nil else { return }
-        let change = SettingsChange(leaseLength: .milliseconds(milliseconds))
+        let change = SettingsChange(\.leaseLength, .milliseconds(milliseconds))
         spawn(on: node) { api in try? await api.service.change(.configure(change)).commit() }
     }
 

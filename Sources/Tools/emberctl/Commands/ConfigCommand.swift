@@ -1,3 +1,4 @@
+import APIDocuments
 import ArgumentParser
 import EmberCluster
 
@@ -118,50 +119,6 @@ struct ConfigCommand: ParsableCommand {
         else { return }
         try options.output.print(reply.decode([String: SettingValue].self)) {
             ["Changed \(Format.count(steps.count, "setting"))."]
-        }
-    }
-}
-
-/// The value of a setting, with its type in JSON.
-private enum SettingValue: Codable, Equatable, CustomStringConvertible {
-    case flag(Bool)
-    case number(Int64)
-    case text(String)
-    case parameters([String: String?])
-
-    init(_ text: String) {
-        self = Bool(text).map(Self.flag) ?? Int64(text).map(Self.number) ?? .text(text)
-    }
-
-    init(from decoder: any Decoder) throws {
-        let container = try decoder.singleValueContainer()
-        if let flag = try? container.decode(Bool.self) {
-            self = .flag(flag)
-        } else if let number = try? container.decode(Int64.self) {
-            self = .number(number)
-        } else if let text = try? container.decode(String.self) {
-            self = .text(text)
-        } else {
-            self = .parameters(try container.decode([String: String?].self))
-        }
-    }
-
-    func encode(to encoder: any Encoder) throws {
-        var container = encoder.singleValueContainer()
-        switch self {
-        case .flag(let flag): try container.encode(flag)
-        case .number(let number): try container.encode(number)
-        case .text(let text): try container.encode(text)
-        case .parameters(let parameters): try container.encode(parameters)
-        }
-    }
-
-    var description: String {
-        switch self {
-        case .flag(let flag): "\(flag)"
-        case .number(let number): "\(number)"
-        case .text(let text): text
-        case .parameters(let parameters): parameters.keys.sorted().joined(separator: ", ")
         }
     }
 }

@@ -1,5 +1,5 @@
 import APIDocuments
-import JSONCoding
+import EmberCluster
 
 /// The requests of a restore, with the result of their dry runs.
 ///
@@ -47,25 +47,24 @@ struct RestorePlan {
 
     mutating func addSettings(of manifest: BackupManifest) throws {
         let path = "/v1/cluster/config"
-        var saved = manifest.settings
+        let saved = manifest.settings
         let present: ClusterConfigDocument = try client.get(path)
-        // The length of leases belongs to the network of a cluster, not to its data.
-        saved.lease_ms = present.lease_ms
-        let fields = zip(Mirror(reflecting: saved).children, Mirror(reflecting: present).children)
-        var changed = fields.filter {
-            $0.0.label != "parameters" && "\($0.0.value)" != "\($0.1.value)"
+        var change = ClusterConfigChangeDocument()
+        var changed: [String] = []
+        for setting in ClusterSetting.all where setting.isRestored {
+            guard let value = saved.values[setting.name] else { continue }
+            change.values[setting.name] = value
+            if value != present.values[setting.name] { changed.append("\(setting.name)=\(value)") }
         }
-        .map { new, _ in "\(new.label ?? "")=\(new.value)" }
         // Parameters that the backup does not name stay as they are.
         let parameters = (saved.parameters ?? [:]).filter {
             present.parameters?[$0.key] != $0.value
         }
         changed += parameters.map { "\($0.key)=\($0.value)" }.sorted()
-        saved.lease_ms = nil
         guard !changed.isEmpty else { return }
-        saved.parameters = parameters.isEmpty ? nil : parameters
-        let request = try APIRequest("PATCH", path, json: saved)
-        settings = try JSONReader.read(ClusterConfigChangeDocument.self, from: request.body ?? [])
+        change.parameters = parameters.isEmpty ? nil : parameters
+        settings = change
+        let request = try APIRequest("PATCH", path, json: change)
         try add(request, "set \(changed.joined(separator: ", "))", override: "skip_settings")
     }
 

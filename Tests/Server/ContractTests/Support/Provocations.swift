@@ -45,7 +45,7 @@ struct Provocation {
                 return (code == .nodeDown ? peer : "shard:\(shards[1])", false)
             }
         case .writesRefused, .replicaBehind:
-            configure(SettingsChange(durability: .sync))
+            configure(SettingsChange(\.durability, .sync))
             setInSync([])
             return code == .writesRefused ? (shard, true) : (replica, false)
         case .failoverBlocked:
@@ -66,7 +66,7 @@ struct Provocation {
             openSlot()
             return ("slot:7", false)
         case .failoverDisabled, .failoverPaused:
-            configure(SettingsChange(failsOver: false))
+            configure(SettingsChange(\.failsOver, false))
             let time = StubCluster.created
             let pause = AutomationPause(
                 .failover, reason: "work", createdBy: "me", createdAt: time - 60_000,

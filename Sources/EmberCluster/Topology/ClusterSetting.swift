@@ -1,0 +1,204 @@
+/// A row of the table of ``ClusterSettings``.
+///
+/// The wire format, the checks, the documents of the API, the audit, `CONFIG GET` and the restore
+/// of a backup follow from the rows. They see every value as a number, as the log holds it.
+package struct ClusterSetting: Sendable {
+    /// What the number of a setting means.
+    package enum Form: Sendable {
+        /// 1 for true, 0 for false.
+        case flag
+        /// The position of one of these names.
+        case choice([String])
+        case number(ClosedRange<Int64>)
+    }
+
+    /// A field of ``ClusterSettings``, read and written as a number.
+    struct Field: Sendable {
+        typealias Path<Value> = WritableKeyPath<ClusterSettings, Value> & Sendable
+
+        let path: any PartialKeyPath<ClusterSettings> & Sendable
+        let form: Form
+        let get: @Sendable (ClusterSettings) -> Int64?
+        let set: @Sendable (inout ClusterSettings, Int64) -> Void
+    }
+
+    /// Its number in the log. 7 is that of ``ClusterSettings/parameters``.
+    package let tag: UInt8
+    /// In JSON and in the audit.
+    package let name: String
+    /// In `CONFIG GET`; nil if Redis has no such parameter.
+    package let redisName: StaticString?
+    /// The lowest level of a cluster that has the setting.
+    package let level: FeatureLevel
+    /// Whether a restore takes it over from a backup.
+    package let isRestored: Bool
+    fileprivate let field: Field
+
+    /// ``all``, in the order of the log.
+    package static let byTag = all.sorted { $0.tag < $1.tag }
+
+    init(
+        _ tag: UInt8, _ name: String, _ field: Field, redis redisName: StaticString? = nil,
+        level: FeatureLevel = .oldest, isRestored: Bool = true
+    ) {
+        self.tag = tag
+        self.name = name
+        self.field = field
+        self.redisName = redisName
+        self.level = level
+        self.isRestored = isRestored
+    }
+
+    /// What its number means.
+    package var form: Form { field.form }
+
+    /// The numbers that it may have.
+    package var range: ClosedRange<Int64> {
+        switch form {
+        case .flag: 0...1
+        case .choice(let names): 0...Int64(names.count - 1)
+        case .number(let range): range
+        }
+    }
+
+    /// A number of ``range`` for people: `true`, `sync` or `1500`.
+    package func text(of value: Int64) -> String {
+        switch form {
+        case .flag: "\(value != 0)"
+        case .choice(let names): names[Int(value)]
+        case .number: "\(value)"
+        }
+    }
+}
+
+extension ClusterSetting.Field {
+    static func flag(_ path: any Path<Bool>) -> Self {
+        Self(path, .flag, get: { $0 ? 1 : 0 }, set: { $0 != 0 })
+    }
+
+    /// The names of the cases are those of the API. Their raw values count from 0.
+    static func choice<Choice: CaseIterable & RawRepresentable<UInt8> & Sendable>(
+        _ path: any Path<Choice>
+    ) -> Self {
+        let cases = Array(Choice.allCases)
+        let names = cases.map { "\($0)" }
+        return Self(path, .choice(names), get: { Int64($0.rawValue) }, set: { cases[Int($0)] })
+    }
+
+    static func number(_ path: any Path<Int>, _ range: ClosedRange<Int64>) -> Self {
+        Self(path, .number(range), get: { Int64($0) }, set: { Int($0) })
+    }
+
+    static func milliseconds(_ path: any Path<Duration>, _ range: ClosedRange<Int64>) -> Self {
+        Self(path, .number(range), get: { $0.wholeMilliseconds }, set: { .milliseconds($0) })
+    }
+
+    static func milliseconds(_ path: any Path<Duration?>, _ range: ClosedRange<Int64>) -> Self {
+        Self(path, .number(range), get: { $0?.wholeMilliseconds }, set: { .milliseconds($0) })
+    }
+
+    private init<Value>(
+        _ path: any Path<Value>, _ form: ClusterSetting.Form,
+        get: @escaping @Sendable (Value) -> Int64?, set: @escaping @Sendable (Int64) -> Value
+    ) {
+        self.path = path
+        self.form = form
+        self.get = { get($0[keyPath: path]) }
+        self.set = { $0[keyPath: path] = set($1) }
+    }
+}
+
+extension ClusterSettings {
+    /// Nil for a setting without a value.
+    package subscript(setting: ClusterSetting) -> Int64? { setting.field.get(self) }
+
+    /// - Parameter value: Within the range of the setting.
+    package mutating func set(_ setting: ClusterSetting, to value: Int64) {
+        setting.field.set(&self, value)
+    }
+}
+
+/// The settings that a change names. All others stay as they are.
+public struct SettingsChange: Hashable, Sendable {
+    /// See ``ClusterSettings/parameters``. A nil value removes the parameter.
+    public var parameters: [String: String?]
+    /// By the tags of their settings.
+    private var values: [UInt8: Int64] = [:]
+
+    /// A change of parameters, or of nothing yet.
+    public init(parameters: [String: String?] = [:]) {
+        self.parameters = parameters
+    }
+
+    /// A change of one setting, such as `SettingsChange(\.durability, .sync)`.
+    public init<Value>(_ field: WritableKeyPath<ClusterSettings, Value>, _ value: Value) {
+        self.init()
+        set(field, to: value)
+    }
+
+    /// Names one more setting. Durations count in whole milliseconds.
+    ///
+    /// ``ClusterCommand/configure(_:)`` is refused if a value is out of its range.
+    public mutating func set<Value>(
+        _ field: WritableKeyPath<ClusterSettings, Value>, to value: Value
+    ) {
+        let setting = ClusterSetting.all.first { $0.field.path as AnyKeyPath == field }
+        guard let setting else { preconditionFailure("\(field) is no setting") }
+        var settings = ClusterSettings()
+        settings[keyPath: field] = value
+        self[setting] = settings[setting]
+    }
+
+    /// Nil for a setting that stays as it is.
+    package subscript(setting: ClusterSetting) -> Int64? {
+        get { values[setting.tag] }
+        set { values[setting.tag] = newValue }
+    }
+
+    /// The settings that it names with their values, in the order of the table.
+    package var assignments: [(setting: ClusterSetting, value: Int64)] {
+        ClusterSetting.all.compactMap { setting in self[setting].map { (setting, $0) } }
+    }
+
+    /// The lowest level of a cluster that has all settings that it names.
+    var level: FeatureLevel { assignments.map(\.setting.level).max() ?? .oldest }
+
+    /// The settings after the change. Their revision stays.
+    public func changed(_ settings: ClusterSettings) -> ClusterSettings {
+        var settings = settings
+        for (setting, value) in assignments { settings.set(setting, to: value) }
+        for (name, value) in parameters { settings.parameters[name] = value }
+        return settings
+    }
+}
+
+extension ClusterState {
+    mutating func configure(_ change: SettingsChange, _ index: Revision) -> ApplyOutcome {
+        guard change.level <= featureLevel else { return .refused(.needs(change.level)) }
+        var changed = change.changed(settings)
+        guard change.assignments.allSatisfy({ $0.setting.range.contains($0.value) }),
+            changed.hasValidParameters
+        else { return .refused(.wrongSettings) }
+        guard changed != settings else { return .unchanged }
+        changed.noteLeases(of: settings, at: index)
+        settings = changed
+        settings.revision = index
+        // Nodes that are not in the Raft group poll for a later revision.
+        revision = index
+        return .changed
+    }
+}
+
+extension ClusterSettings {
+    fileprivate var hasValidParameters: Bool {
+        parameters.count <= Self.parameterLimit
+            && parameters.allSatisfy {
+                max($0.utf8.count, $1.utf8.count) <= Self.parameterByteLimit
+            }
+    }
+}
+
+extension ClusterError {
+    fileprivate static let wrongSettings = ClusterError.invalidArgument(
+        pointer: "", message: "a setting of the cluster is out of its range")
+}
