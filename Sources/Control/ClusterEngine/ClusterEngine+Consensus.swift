@@ -179,7 +179,7 @@ extension ClusterEngine {
             return
         }
         let level = settings.highestLevel
-        let lease = level >= .seventh ? settings.leaseLength : nil
+        let lease = level.loggedLease(settings.leaseLength)
         proposeInternally(
             .found(founder: local.id, address: local.address, at: level, lease: lease), at: now)
     }

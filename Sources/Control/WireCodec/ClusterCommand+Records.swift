@@ -183,8 +183,7 @@ extension ClusterCommand {
             self = .raiseLevel(
                 try reader.value(), seen: try reader.counter("seen"),
                 lease: try reader.trailingLeaseLength())
-        case 48 where reader.level >= FeatureLevel.seventh.number:
-            self = .expireLeases(before: try reader.counter("revision"))
+        case 48: self = .expireLeases(before: try reader.counter("revision"))
         case 34:
             var admission: NodeAdmission = try reader.value()
             admission.level = try reader.levelNumber()

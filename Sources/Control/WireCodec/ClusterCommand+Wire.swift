@@ -124,8 +124,18 @@ extension ClusterCommand: WireCodable {
         }
     }
 
+    /// A command above the level of the reader is of an unknown kind, as it is for older binaries.
     package init(from reader: inout WireReader) throws(WireError) {
-        switch try reader.uint8("command kind") {
+        let start = reader.offset
+        let kind = try reader.uint8("command kind")
+        try self.init(bodyOf: kind, from: &reader)
+        guard level.number <= reader.level else {
+            throw reader.error("command kind", .unknownKind(UInt64(kind)), at: start)
+        }
+    }
+
+    private init(bodyOf kind: UInt8, from reader: inout WireReader) throws(WireError) {
+        switch kind {
         case 0: self = .form(founder: try reader.value(), address: try reader.value())
         case 1: self = .addNode(try reader.value())
         case 2: self = .updateNode(try reader.value(), try reader.value())
@@ -146,7 +156,7 @@ extension ClusterCommand: WireCodable {
         case 13:
             let stamp: ProposalStamp = try reader.value()
             self = .once(stamp, try reader.change(except: [13, 30], "stamped twice"))
-        case 30 where reader.level >= FeatureLevel.seventh.number:
+        case 30:
             var stamp: ProposalStamp = try reader.value()
             stamp.time = try reader.signedVarint("time")
             self = .once(stamp, try reader.change(except: [13, 30], "stamped twice"))
@@ -168,7 +178,7 @@ extension ClusterCommand: WireCodable {
             self = .obstructJob(
                 try reader.value(),
                 try reader.list("obstacles", limit: JobObstacle.countLimit))
-        case let kind:
+        default:
             guard kind >= 32 else {
                 throw reader.error("command kind", .unknownKind(UInt64(kind)))
             }

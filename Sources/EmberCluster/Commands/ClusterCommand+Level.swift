@@ -2,7 +2,8 @@ extension ClusterCommand {
     /// The lowest feature level of a cluster whose log may have this entry. Members with binaries
     /// that do not know the level cannot read it (DESIGN D14).
     package var level: FeatureLevel {
-        switch action {
+        if stamp?.time != nil { return max(.seventh, change.level) }
+        return switch action {
         case .automate(.report(let outages)) where outages.contains { $0.kind == .memoryFull }:
             .seventh
         case .expireLeases: .seventh

@@ -25,11 +25,17 @@ extension ClusterSettings {
     }
 }
 
+extension FeatureLevel {
+    /// The length of leases as a log of this level holds it; nil where each node has its own.
+    package func loggedLease(_ length: Duration?) -> Duration? { self >= .seventh ? length : nil }
+}
+
 extension ClusterState {
     /// The log takes the length over from the nodes when the cluster reaches the level for that.
     mutating func beginLeases(of length: Duration?) {
-        guard featureLevel >= .seventh, settings.leaseLength == nil else { return }
-        settings.leaseLength = length ?? ClusterSettings.defaultLeaseLength
+        guard settings.leaseLength == nil else { return }
+        settings.leaseLength = featureLevel.loggedLease(
+            length ?? ClusterSettings.defaultLeaseLength)
     }
 
     mutating func expireLeases(before revision: Revision) -> ApplyOutcome {

@@ -68,7 +68,9 @@ import WireSpecimens
         change.set(\.failsOver, to: false)
         change.set(\.durability, to: .sync)
         let parameters: [UInt8] = [1, 1, 97, 1, 1, 98]
-        let entries: [[UInt8]] = [[1, 1], [3, 0], [5, 3], [6, 232, 7], [7], parameters, [8, 200, 1]]
+        let entries: [[UInt8]] = [
+            [1, 1], [3, 0], [5, 3], [6, 232, 7], [7], parameters, [8, 200, 1],
+        ]
         #expect(change.wireBytes == [6] + entries.joined())
         var settings = change.changed(ClusterSettings())
         settings.revision = 9

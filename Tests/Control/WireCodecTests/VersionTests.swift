@@ -76,6 +76,16 @@ import WireSpecimens
         #expect(try messages(in: bytes, readAt: 7).skipped == 0)
     }
 
+    @Test(arguments: [
+        ClusterCommand.expireLeases(before: 1),
+        .configure(SettingsChange(\.leaseLength, .seconds(1))),
+    ])
+    func `a reader of level 6 skips an entry of level 7`(entry: ClusterCommand) throws {
+        let bytes = peer.greeting + frame(BusMessage.request(id: 1, .propose(entry)).wireBytes)
+        #expect(try messages(in: bytes, readAt: 6).skipped == 1)
+        #expect(try messages(in: bytes, readAt: 7).skipped == 0)
+    }
+
     @Test func `fields at the end of a record are skipped`() throws {
         let raise = ClusterCommand.raiseLevel(.seventh, seen: 1, lease: .seconds(1))
         var bytes = raise.wireBytes + [1, 2, 3]

@@ -8,7 +8,8 @@ extension Draw {
         case 0 where bool():
             .configure(
                 SettingsChange(
-                    \.durability, ClusterSettings.Durability.allCases.randomElement(
+                    \.durability,
+                    ClusterSettings.Durability.allCases.randomElement(
                         using: &generator)!))
         case 0: .form(founder: someNode(state), address: address(int(1...9)))
         case 1, 2, 3:

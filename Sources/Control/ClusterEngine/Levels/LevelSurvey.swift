@@ -37,7 +37,7 @@ package struct LevelSurvey: Equatable, Sendable {
 
     /// The entry that takes the cluster to the level.
     package func command(raisingTo level: FeatureLevel) -> ClusterCommand {
-        .raiseLevel(level, seen: seen, lease: level >= .seventh ? longestLease : nil)
+        .raiseLevel(level, seen: seen, lease: level.loggedLease(longestLease))
     }
 
     /// The highest level that every member knows; nil when some member did not answer.

@@ -101,9 +101,9 @@ extension SettingsChange: WireCodable {
                 if parameters.isEmpty { throw reader.error("parameters", .malformed("none")) }
                 continue
             }
-            guard let setting = ClusterSetting.all.first(where: { $0.tag == tag }),
-                setting.level.number <= reader.level
-            else { throw reader.error("setting", .unknownKind(UInt64(tag))) }
+            guard let setting = ClusterSetting.all.first(where: { $0.tag == tag }) else {
+                throw reader.error("setting", .unknownKind(UInt64(tag)))
+            }
             self[setting] = try reader.value(of: setting)
         }
     }
