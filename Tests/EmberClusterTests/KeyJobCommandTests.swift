@@ -7,7 +7,7 @@ private struct Cluster {
     let job = JobID(high: 1, low: 1)
 
     var shard: Shard { journal.state.shards[journal.state.nodes[node(1)]!.shard]! }
-    var record: KeyJobRecord { journal.state.keyJobs[job]! }
+    var record: KeyJobRecord { journal.state.jobRecords.keyJobs[job]! }
 
     init(_ action: KeyJobOrder.Action) {
         journal.expectChange(.assignSlots([SlotAssignment(shard: shard.id, slots: .all)]))

@@ -111,7 +111,7 @@ extension ClusterState {
         for job in jobs {
             precondition(job.status.isEnded == (job.endedAt != nil), "\(job.id) has a wrong end")
         }
-        for record in migrations {
+        for record in jobRecords.migrations {
             precondition(jobs[record.id] != nil, "migration \(record.id) has no job")
         }
         precondition(

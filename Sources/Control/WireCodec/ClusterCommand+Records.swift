@@ -14,20 +14,17 @@ import EmberCluster
 //   41 pause slots   slot pause
 //   42 move slots    varint pause
 //   43 resume slots  varint pause
-//   44 steer         job id, options change
-//   45 count keys    job id, varint count
 //   46 open slot     job
 //   47 close slot    slot closing
 //   48 expire leases varint revision
-//   50 steer import  job id, node, varint boot, import step
 //   51 to 55         users and tokens: `AccessCodecs.swift`
 //   56 requested     change origin, command
 //   57 audit         list of records, each an audit record
 //   59 create job    job record, with a purpose
 //   61 announce TLS  node, optional TLS ports
 //   68 formation     formation step
-//   70 steer key job job id, step
 //   80 and 81        function libraries: `FunctionCodecs.swift`
+// The others are updates of jobs: `JobCodecs.swift`.
 
 extension ClusterCommand {
     /// The kinds that are followed by a record.
@@ -85,9 +82,15 @@ extension ClusterCommand {
             writer.uint8(68)
             writer.record { $0.value(step) }
         case .requested, .audit: encodeAuditRecord(into: &writer)
-        case .createJob, .steerMigration, .countKeys, .openSlot, .closeSlot, .steerImport,
-            .steerKeyJob:
-            encodeJobRecord(into: &writer)
+        case .createJob(let job):
+            writer.uint8(59)
+            writer.record { $0.value(JobRecord(job)) }
+        case .openSlot(let job):
+            writer.uint8(46)
+            writer.record { $0.value(job) }
+        case .closeSlot(let closing):
+            writer.uint8(47)
+            writer.record { $0.value(closing) }
         default: preconditionFailure("\(name) has no record")
         }
     }
@@ -130,48 +133,6 @@ extension ClusterCommand {
         }
     }
 
-    /// The kinds that concern a job.
-    private func encodeJobRecord(into writer: inout WireWriter) {
-        switch self {
-        case .steerMigration(let job, let change):
-            writer.uint8(44)
-            writer.record { writer in
-                writer.value(job)
-                writer.value(change)
-            }
-        case .countKeys(let job, let count):
-            writer.uint8(45)
-            writer.record { writer in
-                writer.value(job)
-                writer.varint(UInt64(count))
-            }
-        case .createJob(let job):
-            writer.uint8(59)
-            writer.record { $0.value(JobRecord(job)) }
-        case .openSlot(let job):
-            writer.uint8(46)
-            writer.record { $0.value(job) }
-        case .closeSlot(let closing):
-            writer.uint8(47)
-            writer.record { $0.value(closing) }
-        case .steerImport(let job, let runner, let boot, let step):
-            writer.uint8(50)
-            writer.record { writer in
-                writer.value(job)
-                writer.value(runner)
-                writer.varint(boot.rawValue)
-                writer.value(step)
-            }
-        case .steerKeyJob(let job, let step):
-            writer.uint8(70)
-            writer.record { writer in
-                writer.value(job)
-                writer.value(step)
-            }
-        default: preconditionFailure("\(name) concerns no job")
-        }
-    }
-
     /// The kinds that are followed by a record.
     init(kind: UInt8, from reader: inout WireReader) throws(WireError) {
         switch kind {
@@ -207,16 +168,8 @@ extension ClusterCommand {
         case 41: self = .pauseSlots(try reader.value())
         case 42: self = .moveSlots(try reader.counter("pause"))
         case 43: self = .resumeSlots(try reader.counter("pause"))
-        case 44: self = .steerMigration(try reader.value(), try reader.value())
-        case 45:
-            let job: JobID = try reader.value()
-            self = .countKeys(job, try reader.keyCount())
         case 46: self = .openSlot(try reader.value())
         case 47: self = .closeSlot(try reader.value())
-        case 50:
-            self = .steerImport(
-                try reader.value(), runner: try reader.value(),
-                Boot(rawValue: try reader.counter("boot")), try reader.value())
         case 51...55:
             self = .changeAccess(try AccessChange(kind: kind, from: &reader))
         case 80...81:
@@ -232,11 +185,9 @@ extension ClusterCommand {
             self = .createJob(job)
         case 68:
             self = .formation(try reader.value())
-        case 70:
-            self = .steerKeyJob(try reader.value(), try reader.value())
         case 57:
             self = .audit(try reader.records("audit", limit: AuditRecord.batchLimit))
-        default: throw reader.error("command kind", .unknownKind(UInt64(kind)))
+        default: self = try Self(jobUpdate: kind, from: &reader)
         }
     }
 }

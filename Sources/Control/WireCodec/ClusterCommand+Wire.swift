@@ -5,7 +5,7 @@ package import EmberCluster
 // Kinds from 32 on stand in `ClusterCommand+Records.swift`.
 
 /// Text in a command: phases, keys, names, messages.
-private let textByteLimit = 4_096
+let commandTextLimit = 4_096
 /// Slots are 16,384, so no more assignments than that can be meant.
 private let assignmentLimit = HashSlot.count
 
@@ -62,9 +62,9 @@ extension ClusterCommand: WireCodable {
         case .announceTLS: encodeOfMember(into: &writer)
         case .formation, .expireLeases: encodeRecord(into: &writer)
         case .found, .raiseLevel, .replicate, .setInSync, .failOver, .configure, .describeNode,
-            .automate, .pauseSlots, .moveSlots, .resumeSlots, .steerMigration, .countKeys,
-            .openSlot, .closeSlot, .steerImport, .steerKeyJob:
+            .automate, .pauseSlots, .moveSlots, .resumeSlots, .openSlot, .closeSlot:
             encodeRecord(into: &writer)
+        case .updateJob(let id, let update): update.encode(of: id, into: &writer)
         case .changeAccess(let change): change.encode(into: &writer)
         case .requested, .audit: encodeRecord(into: &writer)
         case .changeFunctions(let change): change.encode(into: &writer)
@@ -149,7 +149,7 @@ extension ClusterCommand: WireCodable {
         case 10: self = .createJob(try reader.value())
         case 11:
             self = .advanceJob(
-                try reader.value(), phase: try reader.text("phase", limit: textByteLimit))
+                try reader.value(), phase: try reader.text("phase", limit: commandTextLimit))
         case 12:
             self = .endJob(
                 try reader.value(), try reader.value(), at: try reader.signedVarint("time"))
@@ -314,168 +314,6 @@ extension ClusterSeal: WireCodable {
         self.init(
             target: try reader.value(), contact: try reader.value(),
             nonce: try reader.uint64("nonce"))
-    }
-}
-
-extension JobID: WireCodable {
-    package func encode(into writer: inout WireWriter) {
-        writer.uint64(high)
-        writer.uint64(low)
-    }
-
-    package init(from reader: inout WireReader) throws(WireError) {
-        self.init(high: try reader.uint64("job id"), low: try reader.uint64("job id"))
-    }
-}
-
-extension JoinTarget: WireCodable {
-    package func encode(into writer: inout WireWriter) {
-        writer.text(host)
-        writer.uint16(respPort)
-        writer.uint16(busPort)
-    }
-
-    package init(from reader: inout WireReader) throws(WireError) {
-        self.init(
-            host: try reader.text("host", limit: NodeAddress.hostByteLimit),
-            respPort: try reader.uint16("RESP port"), busPort: try reader.uint16("bus port"))
-    }
-}
-
-extension Job: WireCodable {
-    package func encode(into writer: inout WireWriter) {
-        writer.value(id)
-        writer.value(kind)
-        writer.value(status)
-        writer.text(phase)
-        writer.signedVarint(createdAt)
-        writer.bool(endedAt != nil)
-        if let endedAt { writer.signedVarint(endedAt) }
-        writer.text(createdBy)
-        writer.bool(idempotencyKey != nil)
-        if let idempotencyKey { writer.text(idempotencyKey) }
-        writer.varint(revision)
-    }
-
-    package init(from reader: inout WireReader) throws(WireError) {
-        let id: JobID = try reader.value()
-        let kind: Kind = try reader.value()
-        let status: Status = try reader.value()
-        let phase = try reader.text("phase", limit: textByteLimit)
-        let createdAt = try reader.signedVarint("created at")
-        let endedAt = try reader.bool("ended at") ? try reader.signedVarint("ended at") : nil
-        let createdBy = try reader.text("created by", limit: textByteLimit)
-        let key =
-            try reader.bool("idempotency key")
-            ? try reader.text("idempotency key", limit: textByteLimit) : nil
-        self.init(
-            id: id, kind: kind, status: status, phase: phase, createdAt: createdAt,
-            endedAt: endedAt, createdBy: createdBy, idempotencyKey: key,
-            revision: try reader.counter("revision"))
-    }
-}
-
-extension Job.Kind: WireCodable {
-    package func encode(into writer: inout WireWriter) {
-        switch self {
-        case .bootstrap(let manifest) where manifest.replicasPerShard > 0:
-            writer.uint8(63)
-            writer.list(manifest.nodes)
-            writer.varint(UInt64(manifest.replicasPerShard))
-        case .bootstrap(let manifest):
-            writer.uint8(0)
-            writer.list(manifest.nodes)
-            writer.list(manifest.layout)
-        case .join(let target):
-            writer.uint8(target.takesOverAddress ? 2 : 1)
-            writer.value(target)
-        case .failover(let order):
-            writer.kind(order.expectedPrimary == nil ? 3 : 10, order)
-            if let primary = order.expectedPrimary { writer.value(primary) }
-        case .migration(let plan):
-            writer.uint8(plan.drained.isEmpty ? 4 : 6)
-            writer.value(plan)
-            if !plan.drained.isEmpty { writer.list(plan.drained) }
-        case .keyImport(let order):
-            writer.uint8(5)
-            writer.record { $0.value(order) }
-        case .keyJob(let order):
-            writer.uint8(11)
-            writer.record { $0.value(order) }
-        }
-    }
-
-    package init(from reader: inout WireReader) throws(WireError) {
-        switch try reader.uint8("job kind") {
-        case 0:
-            let nodes: [JoinTarget] = try reader.list(
-                "nodes", limit: BootstrapManifest.nodeLimit)
-            let layout: [SlotSet] = try reader.list("layout", limit: nodes.count)
-            guard layout.isEmpty || layout.count == nodes.count else {
-                throw reader.error("layout", .malformed("not one set for each node"))
-            }
-            self = .bootstrap(BootstrapManifest(nodes: nodes, layout: layout))
-        case 1: self = .join(try reader.value())
-        case 2: self = .join(try reader.value(as: JoinTarget.self).takingOverAddress)
-        case 3: self = .failover(try reader.value())
-        case 4: self = .migration(try reader.value())
-        case 5:
-            self = .keyImport(
-                try reader.record("import") { (reader) throws(WireError) in try reader.value() })
-        case 6:
-            var plan: MigrationPlan = try reader.value()
-            plan.drained = try reader.list("drained shards", limit: ClusterState.nodeLimit)
-            try reader.refuseDefaults("drained shards", plan.drained.isEmpty)
-            self = .migration(plan)
-        case 10:
-            var order: FailoverOrder = try reader.value()
-            order.expectedPrimary = try reader.value(as: NodeID.self)
-            self = .failover(order)
-        case 11:
-            self = .keyJob(
-                try reader.record("key job") { (reader) throws(WireError) in try reader.value() })
-        case 63:
-            let nodes: [JoinTarget] = try reader.list("nodes", limit: BootstrapManifest.nodeLimit)
-            let replicas = try reader.number("replicas", limit: Shard.replicaLimit)
-            guard replicas > 0, nodes.count % (replicas + 1) == 0 else {
-                throw reader.error("replicas", .malformed("the nodes make no whole shards"))
-            }
-            self = .bootstrap(BootstrapManifest(nodes: nodes, replicasPerShard: replicas))
-        case let kind: throw reader.error("job kind", .unknownKind(UInt64(kind)))
-        }
-    }
-}
-
-extension Job.Status: WireCodable {
-    package func encode(into writer: inout WireWriter) {
-        switch self {
-        case .running: writer.uint8(0)
-        case .succeeded: writer.uint8(1)
-        case .failed(let error): writer.kind(2, error)
-        case .cancelled: writer.uint8(3)
-        }
-    }
-
-    package init(from reader: inout WireReader) throws(WireError) {
-        switch try reader.uint8("job status") {
-        case 0: self = .running
-        case 1: self = .succeeded
-        case 2: self = .failed(try reader.value())
-        case 3: self = .cancelled
-        case let kind: throw reader.error("job status", .unknownKind(UInt64(kind)))
-        }
-    }
-}
-
-extension JobObstacle: WireCodable {
-    package func encode(into writer: inout WireWriter) {
-        writer.text(address)
-        writer.value(reason)
-    }
-
-    package init(from reader: inout WireReader) throws(WireError) {
-        self.init(
-            address: try reader.text("address", limit: textByteLimit), reason: try reader.value())
     }
 }
 

@@ -52,7 +52,25 @@ private enum Section {
     static let receipts: UInt8 = 18
     static let functions: UInt8 = 19
     static let formation: UInt8 = 24
-    static let keyJobs: UInt8 = 26
+}
+
+/// The sections that a snapshot may lack. They are written with their count, by ascending tags.
+struct OptionalSections {
+    private var sections: [(tag: UInt8, body: (inout WireWriter) -> Void)] = []
+
+    mutating func add(_ tag: UInt8, body: @escaping (inout WireWriter) -> Void) {
+        sections.append((tag, body))
+    }
+
+    /// Adds nothing for an empty table.
+    mutating func add(_ tag: UInt8, table: some Collection<some WireCodable>) {
+        if !table.isEmpty { add(tag) { $0.records(table) } }
+    }
+
+    func encode(into writer: inout WireWriter) {
+        writer.varint(UInt64(sections.count))
+        for (tag, body) in sections.sorted(by: { $0.tag < $1.tag }) { writer.section(tag, body) }
+    }
 }
 
 extension ClusterState {
@@ -69,61 +87,48 @@ extension ClusterState {
             }
         }
         writer.section(Section.failovers) { $0.records(failovers) }
-        encodeOptionalSections(into: &writer)
+        optionalSections.encode(into: &writer)
     }
 
-    private func encodeOptionalSections(into writer: inout WireWriter) {
-        var hasFunctions = functions.revision > 0
-        if Mutant.snapshotLacksFunctions.isPlanted { hasFunctions = false }
-        let hasSettings = settings != ClusterSettings()
-        let hasAutomation = !pauses.isEmpty || !skippedFailovers.isEmpty
-        let hasMigration = !pausedSlots.isEmpty || !migrations.isEmpty
-        let hasEstimates = !failoverEstimates.isEmpty
-        let hasAudit = !auditedChanges.isEmpty || !auditedRefusals.isEmpty
-        let count = [
-            hasSettings, hasAutomation, hasMigration, !outages.isEmpty, hasEstimates,
-            !openSlots.isEmpty, accessRevision > 0, hasAudit, !receipts.isEmpty,
-            hasFunctions, formation != Formation(), !keyJobs.isEmpty,
-        ].count { $0 }
-        writer.varint(UInt64(unknownSections.count + count))
-        if hasSettings { writer.section(Section.settings) { $0.value(settings) } }
-        if hasAutomation {
-            writer.section(Section.automation) { writer in
+    private var optionalSections: OptionalSections {
+        var sections = OptionalSections()
+        if settings != ClusterSettings() { sections.add(Section.settings) { $0.value(settings) } }
+        if !pauses.isEmpty || !skippedFailovers.isEmpty {
+            sections.add(Section.automation) { writer in
                 writer.records(pauses)
                 writer.records(skippedFailovers)
             }
         }
-        if hasMigration {
-            writer.section(Section.migration) { writer in
+        if !pausedSlots.isEmpty || !jobRecords.migrations.isEmpty {
+            sections.add(Section.migration) { writer in
                 writer.records(pausedSlots)
-                writer.records(migrations)
+                writer.records(jobRecords.migrations)
             }
         }
-        if !outages.isEmpty { writer.section(Section.outages) { $0.records(outages) } }
-        if hasEstimates { writer.section(Section.estimates) { $0.records(failoverEstimates) } }
-        if !openSlots.isEmpty { writer.section(Section.openSlots) { $0.records(openSlots) } }
+        sections.add(Section.outages, table: outages)
+        sections.add(Section.estimates, table: failoverEstimates)
+        sections.add(Section.openSlots, table: openSlots)
         if accessRevision > 0 {
-            writer.section(Section.access) { writer in
+            sections.add(Section.access) { writer in
                 writer.varint(accessRevision)
                 writer.records(users)
                 writer.records(tokens)
             }
         }
-        if hasAudit {
-            writer.section(Section.audit) { writer in
+        if !auditedChanges.isEmpty || !auditedRefusals.isEmpty {
+            sections.add(Section.audit) { writer in
                 writer.records(auditedChanges)
                 writer.records(auditedRefusals)
             }
         }
-        if !receipts.isEmpty { writer.section(Section.receipts) { $0.records(receipts) } }
-        if hasFunctions { writer.section(Section.functions) { $0.value(functions) } }
-        // Tags ascend, and those that are unknown here may stand before a known one.
-        let isEarly = { (section: UnknownSection) in section.tag < Section.formation }
-        writer.sections(unknownSections.filter(isEarly))
-        if formation != Formation() { writer.section(Section.formation) { $0.value(formation) } }
-        writer.sections(unknownSections.filter { !isEarly($0) && $0.tag < Section.keyJobs })
-        if !keyJobs.isEmpty { writer.section(Section.keyJobs) { $0.records(keyJobs) } }
-        writer.sections(unknownSections.filter { $0.tag > Section.keyJobs })
+        sections.add(Section.receipts, table: receipts)
+        var hasFunctions = functions.revision > 0
+        if Mutant.snapshotLacksFunctions.isPlanted { hasFunctions = false }
+        if hasFunctions { sections.add(Section.functions) { $0.value(functions) } }
+        if formation != Formation() { sections.add(Section.formation) { $0.value(formation) } }
+        jobRecords.addSections(to: &sections)
+        for unknown in unknownSections { sections.add(unknown.tag) { $0.raw(unknown.bytes) } }
+        return sections
     }
 
     /// The part that has a hash.
@@ -229,10 +234,6 @@ extension WireWriter {
         uint8(tag)
         record(body)
     }
-
-    fileprivate mutating func sections(_ unknown: [UnknownSection]) {
-        for each in unknown { section(each.tag) { $0.raw(each.bytes) } }
-    }
 }
 
 extension WireReader {
@@ -297,10 +298,8 @@ extension WireReader {
                 state.formation = try record("formation") { (reader) throws(WireError) in
                     try reader.value(as: Formation.self)
                 }
-            case Section.keyJobs:
-                state.keyJobs = try tableSection(
-                    "key jobs", limit: ClusterState.endedJobLimit + ClusterState.runningJobLimit)
             default:
+                if try state.jobRecords.read(section: tag, from: &self) { continue }
                 let bytes = try record("section") { (reader) throws(WireError) in
                     try reader.raw("section", count: reader.remaining)
                 }
@@ -310,7 +309,7 @@ extension WireReader {
     }
 
     /// A section that is one table, and is missing when that is empty.
-    private mutating func tableSection<Row: WireCodable>(
+    mutating func tableSection<Row: WireCodable>(
         _ field: StaticString, limit: Int
     ) throws(WireError) -> OrderedTable<Row> {
         try record(field) { (reader) throws(WireError) in
@@ -326,7 +325,7 @@ extension WireReader {
             "migration records", limit: ClusterState.endedJobLimit + ClusterState.runningJobLimit)
         try refuseDefaults("migration", pauses.isEmpty && migrations.isEmpty)
         state.pausedSlots = OrderedTable(pauses)
-        state.migrations = OrderedTable(migrations)
+        state.jobRecords.migrations = OrderedTable(migrations)
     }
 
     private mutating func automation(of state: inout ClusterState) throws(WireError) {

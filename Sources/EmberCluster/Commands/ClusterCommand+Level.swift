@@ -8,15 +8,16 @@ extension ClusterCommand {
             .seventh
         case .expireLeases: .seventh
         case .configure(let change): change.level
+        case .createJob(let job): job.kind.order.level
+        case .updateJob(_, let update): update.content.level
         // These two set the level, so every log must take them before that.
         case .found, .raiseLevel: .oldest
         case .form, .addNode, .updateNode, .removeNode, .assignSlots, .unassignSlots, .releaseSlots,
-            .bumpEpoch, .seal, .unseal, .createJob, .advanceJob, .endJob, .labelNode, .preferVoting,
+            .bumpEpoch, .seal, .unseal, .advanceJob, .endJob, .labelNode, .preferVoting,
             .readmitNode, .admitProcess, .admitNode, .withdrawNode, .arriveNode, .obstructJob,
-            .replicate, .setInSync, .failOver, .describeNode, .automate, .pauseSlots,
-            .moveSlots, .resumeSlots, .steerMigration, .countKeys, .openSlot, .closeSlot,
-            .steerImport, .steerKeyJob, .changeAccess, .changeFunctions, .audit, .announceTLS,
-            .formation:
+            .replicate, .setInSync, .failOver, .describeNode, .automate, .pauseSlots, .moveSlots,
+            .resumeSlots, .openSlot, .closeSlot, .changeAccess, .changeFunctions, .audit,
+            .announceTLS, .formation:
             .sixth
         case .once, .guarded, .requested: preconditionFailure("\(name) is no action")
         }

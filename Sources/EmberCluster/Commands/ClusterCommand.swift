@@ -96,16 +96,10 @@ public enum ClusterCommand: Hashable, Sendable {
     case moveSlots(Revision)
     /// The source of the pause with this id keeps the slots for now, and goes on.
     case resumeSlots(Revision)
-    /// An operator changes how a migration goes.
-    case steerMigration(JobID, MigrationOptionsChange)
-    /// Sets the number of keys that an import has brought so far.
-    case countKeys(JobID, Int)
-    /// Changes an import, if this process still runs it.
-    case steerImport(JobID, runner: NodeID, Boot, ImportStep)
+    /// A change of a job that only its kind has.
+    case updateJob(JobID, Job.Update)
     /// Loads or deletes function libraries.
     case changeFunctions(FunctionChange)
-    /// Records progress of a key job, or changes its pace.
-    case steerKeyJob(JobID, KeyJobStep)
     /// Opens both ends of a slot for single keys. The job is a migration of that slot alone.
     /// ``endJob(_:_:at:)`` with ``Job/Status/cancelled`` makes its keys return.
     case openSlot(Job)

@@ -82,12 +82,9 @@ extension ClusterState {
         case .pauseSlots(let pause): return pauseSlots(pause, index)
         case .moveSlots(let pause): return moveSlots(pause, index)
         case .resumeSlots(let pause): return resumeSlots(pause, index)
-        case .steerMigration(let id, let change): return steer(id, change, index)
-        case .countKeys(let id, let count): return countKeys(count, of: id)
-        case .steerImport(let id, let runner, let boot, let step):
-            return steerImport(id, runner: runner, boot, step, index)
+        case .updateJob(let id, let update):
+            return update.content.apply(to: id, in: &self, at: index)
         case .changeFunctions(let change): return changeFunctions(change, index)
-        case .steerKeyJob(let id, let step): return steerKeyJob(id, step, index)
         case .openSlot(let job): return openSlot(by: job, index)
         case .closeSlot(let closing): return closeSlot(closing, index)
         case .changeAccess(let change): return changeAccess(change, index)
@@ -273,119 +270,6 @@ extension ClusterState {
         revision = index
         return .changed
     }
-
-    // MARK: Jobs
-
-    mutating func create(_ job: Job, _ index: Revision) -> ApplyOutcome {
-        if let key = job.idempotencyKey,
-            let earlier = jobs.first(where: { $0.idempotencyKey == key })
-        {
-            return earlier.kind == job.kind
-                ? .job(earlier.id) : .refused(.idempotencyKeyReused(key))
-        }
-        if jobs[job.id] != nil { return .job(job.id) }
-        if let refusal = refusal(of: job.kind) { return .refused(refusal) }
-        // The refusal above has judged the jobs of open slots.
-        let conflicting = jobs.first { $0.stands(against: job.kind) && openSlot(of: $0.id) == nil }
-        if let other = conflicting {
-            if other.kind == job.kind { return .job(other.id) }
-            return .refused(
-                other.status.isEnded ? .alreadyFormed(other.id) : .conflictingJob(other.id))
-        }
-        guard jobs.count(where: { !$0.status.isEnded }) < Self.runningJobLimit else {
-            return .refused(.overloaded)
-        }
-        var job = job
-        job.revision = index
-        jobs[job.id] = job
-        if let order = job.kind.keyJobOrder {
-            keyJobs[job.id] = KeyJobRecord(of: job.id, rateLimit: order.rateLimit)
-        }
-        forgetOldJobs()
-        return .job(job.id)
-    }
-
-    private mutating func forgetOldJobs() {
-        let ended = jobs.filter(\.status.isEnded)
-        for job in ended.prefix(max(0, ended.count - Self.endedJobLimit)) {
-            jobs[job.id] = nil
-            migrations[job.id] = nil
-            keyJobs[job.id] = nil
-        }
-    }
-
-    private func refusal(of kind: Job.Kind) -> ClusterError? {
-        switch kind {
-        case .bootstrap, .join: nil
-        case .failover(let order): refusal(of: order)
-        case .migration(let plan): refusal(of: plan)
-        case .keyImport(let order): refusal(of: order)
-        case .keyJob: refusalOfKeyJob
-        }
-    }
-
-    mutating func advance(
-        _ id: JobID, _ phase: String, _ index: Revision
-    ) -> ApplyOutcome {
-        guard var job = jobs[id] else { return .refused(.unknownJob(id.description)) }
-        guard !job.status.isEnded, job.phase != phase else { return .unchanged }
-        job.phase = phase
-        job.revision = index
-        jobs[id] = job
-        return .changed
-    }
-
-    private mutating func obstruct(
-        _ id: JobID, _ obstacles: [JobObstacle], _ index: Revision
-    ) -> ApplyOutcome {
-        guard var job = jobs[id] else { return .refused(.unknownJob(id.description)) }
-        guard !job.status.isEnded, job.obstacles != obstacles else { return .unchanged }
-        job.obstacles = obstacles
-        job.revision = index
-        jobs[id] = job
-        return .changed
-    }
-
-    mutating func end(
-        _ id: JobID, _ status: Job.Status, _ time: Int64, _ index: Revision
-    ) -> ApplyOutcome {
-        guard var job = jobs[id] else { return .refused(.unknownJob(id.description)) }
-        guard !job.status.isEnded, status.isEnded else { return .unchanged }
-        if let open = openSlot(of: id) {
-            return status == .cancelled ? beginReturn(of: open, index) : .refused(open.conflict)
-        }
-        // A failover may have come between the leader's check and its entry.
-        if status == .succeeded, !remainingSlots(ofKeyJob: id).isEmpty { return .unchanged }
-        job.status = status
-        job.obstacles = []
-        // A failed job keeps the phase that it failed in.
-        if status == .succeeded { job.phase = "done" }
-        job.endedAt = time
-        job.revision = index
-        jobs[id] = job
-        if keyJobs[id] != nil { forgetOldKeyNames() }
-        return .changed
-    }
-}
-
-extension Job {
-    /// Whether no other job of this kind may be made because of this one. A cluster is bootstrapped
-    /// once: the same manifest again is the same job, another manifest a conflict. Joins do not
-    /// disturb each other, but the same join twice at a time is one join.
-    fileprivate func stands(against kind: Kind) -> Bool {
-        switch (self.kind, kind) {
-        case (.bootstrap, .bootstrap): status == .running || status == .succeeded
-        case (.join(let left), .join(let right)): left == right && status == .running
-        case (.failover(let left), .failover(let right)):
-            left.shard == right.shard && status == .running
-        case (.migration(let left), .migration(let right)):
-            status == .running && !left.slots.intersection(right.slots).isEmpty
-        case (.keyImport, .keyImport): status == .running
-        case (.bootstrap, _), (.join, _), (.failover, _), (.migration, _), (.keyImport, _): false
-        // An equal key job may have passed keys that were written before this request.
-        case (.keyJob, _): false
-        }
-    }
 }
 
 extension ClusterCommand {
@@ -400,10 +284,10 @@ extension ClusterCommand {
             .labelNode, .preferVoting, .readmitNode, .admitNode, .withdrawNode, .arriveNode,
             .announceTLS, .formation,
             .raiseLevel, .replicate, .setInSync, .failOver, .configure,
-            .describeNode, .automate, .pauseSlots, .moveSlots, .resumeSlots, .steerMigration,
-            .countKeys, .openSlot, .closeSlot, .steerImport, .changeAccess:
+            .describeNode, .automate, .pauseSlots, .moveSlots, .resumeSlots, .updateJob,
+            .openSlot, .closeSlot, .changeAccess:
             false
-        case .audit, .changeFunctions, .steerKeyJob, .expireLeases: false
+        case .audit, .changeFunctions, .expireLeases: false
         case .once, .guarded, .requested: action.isAllowedWhileSealed
         }
     }

@@ -67,7 +67,7 @@ extension ClusterState {
         shards.update(node.shard) { shard in
             if shard.primary == node.id { shard.setPrimary(boot: process.boot, at: index) }
         }
-        if shards[node.shard]?.primary == node.id { repeatKeyJobs(in: node.shard) }
+        if shards[node.shard]?.primary == node.id { noteLostWrites(of: node.shard) }
         return .changed
     }
 

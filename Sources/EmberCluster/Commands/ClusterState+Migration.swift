@@ -19,38 +19,11 @@ extension ClusterState {
             slots.slots(of: move.target))
     }
 
-    /// Why the job cannot be made; nil if it can.
-    func refusal(of plan: MigrationPlan) -> ClusterError? {
-        if let refusal = plan.refusal(of: plan.options, at: "/options") { return refusal }
-        var seen = SlotSet()
-        for move in plan.moves {
-            for shard in [move.source, move.target] where shards[shard] == nil {
-                return .unknownShard(shard)
-            }
-            guard move.source != move.target else {
-                return .invalidArgument(
-                    pointer: "/target_shard_id", message: "the shard has these slots already")
-            }
-            if let twice = seen.intersection(move.slots).ranges.first {
-                return .invalidArgument(
-                    pointer: "/slots", message: "slot \(twice.start) is moved twice")
-            }
-            seen = seen.union(move.slots)
-            if let foreign = move.slots.subtracting(slots.slots(of: move.source)).ranges.first {
-                return slots.owner(of: foreign.start).map {
-                    .slotBusy(foreign.start, owner: $0)
-                } ?? .slotUnassigned(foreign.start)
-            }
-            if let conflict = conflictWithOpenSlots(of: move) { return conflict }
-        }
-        return nil
-    }
-
     // MARK: Terms
 
     /// The options under which a migration goes now.
     public func options(of job: JobID, _ plan: MigrationPlan) -> MigrationOptions {
-        migrations[job]?.options ?? plan.options
+        jobRecords.migrations[job]?.options ?? plan.options
     }
 
     /// The migrations that go on, in the order in which each source makes them.
@@ -66,34 +39,11 @@ extension ClusterState {
             .map { ($0.job, $0.plan) }
     }
 
-    mutating func steer(
-        _ id: JobID, _ change: MigrationOptionsChange, _ index: Revision
-    ) -> ApplyOutcome {
-        guard var job = jobs[id], case .migration(let plan) = job.kind else {
-            return .refused(.unknownJob(id.description))
-        }
-        guard !job.status.isEnded else { return .refused(.jobEnded(id)) }
-        if let open = openSlot(of: id) {
-            return .refused(
-                .unsupported(
-                    "slot \(open.slot) is open, and a script moves its keys; start a migration of "
-                        + "the slot to finish that, or cancel this one"))
-        }
-        let before = options(of: id, plan)
-        let after = change.changed(before)
-        if let refusal = plan.refusal(of: after, at: "") { return .refused(refusal) }
-        guard after != before else { return .unchanged }
-        updateRecord(of: id) { $0.options = after }
-        job.revision = index
-        jobs[id] = job
-        return .changed
-    }
-
-    private mutating func updateRecord(of id: JobID, _ change: (inout MigrationRecord) -> Void) {
+    mutating func updateRecord(of id: JobID, _ change: (inout MigrationRecord) -> Void) {
         guard case .migration(let plan)? = jobs[id]?.kind else { return }
-        var record = migrations[id] ?? MigrationRecord(of: id, plan.options)
+        var record = jobRecords.migrations[id] ?? MigrationRecord(of: id, plan.options)
         change(&record)
-        migrations[id] = record
+        jobRecords.migrations[id] = record
     }
 
     // MARK: Handing slots over
@@ -122,7 +72,7 @@ extension ClusterState {
         slots.assign(move.slots, to: move.target)
         generations.bring(move.slots, by: move.target, at: id)
         if Mutant.movedSlotsSkipped.isPlanted {
-            keyJobs.updateAll { $0.pending = $0.pending.subtracting(move.slots) }
+            jobRecords.keyJobs.updateAll { $0.pending = $0.pending.subtracting(move.slots) }
         }
         updateRecord(of: pause.job) { $0.movedKeyCount += pause.keyCount }
         revision = index
@@ -158,17 +108,6 @@ extension ClusterState {
         if Mutant.oldAttemptCommitted.isPlanted { return true }
         return shards[move.source]?.primarySince == pause.sourceSince
             && shards[move.target]?.primarySince == pause.targetSince
-    }
-}
-
-extension MigrationPlan {
-    /// A source copies for one move at a time, so only the keys of one can wait at their target.
-    fileprivate func refusal(of options: MigrationOptions, at pointer: String) -> ClusterError? {
-        guard options.cutOver != .automatic, moves.count > 1 else { return nil }
-        return .invalidArgument(
-            pointer: pointer + "/cutover",
-            message: "only slots that go from one shard to one other can wait for their cut-over; "
-                + "start a migration for each pair")
     }
 }
 

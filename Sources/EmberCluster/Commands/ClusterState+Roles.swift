@@ -107,23 +107,6 @@ extension ClusterState {
 
     // MARK: Primaries
 
-    /// Why nobody can try to give the shard another primary.
-    func refusal(of order: FailoverOrder) -> ClusterError? {
-        guard let shard = shards[order.shard] else { return .unknownShard(order.shard) }
-        if let mismatch = order.mismatch(with: shard) { return mismatch }
-        guard !shard.replicas.isEmpty else {
-            return .invalidArgument(
-                pointer: "",
-                message: "the shard has no replica; give it one with PUT "
-                    + "/v1/nodes/{id}/replication or CLUSTER REPLICATE")
-        }
-        guard let successor = order.successor, !shard.replicas.contains(successor) else {
-            return nil
-        }
-        return .invalidArgument(
-            pointer: "/target_node_id", message: "node \(successor) is no replica of the shard")
-    }
-
     /// The successor begins a new history. The former primary becomes a replica.
     mutating func failOver(_ failover: Failover, _ index: Revision) -> ApplyOutcome {
         guard let shard = shards[failover.shard] else {
@@ -145,7 +128,7 @@ extension ClusterState {
         }
         processes[successor.id] = successor
         // Only members that were in sync certainly have all changes that key jobs have reported.
-        if !failover.inSync.allSatisfy(shard.inSync.contains) { repeatKeyJobs(in: shard.id) }
+        if !failover.inSync.allSatisfy(shard.inSync.contains) { noteLostWrites(of: shard.id) }
         for id in Set([former, successor.id]) { nodes.update(id) { $0.revision = index } }
         failovers[index] = FailoverRecord(
             id: index, shard: shard.id, formerPrimary: former, primary: successor.id,

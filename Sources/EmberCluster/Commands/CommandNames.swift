@@ -46,13 +46,10 @@ extension ClusterCommand {
         case .pauseSlots: "pause_slots"
         case .moveSlots: "move_slots"
         case .resumeSlots: "resume_slots"
-        case .steerMigration: "steer_migration"
-        case .countKeys: "count_keys"
-        case .steerImport: "steer_import"
+        case .updateJob(_, let update): update.content.name
         case .changeFunctions(.load(let libraries, _)):
             libraries.isEmpty ? "flush_libraries" : "load_library"
         case .changeFunctions(.delete): "delete_library"
-        case .steerKeyJob: "steer_key_job"
         case .openSlot: "open_slot"
         case .closeSlot: "close_slot"
         case .changeAccess(.putUsers): "put_user"

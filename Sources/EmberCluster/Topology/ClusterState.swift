@@ -48,11 +48,8 @@ public struct ClusterState: Hashable, Sendable {
     public package(set) var outages: OrderedTable<Outage> = OrderedTable()
     /// Slots that are changing hands, by the index of their entries.
     public package(set) var pausedSlots: OrderedTable<SlotPause> = OrderedTable()
-    /// The present options and key counts of migrations and imports. A job has no record until one
-    /// of them changes.
-    public package(set) var migrations: OrderedTable<MigrationRecord> = OrderedTable()
-    /// The progress and the result of each key job in ``jobs``.
-    package var keyJobs: OrderedTable<KeyJobRecord> = OrderedTable()
+    /// What the kinds of ``jobs`` keep about them.
+    public package(set) var jobRecords = JobRecords()
     /// Slots whose keys move one by one.
     public package(set) var openSlots: OrderedTable<OpenSlot> = OrderedTable()
     /// By name. `default` is missing until the log says something about it.

@@ -16,27 +16,6 @@ public struct SlotMove: Hashable, Sendable {
     }
 }
 
-/// The moves of one job, as they were ordered. Each source makes its own, in this order.
-public struct MigrationPlan: Hashable, Sendable {
-    /// No slot may be in two of them. Empty if there is nothing to do.
-    public let moves: [SlotMove]
-    /// At the start; see ``ClusterState/options(of:_:)``.
-    public var options = MigrationOptions()
-    /// The goal of a drain: the job succeeds only if these shards have no slots at its end.
-    /// Ascending.
-    public var drained: [ShardID] = []
-
-    /// Each move has a slot that no other one has.
-    package static let moveLimit = HashSlot.count
-
-    /// Creates a plan with the default ``options``.
-    /// ``ClusterState/balancingPlan(weights:excluding:leaving:tolerance:)`` computes one.
-    public init(_ moves: [SlotMove]) { self.moves = moves }
-
-    /// The slots of all moves, whether they have moved yet or not.
-    public var slots: SlotSet { moves.reduce(SlotSet()) { $0.union($1.slots) } }
-}
-
 /// Some slots of a move are about to change hands. Their keys are at the target, and the source
 /// executes nothing in them until the log decides: ``ClusterCommand/moveSlots(_:)`` or
 /// ``ClusterCommand/resumeSlots(_:)``.

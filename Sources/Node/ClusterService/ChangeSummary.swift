@@ -23,16 +23,15 @@ extension ChangeSummary {
         switch command.action {
         case .createJob(let job), .openSlot(let job):
             self.init(
-                "start_operation", of: "operation:\(job.id)", job.kind.keyJobOrder?.summary ?? "")
+                "start_operation", of: "operation:\(job.id)", list(job.kind.order.auditFields))
         case .endJob(let id, _, _), .advanceJob(let id, ImportOrder.cancelPhase):
             self.init("cancel_operation", of: "operation:\(id)")
         case .advanceJob(let id, _): self.init("cut_over", of: "operation:\(id)")
-        case .steerMigration(let id, let change):
-            self.init("update_operation", of: "operation:\(id)", change.summary)
-        case .steerKeyJob(let id, .limit(let rate)):
-            self.init("update_operation", of: "operation:\(id)", list(("keys_per_second", rate)))
-        case .steerKeyJob(let id, .pause(let isPaused)):
-            self.init("update_operation", of: "operation:\(id)", list(("is_paused", isPaused)))
+        case .updateJob(let id, let update):
+            let fields = update.content.auditFields
+            self =
+                fields.map { Self("update_operation", of: "operation:\(id)", list($0)) }
+                ?? Self(name, of: whole)
         case .removeNode(let id): self.init(name, of: "node:\(id)")
         case .describeNode(let id, let description):
             let fields = list(("zone", description.zone), ("promotion_rule", description.promotion))
@@ -84,26 +83,9 @@ extension SettingsChange {
     }
 }
 
-extension KeyJobOrder {
-    /// The pattern comes last, because the audit cuts long texts.
-    fileprivate var summary: String {
-        var timeToLive: Int64?
-        if case .expire(let milliseconds, _) = action { timeToLive = milliseconds }
-        return list(
-            ("action", action.name), ("type", type), ("ttl_ms", timeToLive),
-            ("pattern", String(decoding: pattern, as: UTF8.self).debugDescription))
-    }
-}
-
-extension MigrationOptionsChange {
-    fileprivate var summary: String {
-        list(
-            ("is_paused", isPaused), ("bytes_per_second", rateLimit), ("priority", priority),
-            ("cutover", cutOver))
-    }
-}
+private func list(_ fields: (name: String, value: Any?)...) -> String { list(fields) }
 
 /// `name=value` for the fields that have a value.
-private func list(_ fields: (name: String, value: Any?)...) -> String {
+private func list(_ fields: AuditFields) -> String {
     fields.compactMap { name, value in value.map { "\(name)=\($0)" } }.joined(separator: " ")
 }

@@ -133,7 +133,7 @@ extension ClusterState {
             let rest = leaving.reduce(0) { $0 + remaining(of: $1).count }
             return job.status == .running && shards[node.shard]?.primary == node.id && rest > 0
                 && rest == slots.slots(of: node.shard).count && migration(to: [node.shard]) == nil
-        case .bootstrap, .join, .keyImport, .keyJob: return false
+        default: return false
         }
     }
 }

@@ -141,7 +141,8 @@ extension ClusterService {
         var job = job
         while true {
             if let found = await ended(job, by: end) { return found }
-            guard job.kind.outlivesCluster, view.state.nodes.count > 1, control.now() < end else {
+            guard job.kind.order.outlivesCluster, view.state.nodes.count > 1, control.now() < end
+            else {
                 throw .unknownJob(job.id.description)
             }
             job = try await start(
@@ -187,16 +188,6 @@ extension ClusterService {
         else {
             throw .invalidArgument(
                 pointer: "Idempotency-Key", message: "1 to 64 printable ASCII characters")
-        }
-    }
-}
-
-extension Job.Kind {
-    /// Whether the job makes sense in any cluster, and changes nothing when it is repeated.
-    fileprivate var outlivesCluster: Bool {
-        switch self {
-        case .bootstrap, .join: true
-        case .failover, .migration, .keyImport, .keyJob: false
         }
     }
 }

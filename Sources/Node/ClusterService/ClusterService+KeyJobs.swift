@@ -35,7 +35,7 @@ extension ClusterService {
     package func limitKeyJob(_ id: JobID, to rate: UInt64) async throws(ClusterError)
         -> PlannedChange<Job>
     {
-        guard try await planningView().state.keyJobs[id] != nil else {
+        guard try await planningView().state.jobRecords.keyJobs[id] != nil else {
             throw .unknownJob(id.description)
         }
         return entry(.steerKeyJob(id, .limit(keysPerSecond: rate)), about: id)

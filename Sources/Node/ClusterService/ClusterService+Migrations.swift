@@ -269,7 +269,7 @@ package struct MigrationProgress: Hashable, Sendable {
         slotCount = plan.slots.count
         let remaining = plan.moves.reduce(0) { $0 + state.remaining(of: $1).count }
         movedSlotCount = slotCount - remaining
-        movedKeyCount = state.migrations[job.id]?.movedKeyCount ?? 0
+        movedKeyCount = state.jobRecords.migrations[job.id]?.movedKeyCount ?? 0
         let queue = state.migrationQueue
         queuePosition = queue.firstIndex { $0.job == job.id }.map { position in
             let sources = Set(plan.moves.filter { !state.remaining(of: $0).isEmpty }.map(\.source))

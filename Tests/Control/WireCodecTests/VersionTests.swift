@@ -99,7 +99,7 @@ import WireSpecimens
         state.unknownSections = []
         state.settings = ClusterSettings()
         (state.pauses, state.skippedFailovers) = (OrderedTable(), OrderedTable())
-        (state.pausedSlots, state.migrations) = (OrderedTable(), OrderedTable())
+        (state.pausedSlots, state.jobRecords.migrations) = (OrderedTable(), OrderedTable())
         state.openSlots = OrderedTable()
         (state.outages, state.failoverEstimates) = (OrderedTable(), OrderedTable())
         (state.users, state.tokens, state.accessRevision) = (OrderedTable(), OrderedTable(), 0)

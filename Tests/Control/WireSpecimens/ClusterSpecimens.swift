@@ -445,7 +445,7 @@ extension Draw {
         }
         if bool() {
             state.pausedSlots = OrderedTable(list(0...2) { $0.slotPause() })
-            state.migrations = OrderedTable([
+            state.jobRecords.migrations = OrderedTable([
                 MigrationRecord(of: jobID(), migrationOptions(), movedKeyCount: int(0...9))
             ])
         }
@@ -457,7 +457,7 @@ extension Draw {
         if bool() { state.auditedRefusals = OrderedTable([auditRecord()]) }
         if bool() { state.receipts = OrderedTable([receipt()]) }
         if bool() { state.formation = formation() }
-        if bool() { state.keyJobs = OrderedTable([keyJobRecord()]) }
+        if bool() { state.jobRecords.keyJobs = OrderedTable([keyJobRecord()]) }
         if bool() { state.outages = OrderedTable([outage()]) }
         if bool() {
             state.unknownSections = [UnknownSection(tag: 200, bytes: bytes(0...9))]

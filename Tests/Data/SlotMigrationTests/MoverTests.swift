@@ -24,7 +24,7 @@ import Testing
         // The source has dropped what it does not serve.
         let left = world.movers.map { $0.store.keyspace.storedKeyCount() }.reduce(0, +)
         #expect(left == 2_000)
-        #expect(world.state.migrations.map(\.movedKeyCount).reduce(0, +) > 50)
+        #expect(world.state.jobRecords.migrations.map(\.movedKeyCount).reduce(0, +) > 50)
     }
 
     @Test(arguments: [(0, 2), (10, 2), (20_000, 32)])

@@ -71,7 +71,7 @@ import Testing
             world.pass()
             seconds += 0.01
         }
-        let bytes = world.state.migrations[job].map { $0.movedKeyCount * 1_000 } ?? 0
+        let bytes = world.state.jobRecords.migrations[job].map { $0.movedKeyCount * 1_000 } ?? 0
         #expect((300_000...600_000).contains(bytes), "\(bytes) bytes in 5 s")
         world.commit(.steerMigration(job, MigrationOptionsChange(rateLimit: 0)))
         #expect(world.finish(limit: 2_000))

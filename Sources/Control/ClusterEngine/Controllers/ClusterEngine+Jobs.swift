@@ -15,26 +15,25 @@ extension ClusterEngine {
         }
         watchMigrations(at: now)
         if calls.hasEngineChange { return }
-        for job in state.jobs where !job.status.isEnded && !job.kind.isFailover {
-            if case .migration = job.kind { continue }
-            if case .keyJob = job.kind {
-                watchKeyJob(job, at: now)
-                if calls.hasEngineChange { return }
-                continue
+        for job in state.jobs where !job.status.isEnded {
+            switch job.kind {
+            case .bootstrap, .join: gatherNodes(for: job, at: now)
+            // These have controllers of their own.
+            case .failover, .migration: continue
+            case .keyImport(let order): watchImport(job, order, at: now)
+            case .keyJob: watchKeyJob(job, at: now)
             }
-            if case .keyImport(let order) = job.kind {
-                watchImport(job, order, at: now)
-                if calls.hasEngineChange { return }
-                continue
-            }
-            let nodes = controllers.jobs.takeUp(job, own: peerIdentity, at: now)
-            let view = JobController.View(
-                state: state, refusals: refusals(in: job, at: now),
-                lagging: nodes.first { !isServing($0) })
-            let steps = controllers.jobs.nextSteps(for: job, in: view, at: now)
-            for step in steps { take(step, for: job, at: now) }
             if calls.hasEngineChange { return }
         }
+    }
+
+    private mutating func gatherNodes(for job: Job, at now: Instant) {
+        let nodes = controllers.jobs.takeUp(job, own: peerIdentity, at: now)
+        let view = JobController.View(
+            state: state, refusals: refusals(in: job, at: now),
+            lagging: nodes.first { !isServing($0) })
+        let steps = controllers.jobs.nextSteps(for: job, in: view, at: now)
+        for step in steps { take(step, for: job, at: now) }
     }
 
     /// The primaries do the work of a key job. The leader ends it when no slot is left.

@@ -197,7 +197,7 @@ extension Job.Kind {
         switch self {
         case .bootstrap(let manifest): manifest.nodes
         case .join(let target): [target]
-        case .failover, .migration, .keyImport, .keyJob: nil
+        default: nil
         }
     }
 }

@@ -67,7 +67,7 @@ extension ClusterState {
     fileprivate func lastClosing(in shard: ShardID, after index: Revision) -> Int64? {
         jobs.compactMap { job in
             guard job.revision > index, case .migration(let plan) = job.kind,
-                migrations[job.id] == nil,
+                jobRecords.migrations[job.id] == nil,
                 plan.moves.count == 1, let move = plan.moves.first, move.slots.count == 1,
                 move.source == shard || move.target == shard
             else { return nil }

@@ -256,8 +256,6 @@ extension ClusterEngine {
 }
 
 extension Job.Kind {
-    var isFailover: Bool { if case .failover = self { true } else { false } }
-
     func isFailover(of shard: ShardID) -> Bool {
         if case .failover(let order) = self { order.shard == shard } else { false }
     }

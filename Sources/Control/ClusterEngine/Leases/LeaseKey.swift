@@ -38,15 +38,14 @@ extension ClusterState {
         case .failOver(let failover):
             guard let primary = shards[failover.shard]?.primary else { return nil }
             return leaseKey(of: primary, boot: processes[primary]?.boot ?? .none)
-        case .requested, .audit, .changeFunctions, .steerKeyJob, .expireLeases: return nil
+        case .requested, .audit, .changeFunctions, .updateJob, .expireLeases: return nil
         // A layout ends only the leases of shards that have never had a slot.
         case .formation: return nil
         case .form, .addNode, .updateNode, .assignSlots, .unassignSlots, .releaseSlots, .bumpEpoch,
             .seal, .unseal, .createJob, .advanceJob, .endJob, .once, .labelNode, .preferVoting,
             .readmitNode, .guarded, .admitNode, .arriveNode, .obstructJob, .found, .announceTLS,
             .raiseLevel, .setInSync, .configure, .describeNode, .automate, .pauseSlots,
-            .moveSlots, .resumeSlots, .steerMigration, .countKeys, .openSlot, .closeSlot,
-            .steerImport, .changeAccess:
+            .moveSlots, .resumeSlots, .openSlot, .closeSlot, .changeAccess:
             return nil
         }
     }

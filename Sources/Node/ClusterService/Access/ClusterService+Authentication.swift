@@ -91,11 +91,9 @@ extension ClusterCommand {
     /// The role of a client that may ask for this entry.
     var requiredRole: AccessRole {
         switch action {
-        case .changeAccess, .changeFunctions, .steerImport: return .admin
-        // An operator may stop a key job, but only an admin lets it delete keys.
-        case .steerKeyJob(_, let step): return step == .pause(true) ? .operator : .admin
-        case .createJob(let job):
-            return job.importOrder == nil && job.kind.keyJobOrder == nil ? .operator : .admin
+        case .changeAccess, .changeFunctions: return .admin
+        case .createJob(let job): return job.kind.order.requiredRole
+        case .updateJob(_, let update): return update.content.requiredRole
         // These two can make a cache evict all its keys.
         case .configure(let change):
             let evicts = change.parameters.keys.contains {

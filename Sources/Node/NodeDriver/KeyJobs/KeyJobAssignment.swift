@@ -23,7 +23,7 @@ package struct KeyJobAssignment: Hashable, Sendable {
     /// Derives the assignment of a node from the applied state. Nil while no key job runs, or the
     /// log does not name this process as a primary.
     package init?(of node: NodeID, _ boot: Boot, in state: ClusterState) {
-        let running = state.keyJobs.filter { state.jobs[$0.id]?.status == .running }
+        let running = state.jobRecords.keyJobs.filter { state.jobs[$0.id]?.status == .running }
         guard !running.isEmpty, let shard = state.nodes[node].flatMap({ state.shards[$0.shard] }),
             shard.primary == node, state.processes[node]?.boot == boot
         else { return nil }

@@ -55,7 +55,7 @@ struct KeyJobWorker {
     mutating func proposalEnded(_ command: ClusterCommand) {
         switch command {
         case .endJob(part.job, _, _): isFailureProposed = false
-        case .steerKeyJob(part.job, .report(let ended)) where ended == report?.content:
+        case .updateJob(part.job, .keyJob(.report(let ended))) where ended == report?.content:
             report = nil
             updateSlots()
         default: break

@@ -189,7 +189,7 @@ extension ImportDocument {
     fileprivate init(
         _ job: Job, _ order: ImportOrder, _ progress: ImportProgress?, in view: ClusterView
     ) {
-        let committed = view.state.migrations[job.id]?.movedKeyCount ?? 0
+        let committed = view.state.jobRecords.migrations[job.id]?.movedKeyCount ?? 0
         let isRunning = !job.status.isEnded
         self.init(
             node_id: order.node.description, node_url: view.state.nodes[order.node]?.baseURL,

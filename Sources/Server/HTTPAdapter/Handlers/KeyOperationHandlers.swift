@@ -38,7 +38,7 @@ extension ControlHandlers {
     {
         _ = try request.query("consistency")
         let job = try job(.keyOperation, in: request, reading)
-        guard let record = reading.view.state.keyJobs[job.id], record.keepsNames else {
+        guard let record = reading.view.state.jobRecords.keyJobs[job.id], record.keepsNames else {
             throw missing(
                 "Only the last \(ClusterState.keyJobResultLimit) key operations keep their result; "
                     + "\(job.location) has the counts.")

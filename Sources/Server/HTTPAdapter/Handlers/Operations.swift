@@ -28,7 +28,7 @@ extension ControlHandlers {
             let progress = isListed ? nil : service.imports.progress(of: job.id)
             document.add(progress, of: job, order, in: view)
         case .keyJob:
-            document.key_operation = view.state.keyJobs[job.id].map {
+            document.key_operation = view.state.jobRecords.keyJobs[job.id].map {
                 KeyOperationDocument($0, of: job, in: view.state)
             }
             let client = service.caller.isNode ? reader?.login?.principal : service.caller.principal
@@ -158,15 +158,6 @@ extension Job.Kind {
     /// Nil unless the job moves slots.
     var plan: MigrationPlan? {
         if case .migration(let plan) = self { plan } else { nil }
-    }
-
-    /// Whether the shard gets another primary, or gives or gets slots.
-    func involves(_ shard: ShardID) -> Bool {
-        switch self {
-        case .failover(let order): order.shard == shard
-        case .migration(let plan): plan.moves.contains { $0.source == shard || $0.target == shard }
-        case .bootstrap, .join, .keyImport, .keyJob: false
-        }
     }
 }
 

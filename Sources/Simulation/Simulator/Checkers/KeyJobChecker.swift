@@ -25,7 +25,7 @@ final class KeyJobChecker: Checker {
             process.replicator.assignment?.since == shard.primarySince,
             process.replicator.assignment?.isPrimary == true
         else { return }
-        for record in state.keyJobs {
+        for record in state.jobRecords.keyJobs {
             guard let job = state.jobs[record.id], job.status == .succeeded,
                 state.shards.allSatisfy({ $0.primarySince < job.revision }),
                 let keys = JobKeys.allCases.first(where: {

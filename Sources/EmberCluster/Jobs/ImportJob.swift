@@ -143,14 +143,61 @@ extension ImportOrder.Source: CustomStringConvertible {
     }
 }
 
-extension ClusterState {
-    /// Why the job cannot be made; nil if it can.
-    func refusal(of order: ImportOrder) -> ClusterError? {
-        nodes[order.node] == nil ? .unknownNode(order.node) : nil
+extension ImportOrder: JobOrder {
+    package var level: FeatureLevel { .sixth }
+    package var requiredRole: AccessRole { .admin }
+
+    package func refusal(in state: ClusterState) -> ClusterError? {
+        state.nodes[node] == nil ? .unknownNode(node) : nil
     }
 
+    package func isExcluded(by other: Job) -> Bool {
+        other.status == .running && other.importOrder != nil
+    }
+}
+
+/// A change of a running import.
+public enum ImportUpdate: Hashable, Sendable {
+    /// Sets the number of keys that it has brought so far.
+    case count(Int)
+    /// Does nothing unless this process still runs it.
+    case step(ImportStep, runner: NodeID, Boot)
+}
+
+extension ImportUpdate: JobUpdate {
+    package var name: String { if case .count = self { "count_keys" } else { "steer_import" } }
+    package var level: FeatureLevel { .sixth }
+    package var requiredRole: AccessRole { if case .count = self { .operator } else { .admin } }
+    package var auditFields: AuditFields? { nil }
+
+    package func apply(
+        to id: JobID, in state: inout ClusterState, at index: Revision
+    ) -> ApplyOutcome {
+        switch self {
+        case .count(let count): state.countKeys(count, of: id)
+        case .step(let step, let node, let boot):
+            state.steerImport(id, runner: node, boot, step, index)
+        }
+    }
+}
+
+extension ClusterCommand {
+    /// Sets the number of keys that an import has brought so far.
+    public static func countKeys(_ id: JobID, _ count: Int) -> Self {
+        .updateJob(id, .keyImport(.count(count)))
+    }
+
+    /// Changes an import, if this process still runs it.
+    public static func steerImport(
+        _ id: JobID, runner: NodeID, _ boot: Boot, _ step: ImportStep
+    ) -> Self {
+        .updateJob(id, .keyImport(.step(step, runner: runner, boot)))
+    }
+}
+
+extension ClusterState {
     /// Does nothing unless this process runs the import.
-    mutating func steerImport(
+    fileprivate mutating func steerImport(
         _ id: JobID, runner: NodeID, _ boot: Boot, _ step: ImportStep, _ index: Revision
     ) -> ApplyOutcome {
         guard let job = jobs[id] else { return .refused(.unknownJob(id.description)) }
@@ -182,15 +229,16 @@ extension ClusterState {
     }
 
     /// The node that runs an import says how many keys it has brought so far.
-    mutating func countKeys(_ count: Int, of id: JobID) -> ApplyOutcome {
+    fileprivate mutating func countKeys(_ count: Int, of id: JobID) -> ApplyOutcome {
         guard let job = jobs[id] else { return .refused(.unknownJob(id.description)) }
         guard case .keyImport = job.kind, !job.status.isEnded,
-            migrations[id]?.movedKeyCount != count
+            jobRecords.migrations[id]?.movedKeyCount != count
         else {
             return .unchanged
         }
         // The options of a migration mean nothing here.
-        migrations[id] = MigrationRecord(of: id, MigrationOptions(), movedKeyCount: count)
+        jobRecords.migrations[id] = MigrationRecord(
+            of: id, MigrationOptions(), movedKeyCount: count)
         return .changed
     }
 }

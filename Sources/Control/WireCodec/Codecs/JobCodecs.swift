@@ -1,0 +1,232 @@
+import EmberCluster
+
+// Jobs, and the tags of their kinds. The layouts that one kind has stand in the file of that kind.
+//
+// Updates are kinds of commands, and share their numbers with `ClusterCommand+Records.swift`:
+//   44 steer          job id, options change
+//   45 count keys     job id, varint count
+//   50 steer import   job id, node, varint boot, import step
+//   70 steer key job  job id, step
+// Records are sections of a snapshot, and share their tags with `ClusterState+Sections.swift`:
+//   26 key jobs       table of records
+
+extension JobID: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.uint64(high)
+        writer.uint64(low)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(high: try reader.uint64("job id"), low: try reader.uint64("job id"))
+    }
+}
+
+extension JoinTarget: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.text(host)
+        writer.uint16(respPort)
+        writer.uint16(busPort)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            host: try reader.text("host", limit: NodeAddress.hostByteLimit),
+            respPort: try reader.uint16("RESP port"), busPort: try reader.uint16("bus port"))
+    }
+}
+
+extension Job: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(id)
+        writer.value(kind)
+        writer.value(status)
+        writer.text(phase)
+        writer.signedVarint(createdAt)
+        writer.bool(endedAt != nil)
+        if let endedAt { writer.signedVarint(endedAt) }
+        writer.text(createdBy)
+        writer.bool(idempotencyKey != nil)
+        if let idempotencyKey { writer.text(idempotencyKey) }
+        writer.varint(revision)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        let id: JobID = try reader.value()
+        let kind: Kind = try reader.value()
+        let status: Status = try reader.value()
+        let phase = try reader.text("phase", limit: commandTextLimit)
+        let createdAt = try reader.signedVarint("created at")
+        let endedAt = try reader.bool("ended at") ? try reader.signedVarint("ended at") : nil
+        let createdBy = try reader.text("created by", limit: commandTextLimit)
+        let key =
+            try reader.bool("idempotency key")
+            ? try reader.text("idempotency key", limit: commandTextLimit) : nil
+        self.init(
+            id: id, kind: kind, status: status, phase: phase, createdAt: createdAt,
+            endedAt: endedAt, createdBy: createdBy, idempotencyKey: key,
+            revision: try reader.counter("revision"))
+    }
+}
+
+extension Job.Kind: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        switch self {
+        case .bootstrap(let manifest) where manifest.replicasPerShard > 0:
+            writer.uint8(63)
+            writer.list(manifest.nodes)
+            writer.varint(UInt64(manifest.replicasPerShard))
+        case .bootstrap(let manifest):
+            writer.uint8(0)
+            writer.list(manifest.nodes)
+            writer.list(manifest.layout)
+        case .join(let target):
+            writer.uint8(target.takesOverAddress ? 2 : 1)
+            writer.value(target)
+        case .failover(let order):
+            writer.kind(order.expectedPrimary == nil ? 3 : 10, order)
+            if let primary = order.expectedPrimary { writer.value(primary) }
+        case .migration(let plan):
+            writer.uint8(plan.drained.isEmpty ? 4 : 6)
+            writer.value(plan)
+            if !plan.drained.isEmpty { writer.list(plan.drained) }
+        case .keyImport(let order):
+            writer.uint8(5)
+            writer.record { $0.value(order) }
+        case .keyJob(let order):
+            writer.uint8(11)
+            writer.record { $0.value(order) }
+        }
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        switch try reader.uint8("job kind") {
+        case 0:
+            let nodes: [JoinTarget] = try reader.list(
+                "nodes", limit: BootstrapManifest.nodeLimit)
+            let layout: [SlotSet] = try reader.list("layout", limit: nodes.count)
+            guard layout.isEmpty || layout.count == nodes.count else {
+                throw reader.error("layout", .malformed("not one set for each node"))
+            }
+            self = .bootstrap(BootstrapManifest(nodes: nodes, layout: layout))
+        case 1: self = .join(try reader.value())
+        case 2: self = .join(try reader.value(as: JoinTarget.self).takingOverAddress)
+        case 3: self = .failover(try reader.value())
+        case 4: self = .migration(try reader.value())
+        case 5:
+            self = .keyImport(
+                try reader.record("import") { (reader) throws(WireError) in try reader.value() })
+        case 6:
+            var plan: MigrationPlan = try reader.value()
+            plan.drained = try reader.list("drained shards", limit: ClusterState.nodeLimit)
+            try reader.refuseDefaults("drained shards", plan.drained.isEmpty)
+            self = .migration(plan)
+        case 10:
+            var order: FailoverOrder = try reader.value()
+            order.expectedPrimary = try reader.value(as: NodeID.self)
+            self = .failover(order)
+        case 11:
+            self = .keyJob(
+                try reader.record("key job") { (reader) throws(WireError) in try reader.value() })
+        case 63:
+            let nodes: [JoinTarget] = try reader.list("nodes", limit: BootstrapManifest.nodeLimit)
+            let replicas = try reader.number("replicas", limit: Shard.replicaLimit)
+            guard replicas > 0, nodes.count % (replicas + 1) == 0 else {
+                throw reader.error("replicas", .malformed("the nodes make no whole shards"))
+            }
+            self = .bootstrap(BootstrapManifest(nodes: nodes, replicasPerShard: replicas))
+        case let kind: throw reader.error("job kind", .unknownKind(UInt64(kind)))
+        }
+    }
+}
+
+extension Job.Status: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        switch self {
+        case .running: writer.uint8(0)
+        case .succeeded: writer.uint8(1)
+        case .failed(let error): writer.kind(2, error)
+        case .cancelled: writer.uint8(3)
+        }
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        switch try reader.uint8("job status") {
+        case 0: self = .running
+        case 1: self = .succeeded
+        case 2: self = .failed(try reader.value())
+        case 3: self = .cancelled
+        case let kind: throw reader.error("job status", .unknownKind(UInt64(kind)))
+        }
+    }
+}
+
+extension JobObstacle: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.text(address)
+        writer.value(reason)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            address: try reader.text("address", limit: commandTextLimit), reason: try reader.value()
+        )
+    }
+}
+
+extension Job.Update {
+    /// Writes the whole of a ``ClusterCommand/updateJob(_:_:)``.
+    func encode(of job: JobID, into writer: inout WireWriter) {
+        func command(_ kind: UInt8, _ body: (inout WireWriter) -> Void) {
+            writer.uint8(kind)
+            writer.record { writer in
+                writer.value(job)
+                body(&writer)
+            }
+        }
+        switch self {
+        case .migration(let change): command(44) { $0.value(change) }
+        case .keyImport(.count(let count)): command(45) { $0.varint(UInt64(count)) }
+        case .keyImport(.step(let step, let runner, let boot)):
+            command(50) { writer in
+                writer.value(runner)
+                writer.varint(boot.rawValue)
+                writer.value(step)
+            }
+        case .keyJob(let step): command(70) { $0.value(step) }
+        }
+    }
+}
+
+extension ClusterCommand {
+    /// Reads the record of an update. All other kinds are unknown.
+    init(jobUpdate kind: UInt8, from reader: inout WireReader) throws(WireError) {
+        switch kind {
+        case 44: self = .steerMigration(try reader.value(), try reader.value())
+        case 45: self = .countKeys(try reader.value(), try reader.keyCount())
+        case 50:
+            self = .steerImport(
+                try reader.value(), runner: try reader.value(),
+                Boot(rawValue: try reader.counter("boot")), try reader.value())
+        case 70: self = .steerKeyJob(try reader.value(), try reader.value())
+        default: throw reader.error("command kind", .unknownKind(UInt64(kind)))
+        }
+    }
+}
+
+extension JobRecords {
+    /// Adds a section for each table that has rows. Migrations share theirs with the paused slots.
+    func addSections(to sections: inout OptionalSections) {
+        sections.add(26, table: keyJobs)
+    }
+
+    /// - Returns: False if no table has the tag.
+    mutating func read(section tag: UInt8, from reader: inout WireReader) throws(WireError) -> Bool
+    {
+        let limit = ClusterState.endedJobLimit + ClusterState.runningJobLimit
+        switch tag {
+        case 26: keyJobs = try reader.tableSection("key jobs", limit: limit)
+        default: return false
+        }
+        return true
+    }
+}

@@ -1,0 +1,147 @@
+/// The nodes that make a cluster, by address.
+public struct BootstrapManifest: Hashable, Sendable {
+    /// Each becomes the primary of a shard, or a replica.
+    public let nodes: [JoinTarget]
+
+    /// How many replicas each primary gets. ``placement(zones:)`` chooses them.
+    public let replicasPerShard: Int
+
+    /// The slots for each node, in the order of the nodes; empty for an even split.
+    public let layout: [SlotSet]
+
+    /// More nodes than this are better added one by one. 1,000 is the practical size of a Redis
+    /// Cluster by its specification.
+    public static let nodeLimit = 1_000
+
+    /// `layout` must have one set for each node and no slot twice, or be empty for an even split.
+    /// With replicas it must be empty, and the nodes must make whole shards.
+    public init(nodes: [JoinTarget], layout: [SlotSet] = [], replicasPerShard: Int = 0) {
+        precondition(
+            replicasPerShard == 0 || layout.isEmpty && nodes.count % (replicasPerShard + 1) == 0,
+            "\(nodes.count) nodes with \(replicasPerShard) replicas for each shard")
+        precondition(
+            layout.isEmpty || layout.count == nodes.count,
+            "a layout of \(layout.count) sets for \(nodes.count) nodes")
+        self.nodes = nodes
+        self.layout = layout
+        self.replicasPerShard = replicasPerShard
+    }
+
+    /// How many of the nodes become primaries.
+    public var shardCount: Int { nodes.count / (replicasPerShard + 1) }
+
+    /// The slots for the shards, one set for each.
+    public var slots: [SlotSet] {
+        layout.isEmpty ? Self.evenSplit(over: shardCount).map { SlotSet([$0]) } : layout
+    }
+
+    /// Divides all slots into `count` consecutive ranges, whose sizes differ by at most one.
+    /// `count` must be in 0...16384.
+    public static func evenSplit(over count: Int) -> [SlotRange] {
+        precondition(
+            count >= 0 && count <= HashSlot.count, "cannot split slots over \(count) nodes")
+        return (0..<count).map { position in
+            let start = position * HashSlot.count / count
+            return SlotRange(indexes: start..<(position + 1) * HashSlot.count / count)
+        }
+    }
+}
+
+/// How to reach a node that is not a member yet.
+public struct JoinTarget: Hashable, Sendable {
+    /// A name or an IP address, without brackets.
+    public let host: String
+    /// Where it listens for Redis clients.
+    public let respPort: UInt16
+    /// Where it listens for other nodes; see ``busPortOffset``.
+    public let busPort: UInt16
+    /// Whether the node may take over an address at which another member is listed.
+    public let takesOverAddress: Bool
+
+    /// By convention the bus listens at `respPort + 10000`.
+    public static let busPortOffset = 10_000
+
+    /// Checks nothing. Use ``NodeAddress/host(_:)`` on a host that a user has typed.
+    public init(
+        host: String, respPort: UInt16, busPort: UInt16, takesOverAddress: Bool = false
+    ) {
+        self.host = host
+        self.respPort = respPort
+        self.busPort = busPort
+        self.takesOverAddress = takesOverAddress
+    }
+
+    /// The same target, with permission to take over an address at which a member is listed.
+    package var takingOverAddress: JoinTarget {
+        JoinTarget(host: host, respPort: respPort, busPort: busPort, takesOverAddress: true)
+    }
+
+    /// Where to send messages. The HTTP port is not known.
+    package var address: NodeAddress {
+        NodeAddress(host: host, respPort: respPort, httpPort: 0, busPort: busPort)
+    }
+
+    /// `host:port` of the RESP listener.
+    public var resp: String { "\(host):\(respPort)" }
+    /// `host:port` of the bus.
+    public var bus: String { "\(host):\(busPort)" }
+}
+
+extension BootstrapManifest {
+    /// Chooses the members of each shard, so that they share as few zones as possible. Within a
+    /// zone, and among nodes without one, they share as few hosts as possible. The primaries are
+    /// spread in the same way. Where nothing else decides, the first nodes become the primaries.
+    ///
+    /// - Parameter zones: One for each node; empty if it has none.
+    /// - Returns: For each of ``slots``, the positions in ``nodes`` of the members, primary first.
+    public func placement(zones: [String]) -> [[Int]] {
+        precondition(zones.count == nodes.count, "\(zones.count) zones, \(nodes.count) nodes")
+        // A failure domain is named by the position of its first node.
+        let zone = Self.firstPositions(zones)
+        let host = Self.firstPositions(zip(zones, nodes).map { [$0, $1.host] })
+        // Neighbours in this order go to different shards.
+        let order = nodes.indices.sorted { (zone[$0], host[$0], $0) < (zone[$1], host[$1], $1) }
+        var primariesInZone = [Int](repeating: 0, count: nodes.count)
+        var primariesOnHost = primariesInZone
+        func rank(_ node: Int) -> (Int, Int, Int) {
+            (primariesInZone[zone[node]], primariesOnHost[host[node]], node)
+        }
+        var shards: [[Int]] = []
+        for first in 0..<shardCount {
+            let members = stride(from: first, to: nodes.count, by: shardCount).map { order[$0] }
+                .sorted { rank($0) < rank($1) }
+            primariesInZone[zone[members[0]]] += 1
+            primariesOnHost[host[members[0]]] += 1
+            shards.append(members)
+        }
+        return shards.sorted { $0[0] < $1[0] }
+    }
+
+    private static func firstPositions<Value: Hashable>(_ values: [Value]) -> [Int] {
+        let first = Dictionary(zip(values, values.indices)) { earlier, _ in earlier }
+        return values.compactMap { first[$0] }
+    }
+}
+
+extension BootstrapManifest: JobOrder {
+    package var level: FeatureLevel { .sixth }
+    package var requiredRole: AccessRole { .operator }
+    package var outlivesCluster: Bool { true }
+
+    /// A cluster is bootstrapped once.
+    package func isExcluded(by other: Job) -> Bool {
+        guard case .bootstrap = other.kind else { return false }
+        return other.status == .running || other.status == .succeeded
+    }
+}
+
+extension JoinTarget: JobOrder {
+    package var level: FeatureLevel { .sixth }
+    package var requiredRole: AccessRole { .operator }
+    package var outlivesCluster: Bool { true }
+
+    /// Joins do not disturb each other, but the same join twice at a time is one join.
+    package func isExcluded(by other: Job) -> Bool {
+        other.status == .running && other.kind == .join(self)
+    }
+}

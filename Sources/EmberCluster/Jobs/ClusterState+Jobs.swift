@@ -1,0 +1,90 @@
+// The life of a job in the log, which is the same for every kind.
+
+extension ClusterState {
+    mutating func create(_ job: Job, _ index: Revision) -> ApplyOutcome {
+        if let key = job.idempotencyKey,
+            let earlier = jobs.first(where: { $0.idempotencyKey == key })
+        {
+            return earlier.kind == job.kind
+                ? .job(earlier.id) : .refused(.idempotencyKeyReused(key))
+        }
+        if jobs[job.id] != nil { return .job(job.id) }
+        let order = job.kind.order
+        if let refusal = order.refusal(in: self) { return .refused(refusal) }
+        // The refusal above has judged the jobs of open slots.
+        let conflicting = jobs.first { order.isExcluded(by: $0) && openSlot(of: $0.id) == nil }
+        if let other = conflicting {
+            if other.kind == job.kind { return .job(other.id) }
+            return .refused(
+                other.status.isEnded ? .alreadyFormed(other.id) : .conflictingJob(other.id))
+        }
+        guard jobs.count(where: { !$0.status.isEnded }) < Self.runningJobLimit else {
+            return .refused(.overloaded)
+        }
+        var job = job
+        job.revision = index
+        jobs[job.id] = job
+        order.didStart(job.id, in: &self)
+        forgetOldJobs()
+        return .job(job.id)
+    }
+
+    private mutating func forgetOldJobs() {
+        let ended = jobs.filter(\.status.isEnded)
+        for job in ended.prefix(max(0, ended.count - Self.endedJobLimit)) {
+            jobs[job.id] = nil
+            jobRecords.forget(job.id)
+        }
+    }
+
+    mutating func advance(
+        _ id: JobID, _ phase: String, _ index: Revision
+    ) -> ApplyOutcome {
+        guard var job = jobs[id] else { return .refused(.unknownJob(id.description)) }
+        guard !job.status.isEnded, job.phase != phase else { return .unchanged }
+        job.phase = phase
+        job.revision = index
+        jobs[id] = job
+        return .changed
+    }
+
+    mutating func obstruct(
+        _ id: JobID, _ obstacles: [JobObstacle], _ index: Revision
+    ) -> ApplyOutcome {
+        guard var job = jobs[id] else { return .refused(.unknownJob(id.description)) }
+        guard !job.status.isEnded, job.obstacles != obstacles else { return .unchanged }
+        job.obstacles = obstacles
+        job.revision = index
+        jobs[id] = job
+        return .changed
+    }
+
+    mutating func end(
+        _ id: JobID, _ status: Job.Status, _ time: Int64, _ index: Revision
+    ) -> ApplyOutcome {
+        guard var job = jobs[id] else { return .refused(.unknownJob(id.description)) }
+        guard !job.status.isEnded, status.isEnded else { return .unchanged }
+        if let open = openSlot(of: id) {
+            return status == .cancelled ? beginReturn(of: open, index) : .refused(open.conflict)
+        }
+        let order = job.kind.order
+        // A failover may have come between the leader's check and its entry.
+        if status == .succeeded, order.hasWorkLeft(id, in: self) { return .unchanged }
+        job.status = status
+        job.obstacles = []
+        // A failed job keeps the phase that it failed in.
+        if status == .succeeded { job.phase = "done" }
+        job.endedAt = time
+        job.revision = index
+        jobs[id] = job
+        order.didEnd(in: &self)
+        return .changed
+    }
+
+    /// The shard has a primary that may lack writes which jobs have made.
+    mutating func noteLostWrites(of shard: ShardID) {
+        for job in jobs where !job.status.isEnded {
+            job.kind.order.didLoseWrites(job.id, of: shard, in: &self)
+        }
+    }
+}

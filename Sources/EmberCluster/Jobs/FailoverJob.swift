@@ -1,0 +1,54 @@
+/// An operator wants another primary for a shard.
+public struct FailoverOrder: Hashable, Sendable {
+    /// It must have a replica. It has at most one such job at a time.
+    public let shard: ShardID
+    /// Nil for the member that is best suited.
+    public let successor: NodeID?
+    /// Whether the primary is asked, and whether data may be lost.
+    public let mode: FailoverAccount.Mode
+    /// If given, only this primary is replaced. The job is refused, or fails, when the shard has
+    /// another one.
+    public var expectedPrimary: NodeID?
+
+    /// Creates the order for ``Job/Kind/failover(_:)``. A named successor must be a replica of the
+    /// shard.
+    public init(shard: ShardID, successor: NodeID? = nil, mode: FailoverAccount.Mode) {
+        self.shard = shard
+        self.successor = successor
+        self.mode = mode
+    }
+
+    /// Why the order is not meant for the shard's present primary; nil when it is.
+    package func mismatch(with shard: Shard) -> ClusterError? {
+        expectedPrimary ?? shard.primary == shard.primary ? nil : .otherPrimary(shard.primary)
+    }
+}
+
+extension FailoverOrder: JobOrder {
+    package var level: FeatureLevel { .sixth }
+    package var requiredRole: AccessRole { .operator }
+
+    /// Why nobody can try to give the shard another primary.
+    package func refusal(in state: ClusterState) -> ClusterError? {
+        guard let shard = state.shards[self.shard] else { return .unknownShard(self.shard) }
+        if let mismatch = mismatch(with: shard) { return mismatch }
+        guard !shard.replicas.isEmpty else {
+            return .invalidArgument(
+                pointer: "",
+                message: "the shard has no replica; give it one with PUT "
+                    + "/v1/nodes/{id}/replication or CLUSTER REPLICATE")
+        }
+        guard let successor, !shard.replicas.contains(successor) else {
+            return nil
+        }
+        return .invalidArgument(
+            pointer: "/target_node_id", message: "node \(successor) is no replica of the shard")
+    }
+
+    package func isExcluded(by other: Job) -> Bool {
+        guard other.status == .running, case .failover(let order) = other.kind else { return false }
+        return order.shard == shard
+    }
+
+    package func involves(_ shard: ShardID) -> Bool { self.shard == shard }
+}

@@ -1,0 +1,135 @@
+/// 128 bits that order by time of creation (RFC 9562 UUIDv7), written as a UUID.
+public struct JobID: Hashable, Comparable, Sendable {
+    /// 48 bits of milliseconds since 1970, the version, and 12 random bits.
+    public let high: UInt64
+    /// The variant, and 62 random bits.
+    public let low: UInt64
+
+    /// Takes any bits; the version and the variant are not checked.
+    public init(high: UInt64, low: UInt64) {
+        self.high = high
+        self.low = low
+    }
+
+    /// `milliseconds` since 1970; the rest is drawn.
+    public init(at milliseconds: Int64, using generator: inout some RandomNumberGenerator) {
+        let time = UInt64(clamping: milliseconds) & 0xFFFF_FFFF_FFFF
+        high = time << 16 | 0x7000 | generator.next() & 0x0FFF
+        low = 0x8000_0000_0000_0000 | generator.next() >> 2
+    }
+
+    /// Older ids come first. Ids of the same millisecond are in random order.
+    public static func < (left: JobID, right: JobID) -> Bool {
+        (left.high, left.low) < (right.high, right.low)
+    }
+}
+
+extension JobID: LosslessStringConvertible {
+    /// Parses the 36-character form; nil for anything else.
+    public init?(_ description: String) {
+        let groups = description.split(separator: "-", omittingEmptySubsequences: false)
+        guard groups.map(\.utf8.count) == [8, 4, 4, 4, 12],
+            let high = UInt64(hexadecimal: groups[0..<3].joined()),
+            let low = UInt64(hexadecimal: groups[3..<5].joined())
+        else { return nil }
+        self.init(high: high, low: low)
+    }
+
+    /// The 36-character form in lower case (RFC 9562, section 4).
+    public var description: String {
+        let digits = Array(high.hexadecimal + low.hexadecimal)
+        return [digits[0..<8], digits[8..<12], digits[12..<16], digits[16..<20], digits[20..<32]]
+            .map { String($0) }.joined(separator: "-")
+    }
+}
+
+/// A committed, durable, observable long action (DESIGN D9). The envelope is the same for every
+/// kind.
+public struct Job: Identifiable, Hashable, Sendable {
+    /// `running → succeeded | failed | cancelled`. Ended states never change.
+    public enum Status: Hashable, Sendable {
+        /// Also while the job waits for its turn, or is obstructed.
+        case running
+        /// ``Job/phase`` is `done`.
+        case succeeded
+        /// ``Job/phase`` is the step that failed.
+        case failed(ClusterError)
+        /// An operator has cancelled the job. Its completed steps stay.
+        case cancelled
+
+        /// Whether the status is final.
+        public var isEnded: Bool { self != .running }
+    }
+
+    /// Chosen by the proposer. A second job with the same id is taken for a repetition.
+    public let id: JobID
+    /// Two requests with one ``idempotencyKey`` must have equal kinds.
+    public let kind: Kind
+    /// Changed by ``ClusterCommand/endJob(_:_:at:)``.
+    public var status: Status
+    /// The present step, or the last one.
+    public var phase: String
+    /// Wall-clock milliseconds since 1970, as the node that proposed the change read them.
+    public let createdAt: Int64
+    /// Wall-clock milliseconds since 1970; nil while the job runs.
+    public var endedAt: Int64?
+    /// The client that asked: `rest` or `resp`, with its address.
+    public let createdBy: String
+    /// The caller's `Idempotency-Key`, committed with the job that it made.
+    public let idempotencyKey: String?
+    /// The current obstacles; empty when the job can continue or has ended.
+    public var obstacles: [JobObstacle]
+    /// Revision of the last change to this record.
+    public var revision: Revision
+    /// Only for the record.
+    package var purpose: Purpose?
+
+    /// With the defaults, a new job for ``ClusterCommand/createJob(_:)``.
+    public init(
+        id: JobID, kind: Kind, status: Status = .running, phase: String = "queued",
+        createdAt: Int64, endedAt: Int64? = nil, createdBy: String,
+        idempotencyKey: String? = nil, obstacles: [JobObstacle] = [], revision: Revision = 0
+    ) {
+        self.id = id
+        self.kind = kind
+        self.status = status
+        self.phase = phase
+        self.createdAt = createdAt
+        self.endedAt = endedAt
+        self.createdBy = createdBy
+        self.idempotencyKey = idempotencyKey
+        self.obstacles = obstacles
+        self.revision = revision
+    }
+}
+
+/// One node that a job waits for, and why.
+public struct JobObstacle: Hashable, Sendable {
+    /// `host:port` of the RESP listener, as the job names it.
+    public let address: String
+    /// The error of the last attempt.
+    public let reason: ClusterError
+
+    /// Maximum number of obstacles in a job's record. So many are enough to find the cause.
+    public static let countLimit = 16
+
+    /// Creates an entry for ``ClusterCommand/obstructJob(_:_:)``.
+    public init(address: String, reason: ClusterError) {
+        self.address = address
+        self.reason = reason
+    }
+}
+
+extension Job {
+    /// What a client has asked for, where ``Job/kind`` only says how that is done.
+    package enum Purpose: Hashable, Sendable {
+        case migration(MigrationGoal)
+        /// A failover or a migration that leaves the node without slots to serve.
+        case drain(NodeID)
+    }
+
+    /// The ``createdBy`` of a client: `rest:10.0.0.9`, or `rest:ann@10.0.0.9` if it has logged in.
+    package static func author(port: String, user: String, at address: String) -> String {
+        user == User.defaultName ? "\(port):\(address)" : "\(port):\(user)@\(address)"
+    }
+}

@@ -1,0 +1,125 @@
+// The kinds of jobs. This file lists them, and each has a file of its own beside it. The code that
+// all jobs share asks a kind through ``JobOrder`` and ``JobUpdate``.
+
+extension Job {
+    /// What a job does, with its parameters.
+    public enum Kind: Hashable, Sendable {
+        /// Bring these nodes together and spread the slots over them.
+        case bootstrap(BootstrapManifest)
+        /// Take one node in.
+        case join(JoinTarget)
+        /// Give a shard another primary.
+        case failover(FailoverOrder)
+        /// Move slots to other shards, with their keys.
+        case migration(MigrationPlan)
+        /// Take over the keys of a Redis or Valkey server.
+        case keyImport(ImportOrder)
+        /// Count, analyze, delete or expire the keys that match a pattern.
+        case keyJob(KeyJobOrder)
+
+        /// The parameters, which know the rules of their kind.
+        package var order: any JobOrder {
+            switch self {
+            case .bootstrap(let order): order
+            case .join(let order): order
+            case .failover(let order): order
+            case .migration(let order): order
+            case .keyImport(let order): order
+            case .keyJob(let order): order
+            }
+        }
+    }
+
+    /// A change of a job that only one kind has; see ``ClusterCommand/updateJob(_:_:)``.
+    public enum Update: Hashable, Sendable {
+        /// An operator changes how a migration goes.
+        case migration(MigrationOptionsChange)
+        /// The process that runs an import reports, or another one takes over.
+        case keyImport(ImportUpdate)
+        /// Records progress of a key job, or changes its pace.
+        case keyJob(KeyJobStep)
+
+        /// The change, which knows the rules of its kind.
+        package var content: any JobUpdate {
+            switch self {
+            case .migration(let content): content
+            case .keyImport(let content): content
+            case .keyJob(let content): content
+            }
+        }
+    }
+}
+
+/// What the kinds keep about their jobs. A record is forgotten with its job.
+public struct JobRecords: Hashable, Sendable {
+    /// The present options and key counts of migrations and imports. A job has no record until one
+    /// of them changes.
+    public package(set) var migrations: OrderedTable<MigrationRecord> = OrderedTable()
+    /// The progress and the result of each key job.
+    package var keyJobs: OrderedTable<KeyJobRecord> = OrderedTable()
+
+    mutating func forget(_ id: JobID) {
+        migrations[id] = nil
+        keyJobs[id] = nil
+    }
+}
+
+/// Names and values for the audit. A field without a value is left out.
+package typealias AuditFields = [(name: String, value: Any?)]
+
+/// The rules of one kind of job.
+package protocol JobOrder: Sendable {
+    /// The lowest level of a cluster whose log may have the job.
+    var level: FeatureLevel { get }
+    /// The role of a client that may start the job.
+    var requiredRole: AccessRole { get }
+    /// What the audit says about its start. By default nothing.
+    var auditFields: AuditFields { get }
+    /// Whether the job makes sense in any cluster, and changes nothing when it is repeated. By
+    /// default it does not.
+    var outlivesCluster: Bool { get }
+
+    /// Why the job cannot be made; by default nil.
+    func refusal(in state: ClusterState) -> ClusterError?
+    /// Whether the job cannot be made because of an earlier one. If their kinds are equal, the
+    /// earlier one stands for it. By default jobs do not disturb each other.
+    func isExcluded(by other: Job) -> Bool
+    /// Whether the shard gets another primary, or gives or gets slots. By default it does not.
+    func involves(_ shard: ShardID) -> Bool
+    /// Whether the state shows work that is left. The job cannot succeed then. By default false.
+    func hasWorkLeft(_ id: JobID, in state: ClusterState) -> Bool
+
+    /// Called when the job is in the state.
+    func didStart(_ id: JobID, in state: inout ClusterState)
+    /// Called while the job runs, when the shard gets a primary that may lack earlier writes.
+    func didLoseWrites(_ id: JobID, of shard: ShardID, in state: inout ClusterState)
+    /// Called when the job has ended.
+    func didEnd(in state: inout ClusterState)
+}
+
+extension JobOrder {
+    package var auditFields: AuditFields { [] }
+    package var outlivesCluster: Bool { false }
+    package func refusal(in state: ClusterState) -> ClusterError? { nil }
+    package func isExcluded(by other: Job) -> Bool { false }
+    package func involves(_ shard: ShardID) -> Bool { false }
+    package func hasWorkLeft(_ id: JobID, in state: ClusterState) -> Bool { false }
+    package func didStart(_ id: JobID, in state: inout ClusterState) {}
+    package func didLoseWrites(_ id: JobID, of shard: ShardID, in state: inout ClusterState) {}
+    package func didEnd(in state: inout ClusterState) {}
+}
+
+/// The rules of one kind of ``Job/Update``.
+package protocol JobUpdate: Sendable {
+    /// The name of its entry in logs and metrics.
+    var name: String { get }
+    /// The lowest level of a cluster whose log may have the entry.
+    var level: FeatureLevel { get }
+    /// The role of a client that may ask for it.
+    var requiredRole: AccessRole { get }
+    /// What the audit says about it; nil for an update that only nodes make.
+    var auditFields: AuditFields? { get }
+
+    /// Applies the entry at `index`. The job may be missing, ended, or of another kind.
+    func apply(to id: JobID, in state: inout ClusterState, at index: Revision) -> ApplyOutcome
+}

@@ -1,0 +1,327 @@
+// Key jobs (DESIGN D25). The primaries visit the keys, and the log keeps the slots that are left.
+// So the progress belongs to the slots, and follows them from node to node.
+
+/// A job that visits all keys of the cluster, and acts on those that match (DESIGN D25).
+public struct KeyJobOrder: Hashable, Sendable {
+    package enum Action: Hashable, Sendable {
+        /// Counts the keys, and changes nothing.
+        case count
+        /// Finds the largest keys and the memory by prefix, and changes nothing.
+        case analyze(AnalysisOptions)
+        case delete
+        /// Gives each key this time to live, from the moment at which the job visits the key.
+        case expire(milliseconds: Int64, ExpiryCondition)
+    }
+
+    /// The keys whose expiry the job sets. The raw values are in the log.
+    package enum ExpiryCondition: UInt8, Hashable, Sendable, CaseIterable {
+        /// Keys that would live longer, as with `EXPIRE … LT`.
+        case ifSooner
+        /// Keys without an expiry, as with `EXPIRE … NX`.
+        case ifNone
+        case always
+    }
+
+    package var action: Action
+    /// A glob, as in `SCAN MATCH`.
+    package var pattern: [UInt8]
+    /// One of ``types``; nil for any.
+    package var type: String?
+    /// Keys that each primary visits per second; 0 for no limit. ``KeyJobRecord/rateLimit``
+    /// replaces it.
+    package var rateLimit: UInt64
+
+    /// At this rate a deletion takes about a tenth of one core.
+    package static let defaultRateLimit: UInt64 = 100_000
+    /// No primary visits more keys in a second.
+    package static let rateLimitMax: UInt64 = 1_000_000_000
+    /// The log and the audit keep the pattern.
+    package static let patternByteLimit = 1_024
+    /// A hundred years in milliseconds. Its sum with any time of day cannot overflow.
+    package static let timeToLiveMax: Int64 = 100 * 365 * 86_400_000
+    /// The replies to `TYPE`.
+    package static let types = ["string", "list", "set", "zset", "hash", "stream"]
+
+    package init(
+        _ action: Action, matching pattern: [UInt8], type: String? = nil,
+        rateLimit: UInt64 = defaultRateLimit
+    ) {
+        self.action = action
+        self.pattern = pattern
+        self.type = type
+        self.rateLimit = rateLimit
+    }
+
+    package var changesKeys: Bool {
+        switch action {
+        case .count, .analyze: false
+        case .delete, .expire: true
+        }
+    }
+
+    /// Whether the pattern has nothing but wildcards, as `*` and `?*` have.
+    package var matchesAnyName: Bool {
+        var rest = pattern[...]
+        while let byte = rest.popFirst() {
+            if byte == UInt8(ascii: "*") || byte == UInt8(ascii: "?") { continue }
+            // A negated class counts as a wildcard. It ends where it does for the matcher.
+            guard byte == UInt8(ascii: "["), rest.popFirst() == UInt8(ascii: "^") else {
+                return false
+            }
+            while let member = rest.popFirst(), member != UInt8(ascii: "]") {
+                if member == UInt8(ascii: "\\") {
+                    rest = rest.dropFirst()
+                } else if rest.count >= 2, rest.first == UInt8(ascii: "-") {
+                    rest = rest.dropFirst(2)
+                }
+            }
+        }
+        return true
+    }
+}
+
+extension KeyJobOrder.Action {
+    package var name: String {
+        switch self {
+        case .count: "count"
+        case .analyze: "analyze"
+        case .delete: "delete"
+        case .expire: "expire"
+        }
+    }
+}
+
+extension Job.Kind {
+    /// Nil unless this is a key job.
+    package var keyJobOrder: KeyJobOrder? {
+        if case .keyJob(let order) = self { order } else { nil }
+    }
+}
+
+extension KeyJobOrder: JobOrder {
+    package var level: FeatureLevel { .sixth }
+    package var requiredRole: AccessRole { .admin }
+
+    /// The pattern comes last, because the audit cuts long texts.
+    package var auditFields: AuditFields {
+        var timeToLive: Int64?
+        if case .expire(let milliseconds, _) = action { timeToLive = milliseconds }
+        return [
+            ("action", action.name), ("type", type), ("ttl_ms", timeToLive),
+            ("pattern", String(decoding: pattern, as: UTF8.self).debugDescription),
+        ]
+    }
+
+    /// An equal job is no obstacle: it may have passed keys that were written before this request.
+    package func refusal(in state: ClusterState) -> ClusterError? {
+        let running = state.jobs.filter { !$0.status.isEnded && $0.kind.keyJobOrder != nil }
+        return running.count < ClusterState.runningKeyJobLimit
+            ? nil : .conflictingJob(running[0].id)
+    }
+
+    package func hasWorkLeft(_ id: JobID, in state: ClusterState) -> Bool {
+        !state.remainingSlots(ofKeyJob: id).isEmpty
+    }
+
+    package func didStart(_ id: JobID, in state: inout ClusterState) {
+        state.jobRecords.keyJobs[id] = KeyJobRecord(of: id, rateLimit: rateLimit)
+    }
+
+    /// The slots of the shard are visited again.
+    package func didLoseWrites(_ id: JobID, of shard: ShardID, in state: inout ClusterState) {
+        guard changesKeys else { return }
+        let owned = state.slots.slots(of: shard)
+        state.jobRecords.keyJobs.update(id) { $0.pending = $0.pending.union(owned) }
+    }
+
+    /// Drops the names of keys from the results of all but the latest ended jobs.
+    package func didEnd(in state: inout ClusterState) {
+        let ended = state.jobRecords.keyJobs.filter(\.keepsNames).compactMap { state.jobs[$0.id] }
+            .filter(\.status.isEnded).sorted { $0.revision < $1.revision }
+        for job in ended.dropLast(ClusterState.keyJobResultLimit) {
+            state.jobRecords.keyJobs.update(job.id) { record in
+                record.keepsNames = false
+                record.result.samples = []
+                record.result.analysis = nil
+            }
+        }
+    }
+}
+
+/// The findings of a key job in some slots. Results of different slots add up.
+package struct KeyJobResult: Hashable, Sendable {
+    package var visitedCount: UInt64 = 0
+    package var matchedCount: UInt64 = 0
+    /// Keys that the job has deleted, or whose expiry it has set.
+    package var changedCount: UInt64 = 0
+    /// Memory of the keys that have matched.
+    package var memoryBytes: UInt64 = 0
+    /// The names of the first keys that have matched.
+    package var samples: [[UInt8]] = []
+    /// Nil unless the job analyzes keys.
+    package var analysis: KeyAnalysis?
+
+    /// So many names show whether a pattern means the right keys.
+    package static let sampleLimit = 10
+    /// Longer names are cut one byte later, because the log keeps them.
+    package static let sampleByteLimit = 256
+    /// Counts stop here, so that no sum overflows.
+    package static let countLimit: UInt64 = 1 << 60
+
+    package init() {}
+
+    package mutating func merge(_ other: KeyJobResult) {
+        visitedCount = min(visitedCount + other.visitedCount, Self.countLimit)
+        matchedCount = min(matchedCount + other.matchedCount, Self.countLimit)
+        changedCount = min(changedCount + other.changedCount, Self.countLimit)
+        memoryBytes = min(memoryBytes + other.memoryBytes, Self.countLimit)
+        for name in other.samples where samples.count < Self.sampleLimit && !samples.contains(name)
+        {
+            samples.append(name)
+        }
+        guard let more = other.analysis else { return }
+        if analysis == nil { analysis = more } else { analysis?.merge(more) }
+    }
+}
+
+/// The present state of a key job, beside its order.
+package struct KeyJobRecord: Identifiable, Hashable, Sendable {
+    package let id: JobID
+    /// No primary has finished these slots yet, or its work may have been lost.
+    package var pending = SlotSet.all
+    package var rateLimit: UInt64
+    package var isPaused = false
+    package var result = KeyJobResult()
+    /// False when the log has dropped the samples and the analysis. It keeps the counts.
+    package var keepsNames = true
+
+    package init(of id: JobID, rateLimit: UInt64) {
+        self.id = id
+        self.rateLimit = rateLimit
+    }
+}
+
+/// The progress that a primary has made with a key job since its last report.
+public struct KeyJobReport: Hashable, Sendable {
+    package let shard: ShardID
+    /// ``Shard/primarySince`` of the primary.
+    package let primarySince: Revision
+    /// The primary has visited all keys of these slots. Its disk and its replicas in sync have the
+    /// changes.
+    package var slots: SlotSet
+    package let result: KeyJobResult
+
+    package init(by shard: ShardID, since: Revision, _ slots: SlotSet, _ result: KeyJobResult) {
+        self.shard = shard
+        primarySince = since
+        self.slots = slots
+        self.result = result
+    }
+}
+
+/// A change of a key job.
+public enum KeyJobStep: Hashable, Sendable {
+    /// A primary has made progress.
+    case report(KeyJobReport)
+    /// Sets the keys that each primary visits per second; 0 removes the limit.
+    case limit(keysPerSecond: UInt64)
+    /// True pauses the job, false resumes it.
+    case pause(Bool)
+}
+
+/// The keys that a dry run has found in the time that it had.
+package struct KeyJobPreview: Hashable, Sendable {
+    /// All keys of these slots were visited. The result may have some keys of other slots.
+    package var slots: SlotSet
+    package var result: KeyJobResult
+
+    package init(_ slots: SlotSet = SlotSet(), _ result: KeyJobResult = KeyJobResult()) {
+        self.slots = slots
+        self.result = result
+    }
+
+    /// Ignores the other one if both have a slot, which has moved meanwhile.
+    package mutating func merge(_ other: KeyJobPreview) {
+        guard slots.intersection(other.slots).isEmpty else { return }
+        slots = slots.union(other.slots)
+        result.merge(other.result)
+    }
+}
+
+extension KeyJobStep: JobUpdate {
+    package var name: String { "steer_key_job" }
+    package var level: FeatureLevel { .sixth }
+    /// An operator may stop a key job, but only an admin lets it delete keys.
+    package var requiredRole: AccessRole { self == .pause(true) ? .operator : .admin }
+
+    package var auditFields: AuditFields? {
+        switch self {
+        case .report: nil
+        case .limit(let rate): [("keys_per_second", rate)]
+        case .pause(let isPaused): [("is_paused", isPaused)]
+        }
+    }
+
+    package func apply(
+        to id: JobID, in state: inout ClusterState, at index: Revision
+    ) -> ApplyOutcome {
+        state.steerKeyJob(id, self, index)
+    }
+}
+
+extension ClusterCommand {
+    /// Records progress of a key job, or changes its pace.
+    public static func steerKeyJob(_ id: JobID, _ step: KeyJobStep) -> Self {
+        .updateJob(id, .keyJob(step))
+    }
+}
+
+extension ClusterState {
+    /// Key jobs under way at a time. They share the data thread of each primary.
+    package static let runningKeyJobLimit = 8
+    /// So many ended key jobs keep their samples and their analysis. Each snapshot carries them.
+    package static let keyJobResultLimit = 16
+
+    /// The slots that a key job still has to visit. A slot without an owner shows no keys, so the
+    /// job does not wait for it.
+    package func remainingSlots(ofKeyJob id: JobID) -> SlotSet {
+        guard let pending = jobRecords.keyJobs[id]?.pending else { return SlotSet() }
+        return slots.isComplete ? pending : pending.subtracting(slots.unassigned)
+    }
+
+    fileprivate mutating func steerKeyJob(_ id: JobID, _ step: KeyJobStep, _ index: Revision)
+        -> ApplyOutcome
+    {
+        guard let job = jobs[id], let order = job.kind.keyJobOrder,
+            var record = jobRecords.keyJobs[id]
+        else {
+            return .refused(.unknownJob(id.description))
+        }
+        switch step {
+        case .report(let report): return take(report, for: job, order)
+        case .limit(let rate): record.rateLimit = rate
+        case .pause(let isPaused): record.isPaused = isPaused
+        }
+        guard !job.status.isEnded else { return .refused(.jobEnded(id)) }
+        guard record != jobRecords.keyJobs[id] else { return .unchanged }
+        jobRecords.keyJobs[id] = record
+        jobs.update(id) { $0.revision = index }
+        return .changed
+    }
+
+    private mutating func take(
+        _ report: KeyJobReport, for job: Job, _ order: KeyJobOrder
+    ) -> ApplyOutcome {
+        guard var record = jobRecords.keyJobs[job.id], record.keepsNames else { return .unchanged }
+        let isCurrent =
+            !job.status.isEnded && shards[report.shard]?.primarySince == report.primarySince
+        // A count must have each slot once. Changes have happened, so they always count.
+        let isNew = report.slots.subtracting(record.pending).isEmpty
+        guard order.changesKeys || isCurrent && isNew else { return .unchanged }
+        if isCurrent { record.pending = record.pending.subtracting(report.slots) }
+        record.result.merge(report.result)
+        guard record != jobRecords.keyJobs[job.id] else { return .unchanged }
+        jobRecords.keyJobs[job.id] = record
+        return .changed
+    }
+}

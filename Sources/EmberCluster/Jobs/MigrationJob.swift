@@ -1,0 +1,217 @@
+/// What a client wants of a migration. The moves that reach it follow from the latest state.
+package enum MigrationGoal: Hashable, Sendable {
+    /// The slots go to one shard. With a source, they must be there or at the target.
+    case move(SlotSet, from: ShardID?, to: ShardID)
+    /// Each shard gets its share, within `tolerance` percent. Without a measure the number of
+    /// slots counts.
+    case balance(
+        weights: [ShardID: Int], measure: SlotMeasure?, excluded: Set<ShardID>, tolerance: Int)
+    /// The moves of a dry run, by target. The topology must still have that revision.
+    case reviewed([ShardID: SlotSet], basedOn: Revision)
+}
+
+/// The moves of one job, as they were ordered. Each source makes its own, in this order.
+public struct MigrationPlan: Hashable, Sendable {
+    /// No slot may be in two of them. Empty if there is nothing to do.
+    public let moves: [SlotMove]
+    /// At the start; see ``ClusterState/options(of:_:)``.
+    public var options = MigrationOptions()
+    /// The goal of a drain: the job succeeds only if these shards have no slots at its end.
+    /// Ascending.
+    public var drained: [ShardID] = []
+
+    /// Each move has a slot that no other one has.
+    package static let moveLimit = HashSlot.count
+
+    /// Creates a plan with the default ``options``.
+    /// ``ClusterState/balancingPlan(weights:excluding:leaving:tolerance:)`` computes one.
+    public init(_ moves: [SlotMove]) { self.moves = moves }
+
+    /// The slots of all moves, whether they have moved yet or not.
+    public var slots: SlotSet { moves.reduce(SlotSet()) { $0.union($1.slots) } }
+}
+
+/// Options of a migration. Operators may change them while the job runs.
+public struct MigrationOptions: Hashable, Sendable {
+    /// When slots whose keys are at the target may change hands.
+    public enum CutOver: Hashable, Sendable {
+        /// At once.
+        case automatic
+        /// When an operator says so.
+        case manual
+        /// At this time, in milliseconds since 1970.
+        case at(Int64)
+    }
+
+    /// Bytes of keys that each source copies per second; 0: as many as the target takes. What
+    /// clients write meanwhile is not limited.
+    public var rateLimit: UInt64 = 100_000_000
+    /// Of the jobs that wait for a source, the one with the highest goes first, and the oldest of
+    /// equals.
+    public var priority = 5
+    /// A paused job copies nothing, and lets other jobs go first.
+    public var isPaused = false
+    /// Only a plan with one move may have another value than ``CutOver/automatic``.
+    public var cutOver = CutOver.automatic
+
+    /// The highest rate, in bytes per second. Whoever wants more wants no limit.
+    public static let rateLimitMax: UInt64 = 1_000_000_000_000
+
+    /// The highest priority; 0 is the lowest.
+    public static let priorityLimit = 9
+
+    /// The defaults: 100 MB/s, priority 5, automatic cut-over.
+    public init() {}
+
+    /// Whether slots may change hands now.
+    public var allowsCutOver: Bool { !isPaused && cutOver == .automatic }
+}
+
+/// The options that an operator changes. All others stay as they are.
+public struct MigrationOptionsChange: Hashable, Sendable {
+    /// Bytes per second, up to ``MigrationOptions/rateLimitMax``; 0 removes the limit.
+    public var rateLimit: UInt64?
+    /// From 0 to ``MigrationOptions/priorityLimit``.
+    public var priority: Int?
+    /// True pauses the job, false resumes it.
+    public var isPaused: Bool?
+    /// ``MigrationOptions/CutOver/automatic`` releases a cut-over that waits.
+    public var cutOver: MigrationOptions.CutOver?
+    /// If given, nothing changes unless the slots are to change hands at this time; see
+    /// ``MigrationOptions/CutOver/at(_:)``. An operator may have decided otherwise meanwhile.
+    public var dueTime: Int64?
+
+    /// Creates the change for ``ClusterCommand/steerMigration(_:_:)``.
+    public init(
+        rateLimit: UInt64? = nil, priority: Int? = nil, isPaused: Bool? = nil,
+        cutOver: MigrationOptions.CutOver? = nil, dueTime: Int64? = nil
+    ) {
+        self.rateLimit = rateLimit
+        self.priority = priority
+        self.isPaused = isPaused
+        self.cutOver = cutOver
+        self.dueTime = dueTime
+    }
+
+    /// The options after the change; the same options if ``dueTime`` does not match.
+    public func changed(_ options: MigrationOptions) -> MigrationOptions {
+        if let dueTime, options.cutOver != .at(dueTime) { return options }
+        var options = options
+        options.rateLimit = rateLimit ?? options.rateLimit
+        options.priority = priority ?? options.priority
+        options.isPaused = isPaused ?? options.isPaused
+        options.cutOver = cutOver ?? options.cutOver
+        return options
+    }
+}
+
+/// The present state of a migration, beside the plan that was ordered.
+public struct MigrationRecord: Identifiable, Hashable, Sendable {
+    /// The job of the migration, or of an import.
+    public let id: JobID
+    /// In force now. They replace ``MigrationPlan/options``.
+    public var options: MigrationOptions
+    /// Number of keys that have moved.
+    public var movedKeyCount: Int
+
+    /// Restores a record. The log makes one when options change or keys move.
+    public init(of id: JobID, _ options: MigrationOptions, movedKeyCount: Int = 0) {
+        self.id = id
+        self.options = options
+        self.movedKeyCount = movedKeyCount
+    }
+}
+
+extension MigrationPlan {
+    /// A source copies for one move at a time, so only the keys of one can wait at their target.
+    fileprivate func refusal(of options: MigrationOptions, at pointer: String) -> ClusterError? {
+        guard options.cutOver != .automatic, moves.count > 1 else { return nil }
+        return .invalidArgument(
+            pointer: pointer + "/cutover",
+            message: "only slots that go from one shard to one other can wait for their cut-over; "
+                + "start a migration for each pair")
+    }
+}
+
+extension MigrationPlan: JobOrder {
+    package var level: FeatureLevel { .sixth }
+    package var requiredRole: AccessRole { .operator }
+
+    package func refusal(in state: ClusterState) -> ClusterError? {
+        if let refusal = refusal(of: options, at: "/options") { return refusal }
+        var seen = SlotSet()
+        for move in moves {
+            for shard in [move.source, move.target] where state.shards[shard] == nil {
+                return .unknownShard(shard)
+            }
+            guard move.source != move.target else {
+                return .invalidArgument(
+                    pointer: "/target_shard_id", message: "the shard has these slots already")
+            }
+            if let twice = seen.intersection(move.slots).ranges.first {
+                return .invalidArgument(
+                    pointer: "/slots", message: "slot \(twice.start) is moved twice")
+            }
+            seen = seen.union(move.slots)
+            if let foreign = move.slots.subtracting(state.slots.slots(of: move.source)).ranges.first
+            {
+                return state.slots.owner(of: foreign.start).map {
+                    .slotBusy(foreign.start, owner: $0)
+                } ?? .slotUnassigned(foreign.start)
+            }
+            if let conflict = state.conflictWithOpenSlots(of: move) { return conflict }
+        }
+        return nil
+    }
+
+    package func isExcluded(by other: Job) -> Bool {
+        guard other.status == .running, case .migration(let plan) = other.kind else { return false }
+        return !plan.slots.intersection(slots).isEmpty
+    }
+
+    package func involves(_ shard: ShardID) -> Bool {
+        moves.contains { $0.source == shard || $0.target == shard }
+    }
+}
+
+extension MigrationOptionsChange: JobUpdate {
+    package var name: String { "steer_migration" }
+    package var level: FeatureLevel { .sixth }
+    package var requiredRole: AccessRole { .operator }
+
+    package var auditFields: AuditFields? {
+        [
+            ("is_paused", isPaused), ("bytes_per_second", rateLimit), ("priority", priority),
+            ("cutover", cutOver),
+        ]
+    }
+
+    package func apply(
+        to id: JobID, in state: inout ClusterState, at index: Revision
+    ) -> ApplyOutcome {
+        guard let job = state.jobs[id], case .migration(let plan) = job.kind else {
+            return .refused(.unknownJob(id.description))
+        }
+        guard !job.status.isEnded else { return .refused(.jobEnded(id)) }
+        if let open = state.openSlot(of: id) {
+            return .refused(
+                .unsupported(
+                    "slot \(open.slot) is open, and a script moves its keys; start a migration of "
+                        + "the slot to finish that, or cancel this one"))
+        }
+        let before = state.options(of: id, plan)
+        let after = changed(before)
+        if let refusal = plan.refusal(of: after, at: "") { return .refused(refusal) }
+        guard after != before else { return .unchanged }
+        state.updateRecord(of: id) { $0.options = after }
+        state.jobs.update(id) { $0.revision = index }
+        return .changed
+    }
+}
+
+extension ClusterCommand {
+    /// An operator changes how a migration goes.
+    public static func steerMigration(_ id: JobID, _ change: MigrationOptionsChange) -> Self {
+        .updateJob(id, .migration(change))
+    }
+}
