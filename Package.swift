@@ -29,6 +29,8 @@ let nioCore = Target.Dependency.product(name: "NIOCore", package: "swift-nio")
 let nioPosix = Target.Dependency.product(name: "NIOPosix", package: "swift-nio")
 let nioConcurrency = Target.Dependency.product(
     name: "NIOConcurrencyHelpers", package: "swift-nio")
+let deque = Target.Dependency.product(name: "DequeModule", package: "swift-collections")
+let heap = Target.Dependency.product(name: "HeapModule", package: "swift-collections")
 let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
 let argumentParser = Target.Dependency.product(
     name: "ArgumentParser", package: "swift-argument-parser")
@@ -132,7 +134,7 @@ let control: [Target] = [
         "WireCodec", ["EmberCluster", "GossipProtocol", "RaftConsensus", "CIsal"]),
     Layer.control.target("DurableLog", ["EmberCluster", "RaftConsensus", "WireCodec"]),
     Layer.control.target(
-        "ClusterEngine", ["EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec"]),
+        "ClusterEngine", ["EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", deque]),
 
     Layer.control.tests("GossipProtocolTests", ["EmberCluster", "GossipProtocol"]),
     Layer.control.tests("RaftConsensusTests", ["EmberCluster", "RaftConsensus"]),
@@ -161,7 +163,7 @@ let data: [Target] = [
     Layer.data.target("RESPCodec", ["CNumbers"]),
     Layer.data.target("RDBFormat", ["EmberCluster", "RESPCodec", "CIsal"]),
     Layer.data.target(
-        "Keyspace", ["EmberCluster", "RESPCodec", "RDBFormat", "CNumbers", "CMalloc"]),
+        "Keyspace", ["EmberCluster", "RESPCodec", "RDBFormat", "CNumbers", "CMalloc", deque]),
     Layer.data.target("AccessControl", ["EmberCluster", "RESPCodec", "Keyspace"]),
     Layer.data.target("LuaSandbox", ["EmberCluster", "RESPCodec", "CLua"]),
     Layer.data.target("ShardReplication", ["EmberCluster", "Keyspace"]),
@@ -169,7 +171,7 @@ let data: [Target] = [
         "SlotMigration", ["EmberCluster", "RESPCodec", "Keyspace", "ShardReplication"]),
     Layer.data.target(
         "KeyStorage", ["EmberCluster", "ShardReplication", "WireCodec", "DurableLog"]),
-    Layer.data.target("KeyImport", ["EmberCluster", "RESPCodec", "Keyspace", "RDBFormat"]),
+    Layer.data.target("KeyImport", ["EmberCluster", "RESPCodec", "Keyspace", "RDBFormat", deque]),
     Layer.data.target("KeyBackup", ["EmberCluster", "RESPCodec", "RDBFormat"]),
     Layer.data.target("BackupExport", ["EmberCluster", "RDBFormat", "Keyspace", "KeyBackup"]),
 
@@ -217,7 +219,10 @@ let data: [Target] = [
 /// One node, as the server and the simulator both run it: it reaches the world through ports.
 let node: [Target] = [
     Layer.node.target(
-        "DataPath", ["EmberCluster", "RESPCodec", "Keyspace", "ClusterEngine", "LuaSandbox"]),
+        "DataPath",
+        [
+            "EmberCluster", "RESPCodec", "Keyspace", "ClusterEngine", "LuaSandbox", deque,
+        ]),
     Layer.node.target(
         "ClusterService",
         [
@@ -251,7 +256,7 @@ let server: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments", "CStaticFiles", "KeyImport",
             "SecretHashing", "BackupExport", "Keyspace",
-            "AccessControl", "RDBFormat",
+            "AccessControl", "RDBFormat", deque,
         ]),
     Layer.server.target(
         "RESPAdapter",
@@ -319,6 +324,7 @@ let simulation: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "RESPCodec", "Keyspace",
             "ShardReplication", "SlotMigration", "WireCodec", "DurableLog", "ClusterEngine",
             "ClusterService", "DataPath", "NodeDriver", "KeyStorage", "LuaSandbox", "RDBFormat",
+            heap,
         ]),
     Layer.simulation.executable("ember-sim", ["EmberCluster", "Simulator", argumentParser]),
 
@@ -385,7 +391,7 @@ let checks: [Target] = [
     // Prints the bars of the failure detector; see its head for the names.
     .executableTarget(
         name: "gossip-bars",
-        dependencies: ["EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec"],
+        dependencies: ["EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", heap],
         path: "Tests/Benchmarks/gossip", swiftSettings: strict),
     // The least that a commit can take on a machine; Tests/Benchmarks/control runs it.
     .executableTarget(
@@ -405,6 +411,7 @@ let package = Package(
     ],
     dependencies: [
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
+        .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
         // For emberctl and ember-sim alone: it brings Foundation, which a node must not load.
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),

@@ -40,8 +40,11 @@ import Testing
         #expect(!built.contains("Keyspace"))
     }
 
-    @Test func `the pure ring imports only itself, checksums, arithmetic, malloc and Lua`() {
-        let allowed = ImportRules.pureRing.union(["CIsal", "CNumbers", "CMalloc", "CLua"])
+    @Test func `the pure ring imports only itself, checksums, arithmetic, malloc, Lua and a deque`()
+    {
+        let allowed = ImportRules.pureRing.union([
+            "CIsal", "CNumbers", "CMalloc", "CLua", "DequeModule",
+        ])
         for target in ImportRules.pureRing.sorted() {
             #expect(ImportRules.allowed[target]?.isSubset(of: allowed) == true)
         }

@@ -12,7 +12,7 @@ enum ImportRules {
     static let sansIO = pureRing.union(["DataPath", "NodeDriver"])
 
     static let allowed: [String: Set<String>] = [
-        // The pure ring imports itself, checksums, arithmetic and Lua, and not even the C library.
+        // The pure ring imports itself, checksums, arithmetic, Lua and a deque, but no C library.
         "EmberCluster": [],
         "GossipProtocol": ["EmberCluster"],
         "RaftConsensus": ["EmberCluster"],
@@ -20,10 +20,12 @@ enum ImportRules {
         "ShardReplication": ["EmberCluster", "Keyspace"],
         "RESPCodec": ["EmberCluster", "CNumbers"],
         "RDBFormat": ["EmberCluster", "RESPCodec", "CIsal"],
-        "Keyspace": ["EmberCluster", "RESPCodec", "RDBFormat", "CNumbers", "CMalloc"],
+        "Keyspace": [
+            "EmberCluster", "RESPCodec", "RDBFormat", "CNumbers", "CMalloc", "DequeModule",
+        ],
         "AccessControl": ["EmberCluster", "RESPCodec", "Keyspace"],
         "LuaSandbox": ["EmberCluster", "RESPCodec", "CLua"],
-        "KeyImport": ["EmberCluster", "RESPCodec", "Keyspace", "RDBFormat"],
+        "KeyImport": ["EmberCluster", "RESPCodec", "Keyspace", "RDBFormat", "DequeModule"],
         "KeyBackup": ["EmberCluster", "RESPCodec", "RDBFormat"],
         "BackupExport": ["EmberCluster", "RDBFormat", "Keyspace", "KeyBackup"],
         "WireCodec": [
@@ -34,7 +36,7 @@ enum ImportRules {
         "KeyStorage": ["EmberCluster", "ShardReplication", "WireCodec", "DurableLog"],
         "ClusterEngine": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
-            "Keyspace", "WireCodec", "DurableLog",
+            "Keyspace", "WireCodec", "DurableLog", "DequeModule",
         ],
 
         "NodeDriver": [
@@ -52,9 +54,9 @@ enum ImportRules {
         // What an I/O thread decides, without the thread.
         "DataPath": [
             "EmberCluster", "RESPCodec", "Keyspace", "ClusterEngine", "Synchronization",
-            "LuaSandbox",
+            "LuaSandbox", "DequeModule",
         ],
-        "Simulator": sansIO.union(["ClusterService"]),
+        "Simulator": sansIO.union(["ClusterService", "HeapModule"]),
         "ember-sim": ["EmberCluster", "Simulator", "ArgumentParser", "Glibc"],
 
         "HostSystem": ["EmberCluster", "CWitness", "NIOCore", "Glibc", "Synchronization"],
@@ -79,7 +81,7 @@ enum ImportRules {
             "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments", "CStaticFiles", "KeyImport",
             "Glibc", "SecretHashing", "BackupExport", "Keyspace",
             "Synchronization",
-            "AccessControl", "RDBFormat",
+            "AccessControl", "RDBFormat", "DequeModule",
         ],
         "RESPAdapter": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",

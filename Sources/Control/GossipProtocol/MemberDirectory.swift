@@ -33,12 +33,7 @@ package struct MemberDirectory: Hashable, Sendable {
 
     /// Where in the order the id stands; nil if it is not listed.
     func position(of id: NodeID) -> Int? {
-        var low = 0
-        var high = ids.count
-        while low < high {
-            let middle = (low + high) / 2
-            if ids[middle] < id { low = middle + 1 } else { high = middle }
-        }
-        return low < ids.count && ids[low] == id ? low : nil
+        let position = ids.partitioningIndex { $0 >= id }
+        return position < ids.count && ids[position] == id ? position : nil
     }
 }

@@ -96,13 +96,7 @@ struct RumorQueue: Sendable {
     }
 
     private mutating func insert(_ entry: Entry) {
-        var low = 0
-        var high = entries.count
-        while low < high {
-            let middle = (low + high) / 2
-            if entries[middle].precedes(entry) { low = middle + 1 } else { high = middle }
-        }
-        entries.insert(entry, at: low)
+        entries.insert(entry, at: entries.partitioningIndex { !$0.precedes(entry) })
     }
 
     func checkInvariants() {

@@ -23,14 +23,7 @@ package struct WireWriter: Sendable {
     package mutating func uint64(_ value: UInt64) { fixed(value) }
     package mutating func bool(_ value: Bool) { bytes.append(value ? 1 : 0) }
 
-    package mutating func varint(_ value: UInt64) {
-        var rest = value
-        while rest >= 0x80 {
-            bytes.append(UInt8(truncatingIfNeeded: rest) | 0x80)
-            rest >>= 7
-        }
-        bytes.append(UInt8(truncatingIfNeeded: rest))
-    }
+    package mutating func varint(_ value: UInt64) { bytes.append(varint: value) }
 
     /// A signed number: zigzag, so that small ones of either sign stay short.
     package mutating func signedVarint(_ value: Int64) {

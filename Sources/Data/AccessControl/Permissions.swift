@@ -1,3 +1,4 @@
+import EmberCluster
 package import Keyspace
 package import RESPCodec
 

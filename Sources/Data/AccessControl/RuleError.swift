@@ -1,3 +1,5 @@
+import EmberCluster
+
 /// Why a list of rules is refused. Its text never shows a password or a hash.
 package struct RuleError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The texts are those of Redis 7.0, where it has the case.
@@ -59,8 +61,4 @@ extension [UInt8] {
 
     /// Whether it could not stand as one word in an ACL file.
     var hasSpace: Bool { contains { $0 == 0 || $0 == 0x20 || (0x09...0x0D).contains($0) } }
-}
-
-extension UInt8 {
-    var lowercased: UInt8 { self &- 0x41 < 26 ? self | 0x20 : self }
 }

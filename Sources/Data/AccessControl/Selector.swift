@@ -1,5 +1,6 @@
 // The rules for commands, keys and channels (Redis documentation, "ACL").
 
+import EmberCluster
 import Keyspace
 
 /// Commands, and the keys and channels that they may use. A user has a root selector, and perhaps

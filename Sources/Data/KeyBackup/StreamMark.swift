@@ -40,9 +40,9 @@ package enum StreamMark: Hashable {
             }
         var bytes = Self.prefix
         bytes.append(fields.kind)
-        withUnsafeBytes(of: UInt16(fields.slot).littleEndian) { bytes += $0 }
-        withUnsafeBytes(of: UInt32(fields.count).littleEndian) { bytes += $0 }
-        withUnsafeBytes(of: fields.last.littleEndian) { bytes += $0 }
+        bytes.append(littleEndian: UInt16(fields.slot))
+        bytes.append(littleEndian: UInt32(fields.count))
+        bytes.append(littleEndian: fields.last)
         return bytes
     }
 
@@ -50,8 +50,7 @@ package enum StreamMark: Hashable {
     init?(_ bytes: [UInt8]) {
         guard bytes.count == Self.byteCount, bytes.starts(with: Self.prefix) else { return nil }
         func number(at offset: Int, count: Int) -> UInt64 {
-            bytes.dropFirst(Self.prefix.count + offset).prefix(count).reversed()
-                .reduce(0) { $0 << 8 | UInt64($1) }
+            UInt64(littleEndianBytes: bytes.dropFirst(Self.prefix.count + offset).prefix(count))
         }
         let (slot, last) = (Int(number(at: 1, count: 2)), number(at: 7, count: 8))
         switch number(at: 0, count: 1) {

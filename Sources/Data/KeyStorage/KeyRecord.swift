@@ -14,6 +14,7 @@
 // lost what it had promised to keep. Older versions read a record with bit 63, and take it for no
 // proof.
 
+import EmberCluster
 import ShardReplication
 import WireCodec
 
@@ -59,14 +60,11 @@ struct KeyRecord {
         flushed: UInt64, hasCheckpoint: Bool, to output: inout [UInt8]
     ) {
         let start = output.count
-        func add(_ value: some FixedWidthInteger) {
-            withUnsafeBytes(of: value.littleEndian) { output += $0 }
-        }
-        add(0 as UInt32)
-        add(UInt32(kind.rawValue))
-        add(UInt64(payload.count))
-        add(number)
-        add(hasCheckpoint ? flushed | checkpointBit : flushed)
+        output.append(littleEndian: 0 as UInt32)
+        output.append(littleEndian: UInt32(kind.rawValue))
+        output.append(littleEndian: UInt64(payload.count))
+        output.append(littleEndian: number)
+        output.append(littleEndian: hasCheckpoint ? flushed | checkpointBit : flushed)
         output += payload
         output.withUnsafeMutableBytes { bytes in
             let covered = UnsafeRawBufferPointer(rebasing: bytes[(start + 4)...])

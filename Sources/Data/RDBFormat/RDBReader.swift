@@ -1,3 +1,5 @@
+import EmberCluster
+
 /// Reads the numbers and strings of a payload or a file, and never reads beyond its bytes.
 /// `RDBString.swift` has the layout of lengths and strings.
 ///
@@ -91,7 +93,7 @@ package struct RDBReader {
 
     /// A signed little-endian number of 1 to 8 bytes.
     mutating func integer(byteCount: Int) throws(ValuePayloadError) -> Int64 {
-        let value = try take(byteCount).reversed().reduce(Int64(0)) { $0 << 8 | Int64($1) }
+        let value = Int64(littleEndianBytes: try take(byteCount))
         let unused = 64 - 8 * byteCount
         return (value << unused) >> unused
     }

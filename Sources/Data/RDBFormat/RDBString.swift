@@ -9,6 +9,7 @@
 //     11 000010, 4 bytes        "
 //     11 000011                 LZF: length compressed, length uncompressed, data
 
+import EmberCluster
 import RESPCodec
 
 /// A string as a file, a listpack or a ziplist holds it. It points into the bytes that are read.
@@ -80,10 +81,10 @@ package enum RDBString {
             bytes += [0xC0, UInt8(bitPattern: small)]
         } else if let medium = Int16(exactly: number) {
             bytes.append(0xC1)
-            withUnsafeBytes(of: medium.littleEndian) { bytes += $0 }
+            bytes.append(littleEndian: medium)
         } else {
             bytes.append(0xC2)
-            withUnsafeBytes(of: number.littleEndian) { bytes += $0 }
+            bytes.append(littleEndian: number)
         }
     }
 
@@ -101,15 +102,10 @@ package enum RDBString {
             bytes.append(UInt8(length & 0xFF))
         } else if let length = UInt32(exactly: length) {
             bytes.append(0x80)
-            withUnsafeBytes(of: length.bigEndian) { bytes += $0 }
+            bytes.append(bigEndian: length)
         } else {
             bytes.append(0x81)
-            withUnsafeBytes(of: length.bigEndian) { bytes += $0 }
+            bytes.append(bigEndian: length)
         }
-    }
-
-    /// - Parameter time: Unix milliseconds.
-    package static func appendTime(_ time: Int64, to bytes: inout [UInt8]) {
-        withUnsafeBytes(of: time.littleEndian) { bytes += $0 }
     }
 }

@@ -165,9 +165,7 @@ extension [UInt8] {
     }
 
     /// Appends the number little-endian, in its full width.
-    package mutating func add(_ value: some FixedWidthInteger) {
-        Swift.withUnsafeBytes(of: value.littleEndian) { self += $0 }
-    }
+    package mutating func add(_ value: some FixedWidthInteger) { append(littleEndian: value) }
 
     private mutating func add(_ request: ReplicaRequest) {
         add(request.node)

@@ -80,13 +80,7 @@ where Element.ID: Comparable & Sendable {
     }
 
     private func lowerBound(of id: Element.ID) -> Int {
-        var low = 0
-        var high = elements.count
-        while low < high {
-            let middle = (low + high) / 2
-            if elements[middle].id < id { low = middle + 1 } else { high = middle }
-        }
-        return low
+        elements.partitioningIndex { $0.id >= id }
     }
 }
 

@@ -37,13 +37,7 @@ package struct ProposalTable: Hashable, Sendable {
 
         /// Where the record stands, or would.
         fileprivate func position(of sequence: UInt64) -> Int {
-            var low = 0
-            var high = records.count
-            while low < high {
-                let middle = (low + high) / 2
-                if records[middle].sequence < sequence { low = middle + 1 } else { high = middle }
-            }
-            return low
+            records.partitioningIndex { $0.sequence >= sequence }
         }
 
         fileprivate func record(of sequence: UInt64) -> Record? {

@@ -1,3 +1,4 @@
+import EmberCluster
 import Keyspace
 
 /// The prefixes of the clients that track with `BCAST`, and the keys that have changed under them.
@@ -64,8 +65,8 @@ struct BroadcastTable: Sendable {
                 candidates.removeFirst()
             }
             guard length < key.count else { return }
-            let start = candidates.lowerBound { $0.bytes[length] >= key[length] }
-            let end = candidates.lowerBound { $0.bytes[length] > key[length] }
+            let start = candidates.partitioningIndex { $0.bytes[length] >= key[length] }
+            let end = candidates.partitioningIndex { $0.bytes[length] > key[length] }
             candidates = candidates[start..<end]
         }
     }
@@ -110,6 +111,6 @@ struct BroadcastTable: Sendable {
 
     /// The number of prefixes that do not come after these bytes.
     private func countPrefixes(through bytes: some Sequence<UInt8>) -> Int {
-        prefixes.lowerBound { bytes.lexicographicallyPrecedes($0.bytes) }
+        prefixes.partitioningIndex { bytes.lexicographicallyPrecedes($0.bytes) }
     }
 }

@@ -130,7 +130,7 @@ package struct TrackingTable: Sendable {
     }
 
     private mutating func add(_ client: UInt64, at position: Int) {
-        let insertionIndex = entries[position].readers.lowerBound { $0 >= client }
+        let insertionIndex = entries[position].readers.partitioningIndex { $0 >= client }
         guard entries[position].readers.dropFirst(insertionIndex).first != client else { return }
         entries[position].readers.insert(client, at: insertionIndex)
         byteCount += 8

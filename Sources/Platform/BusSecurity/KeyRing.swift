@@ -85,7 +85,7 @@ struct BusKey: Equatable, Sendable {
         func derive(_ purpose: String) -> [UInt8] {
             Sodium.hash(Array("ember bus \(purpose)".utf8), key: root)
         }
-        id = derive("key id").prefix(4).reduce(0) { $0 << 8 | UInt32($1) }
+        id = UInt32(bigEndianBytes: derive("key id").prefix(4))
         datagrams = derive("datagrams")
         streams = derive("streams")
         importPassword = derive("import password").map(\.hexadecimal).joined()

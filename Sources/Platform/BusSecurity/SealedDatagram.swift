@@ -10,6 +10,8 @@
 //                  header is bound
 //   33 + n     16  tag
 
+import EmberCluster
+
 /// Seals what this process sends.
 package struct DatagramSealer: Sendable {
     /// The number of bytes that sealing adds to a datagram.
@@ -146,11 +148,5 @@ struct ReplayWindows: Sendable {
         }
         defer { recent[sender] = window }
         return window.admit(counter)
-    }
-}
-
-extension [UInt8] {
-    mutating func append(littleEndian value: some FixedWidthInteger) {
-        Swift.withUnsafeBytes(of: value.littleEndian) { append(contentsOf: $0) }
     }
 }

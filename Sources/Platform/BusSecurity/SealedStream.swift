@@ -9,6 +9,8 @@
 // nonce is its position in the stream, and its length is bound: nothing can be repeated, left out
 // or put in another order. Numbers are little-endian.
 
+import EmberCluster
+
 private let greetingMagic = Array("EMBC".utf8)
 private let prefaceMagic = Array("EMBS".utf8)
 private let streamVersion: UInt8 = 1

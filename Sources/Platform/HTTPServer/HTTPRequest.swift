@@ -1,3 +1,5 @@
+import EmberCluster
+
 /// One request as a handler sees it: a value, copied out of libmicrohttpd, free to cross tasks.
 package struct HTTPRequest: Sendable {
     /// One `name=value` of the query, percent-decoded; `+` is a space.
@@ -65,11 +67,6 @@ package struct HTTPRequest: Sendable {
 
 extension String {
     package func isEqualIgnoringASCIICase(to other: String) -> Bool {
-        utf8.count == other.utf8.count
-            && zip(utf8, other.utf8).allSatisfy { Self.lowercased($0) == Self.lowercased($1) }
-    }
-
-    private static func lowercased(_ byte: UInt8) -> UInt8 {
-        byte &- UInt8(ascii: "A") < 26 ? byte | 0x20 : byte
+        utf8.elementsEqual(other.utf8) { $0.lowercased == $1.lowercased }
     }
 }

@@ -1,3 +1,4 @@
+import DequeModule
 import Synchronization
 
 /// The last lines of a node's log, for `GET /v1/nodes/{id}/logs`. Any thread may use it.
@@ -10,7 +11,7 @@ package final class RecentLog: Sendable {
     }
 
     private struct State {
-        var lines: ArraySlice<Line> = []
+        var lines = Deque<Line>()
         var byteCount = 0
         var lastNumber: UInt64 = 0
     }

@@ -1,4 +1,5 @@
 @_spi(Mutants) import EmberCluster
+import DequeModule
 import RaftConsensus
 
 /// The calls under way, by number.
@@ -8,9 +9,8 @@ import RaftConsensus
 /// the numbers, so that nothing follows from a hash.
 struct PendingCalls: Sendable {
     private var table: [UInt64: PendingCall] = [:]
-    /// Ascending; with numbers of calls that are gone, from `head` on.
-    private var numbers: [UInt64] = []
-    private var head = 0
+    /// Ascending. The first call is under way; later ones may be gone.
+    private var numbers = Deque<UInt64>()
     private(set) var engineChangeCount = 0
 
     /// The call whose proposal is at an index of this node's log.
@@ -42,16 +42,13 @@ struct PendingCalls: Sendable {
     mutating func take(_ id: UInt64) -> PendingCall? {
         guard let call = table.removeValue(forKey: id) else { return nil }
         if call.isEngineChange { engineChangeCount -= 1 }
-        while head < numbers.count, table[numbers[head]] == nil { head += 1 }
-        if numbers.count > 2 * table.count + 64 {
-            numbers = numbers[head...].filter { table[$0] != nil }
-            head = 0
-        }
+        while let first = numbers.first, table[first] == nil { numbers.removeFirst() }
+        if numbers.count > 2 * table.count + 64 { numbers = numbers.filter { table[$0] != nil } }
         return call
     }
 
     /// The lowest number of a call that is not answered; nil without calls.
-    var oldest: UInt64? { head < numbers.count ? numbers[head] : nil }
+    var oldest: UInt64? { numbers.first }
 
     // MARK: Lists
 
@@ -96,8 +93,8 @@ struct PendingCalls: Sendable {
     /// Stops the process if the lists contradict the table.
     func checkInvariants() {
         precondition(
-            numbers[head...].count(where: { table[$0] != nil }) == table.count,
-            "\(table.count) calls, \(numbers.count - head) numbers")
+            numbers.count(where: { table[$0] != nil }) == table.count,
+            "\(table.count) calls, \(numbers.count) numbers")
         precondition(
             engineChangeCount == table.values.count(where: \.isEngineChange),
             "\(engineChangeCount) changes of the engine are counted")
@@ -112,6 +109,6 @@ struct PendingCalls: Sendable {
 
 extension PendingCalls: Sequence {
     func makeIterator() -> some IteratorProtocol<PendingCall> {
-        numbers[head...].lazy.compactMap { table[$0] }.makeIterator()
+        numbers.lazy.compactMap { table[$0] }.makeIterator()
     }
 }

@@ -1,3 +1,4 @@
+import DequeModule
 import EmberCluster
 import RDBFormat
 
@@ -35,12 +36,12 @@ struct ValueReader: Sendable {
     }
 
     /// Reads in the order in which they were added; ``waiting`` has the same ones.
-    private var reads = FIFOQueue<Read>()
+    private var reads = Deque<Read>()
     private var waiting: Set<Read> = []
     private var unlisted = SlotSet()
     private var listingCount = 0
-    private var asked = FIFOQueue<Request>()
-    private var unconfirmed = FIFOQueue<(name: [UInt8], answeredAt: Instant)>()
+    private var asked = Deque<Request>()
+    private var unconfirmed = Deque<(name: [UInt8], answeredAt: Instant)>()
     /// Requests that ask for offsets.
     private var offsetRequestCount = 0
     private var replies = ReplyReader(stringByteLimit: valueByteLimit)

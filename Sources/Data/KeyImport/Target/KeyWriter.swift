@@ -1,3 +1,4 @@
+import DequeModule
 import EmberCluster
 import RDBFormat
 import RESPCodec
@@ -36,8 +37,8 @@ struct KeyWriter {
     }
 
     let node: NodeID
-    private var unsent = FIFOQueue<Request>()
-    private var asked = FIFOQueue<Request>()
+    private var unsent = Deque<Request>()
+    private var asked = Deque<Request>()
     private var large = LargeWrites()
     /// The staging key of a value whose connection has ended. The next one removes it.
     private var abandoned: [UInt8]?

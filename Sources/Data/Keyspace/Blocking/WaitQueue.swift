@@ -1,3 +1,6 @@
+import DequeModule
+import EmberCluster
+
 /// The waiters of one key, in the order of their tickets. A waiter is added in constant time, and
 /// removed in logarithmic time.
 final class WaitQueue {
@@ -28,9 +31,8 @@ final class WaitQueue {
     private(set) var count = 0
     /// The number of waiters for a stream.
     private(set) var streamCount = 0
-    private var members: [Member] = []
-    /// All members before this index have left.
-    private var start = 0
+    /// The first one has not left.
+    private var members = Deque<Member>()
 
     init(_ key: Key) {
         let copy = UnsafeMutableRawBufferPointer.allocate(byteCount: key.bytes.count, alignment: 1)
@@ -56,8 +58,8 @@ final class WaitQueue {
         else { return }
         count -= 1
         if request.type == .stream { streamCount -= 1 }
-        if members.count > 2 * count { (members, start) = (members.filter { $0.waiter != nil }, 0) }
-        while start < members.count, members[start].waiter == nil { start += 1 }
+        if members.count > 2 * count { members = members.filter { $0.waiter != nil } }
+        while !members.isEmpty, members[0].waiter == nil { members.removeFirst() }
     }
 
     /// The first waiter with this ticket or a later one.
@@ -70,11 +72,6 @@ final class WaitQueue {
     }
 
     private func index(from ticket: UInt64) -> Int {
-        var (low, high) = (start, members.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if members[middle].ticket < ticket { low = middle + 1 } else { high = middle }
-        }
-        return low
+        members.partitioningIndex { $0.ticket >= ticket }
     }
 }

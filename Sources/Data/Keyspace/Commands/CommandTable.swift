@@ -1,3 +1,4 @@
+import EmberCluster
 package import RESPCodec
 
 /// The table of commands: those of the keyspace, then those that a server adds.
@@ -303,9 +304,7 @@ extension CommandSpec {
 package func equalsIgnoringCase(_ bytes: UnsafeRawBufferPointer, _ word: StaticString) -> Bool {
     guard bytes.count == word.utf8CodeUnitCount else { return false }
     for index in 0..<bytes.count {
-        let byte = bytes[index]
-        let folded = byte &- 0x41 < 26 ? byte | 0x20 : byte
-        guard folded == word.utf8Start[index] else { return false }
+        guard bytes[index].lowercased == word.utf8Start[index] else { return false }
     }
     return true
 }

@@ -9,6 +9,7 @@
 // names of the keys that it has now. The effects that a copy keeps beside it have `CatchUpLimits`.
 
 @_spi(Mutants) import EmberCluster
+import DequeModule
 import RDBFormat
 import RESPCodec
 
@@ -100,11 +101,10 @@ final class SlotSnapshot: @unchecked Sendable {
 
 /// Pieces in the order of their arrival.
 struct PieceQueue {
-    private var pieces: [SlotSnapshot.Piece] = []
-    private var first = 0
+    private var pieces = Deque<SlotSnapshot.Piece>()
     private(set) var byteCount = 0
 
-    var isEmpty: Bool { first == pieces.count }
+    var isEmpty: Bool { pieces.isEmpty }
 
     /// Appends to the last piece, or to a new one if that has `byteLimit` bytes.
     mutating func append(byteLimit: Int, _ write: (inout [UInt8]) -> Void) {
@@ -130,15 +130,8 @@ struct PieceQueue {
     }
 
     mutating func popFirst() -> SlotSnapshot.Piece? {
-        guard !isEmpty else { return nil }
-        var piece = SlotSnapshot.Piece()
-        swap(&piece, &pieces[first])
-        first += 1
-        byteCount -= piece.bytes.count
-        if 2 * first >= pieces.count {
-            pieces.removeFirst(first)
-            first = 0
-        }
+        let piece = pieces.popFirst()
+        byteCount -= piece?.bytes.count ?? 0
         return piece
     }
 }

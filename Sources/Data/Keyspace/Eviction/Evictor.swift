@@ -171,11 +171,6 @@ private struct SlotCensus: Sendable {
     mutating func draw() -> HashSlot {
         drawsLeft -= 1
         let point = Int(generator.next(upperBound: UInt64(sums[sums.count - 1])))
-        var (low, high) = (0, sums.count - 1)
-        while low < high {
-            let middle = (low + high) / 2
-            if sums[middle] > point { high = middle } else { low = middle + 1 }
-        }
-        return slots[low]
+        return slots[sums.partitioningIndex { $0 > point }]
     }
 }

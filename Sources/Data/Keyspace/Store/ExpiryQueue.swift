@@ -1,5 +1,6 @@
 /// The keys that expire, soonest first: a binary heap in which each entry knows its index
 /// (``Entry/expiryIndex``), so that a change or a removal finds it at once.
+/// `Heap` cannot tell an item its index.
 ///
 /// The one place where an entry's expiry is kept. Times are Unix milliseconds.
 struct ExpiryQueue: ~Copyable {

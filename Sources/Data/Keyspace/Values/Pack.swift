@@ -1,3 +1,5 @@
+import EmberCluster
+
 /// Reads strings that lie one behind the other, each behind its length. A length has seven bits in
 /// each byte, the lowest first, and the high bit says that another byte follows.
 ///
@@ -52,12 +54,7 @@ struct Pack {
     }
 
     static func append(_ string: UnsafeRawBufferPointer, to bytes: inout [UInt8]) {
-        var rest = string.count
-        while rest >= 0x80 {
-            bytes.append(UInt8(truncatingIfNeeded: rest) | 0x80)
-            rest &>>= 7
-        }
-        bytes.append(UInt8(truncatingIfNeeded: rest))
+        bytes.append(varint: UInt64(string.count))
         bytes += string
     }
 }

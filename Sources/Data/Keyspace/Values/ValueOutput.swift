@@ -1,3 +1,4 @@
+import EmberCluster
 import RDBFormat
 import RESPCodec
 
@@ -82,7 +83,7 @@ final class ValueOutput {
         case .stream: rdbType = .stream2
         case .string: preconditionFailure("a \(type) is no collection")
         }
-        if let firstExpiry { withUnsafeBytes(of: firstExpiry.littleEndian) { bytes += $0 } }
+        if let firstExpiry { bytes.append(littleEndian: firstExpiry) }
         RDBString.appendLength(count, to: &bytes)
     }
 
@@ -103,7 +104,7 @@ final class ValueOutput {
         RDBString.append(element.name, to: &bytes)
         if type == .hash { RDBString.append(element.value, to: &bytes) }
         if type == .sortedSet {
-            withUnsafeBytes(of: element.score.bitPattern.littleEndian) { bytes += $0 }
+            bytes.append(littleEndian: element.score.bitPattern)
         }
     }
 

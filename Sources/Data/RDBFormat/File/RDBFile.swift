@@ -10,6 +10,8 @@
 //
 // Numbers are little-endian. Names, keys and strings are written as `RDBString` does it.
 
+import EmberCluster
+
 /// Composes an RDB file, piece by piece.
 package struct RDBFile: Sendable {
     /// The position in the file of the next piece. It goes back when a slot is taken back.
@@ -100,7 +102,7 @@ extension RDBFile {
     package static func appendHead(_ type: RDBType, expiry: Int64?, to bytes: inout [UInt8]) {
         if let expiry {
             bytes.append(RDBOpcode.expiryInMilliseconds.rawValue)
-            RDBString.appendTime(expiry, to: &bytes)
+            bytes.append(littleEndian: expiry)
         }
         bytes.append(type.rawValue)
     }

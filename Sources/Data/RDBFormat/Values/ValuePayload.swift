@@ -2,6 +2,8 @@
 // is the encoding of Redis' RDB files, then two bytes of RDB version and eight of CRC-64, both
 // little-endian. The checksum covers everything before it.
 
+import EmberCluster
+
 /// The reason why a payload is refused.
 package enum ValuePayloadError: Error, Hashable, Sendable {
     /// The payload is damaged, or its version is unknown.
@@ -51,9 +53,9 @@ package enum ValuePayload {
 
     /// Appends version and checksum.
     package static func seal(_ bytes: inout [UInt8], _ version: UInt16) {
-        withUnsafeBytes(of: version.littleEndian) { bytes += $0 }
+        bytes.append(littleEndian: version)
         let checksum = bytes.withUnsafeBytes { CRC64(of: $0).value }
-        withUnsafeBytes(of: checksum.littleEndian) { bytes += $0 }
+        bytes.append(littleEndian: checksum)
     }
 
     /// Checks a payload, and lets `decode` read its value, which must end with the payload.

@@ -11,6 +11,8 @@
 //   0x30 + kind  message          4 bytes length of the channel, 4 of the payload, both
 //   0x40         mark             8 bytes version of the subscriptions
 
+import EmberCluster
+
 /// One frame of a message link.
 enum MessageFrame {
     case subscribe(Topic)
@@ -27,7 +29,7 @@ enum MessageFrame {
     func write(to bytes: inout [UInt8]) {
         func header(_ code: UInt8, _ word: UInt64) {
             bytes.append(code)
-            withUnsafeBytes(of: word.littleEndian) { bytes.append(contentsOf: $0) }
+            bytes.append(littleEndian: word)
         }
         switch self {
         case .subscribe(let topic):

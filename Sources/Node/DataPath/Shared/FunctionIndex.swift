@@ -28,7 +28,7 @@ package final class FunctionIndex: Sendable {
         for (library, content) in table.libraries.enumerated() {
             for (position, function) in content.functions.enumerated() {
                 let location = Location(library: library, function: position, flags: function.flags)
-                entries.append((function.name.utf8.map(Self.lowercased), location))
+                entries.append((function.name.utf8.map(\.lowercased), location))
             }
         }
         self.entries = entries.sorted { $0.name.lexicographicallyPrecedes($1.name) }
@@ -36,21 +36,9 @@ package final class FunctionIndex: Sendable {
 
     /// Ignores the case of the name, and allocates nothing.
     package func find(_ name: UnsafeRawBufferPointer) -> Location? {
-        let wanted = name.lazy.map { Self.lowercased($0) }
-        var (low, high) = (0, entries.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if entries[middle].name.lexicographicallyPrecedes(wanted) {
-                low = middle + 1
-            } else {
-                high = middle
-            }
-        }
-        guard low < entries.count, entries[low].name.elementsEqual(wanted) else { return nil }
-        return entries[low].location
-    }
-
-    private static func lowercased(_ byte: UInt8) -> UInt8 {
-        byte &- UInt8(ascii: "A") < 26 ? byte | 0x20 : byte
+        let wanted = name.lazy.map { $0.lowercased }
+        let index = entries.partitioningIndex { !$0.name.lexicographicallyPrecedes(wanted) }
+        guard index < entries.count, entries[index].name.elementsEqual(wanted) else { return nil }
+        return entries[index].location
     }
 }

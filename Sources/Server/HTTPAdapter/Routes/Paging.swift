@@ -18,7 +18,7 @@ struct PageKey: Comparable, Sendable {
     fileprivate init(bytes: [UInt8]) { self.bytes = bytes }
 
     /// The first of the numbers that it was made of.
-    var number: UInt64 { bytes.prefix(8).reduce(0) { $0 << 8 | UInt64($1) } }
+    var number: UInt64 { UInt64(bigEndianBytes: bytes.prefix(8)) }
 
     static func < (left: PageKey, right: PageKey) -> Bool {
         left.bytes.lexicographicallyPrecedes(right.bytes)

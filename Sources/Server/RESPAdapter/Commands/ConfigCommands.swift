@@ -19,7 +19,7 @@ enum ConfigCommands {
 
     /// `CONFIG GET pattern [pattern ...]`
     static func get(_ request: Request, into reply: inout ReplyWriter) {
-        let patterns = (2..<request.count).map { request.frame[$0].map(lowercase) }
+        let patterns = (2..<request.count).map { request.frame[$0].map(\.lowercased) }
         var matcher = GlobMatcher()
         let names = ConfigParameter.all.flatMap { parameter in
             parameter.names.map { (name: $0, parameter: parameter) }
@@ -132,8 +132,6 @@ enum ConfigCommands {
             : [Array("resetpass".utf8), Array(">".utf8) + password, Array("on".utf8)]
     }
 }
-
-private func lowercase(_ byte: UInt8) -> UInt8 { byte &- 0x41 < 26 ? byte | 0x20 : byte }
 
 private let configHelp = [
     "GET pattern [pattern ...]", "    Parameters and their values.",

@@ -1,9 +1,11 @@
+import HeapModule
+
 /// The future events, by true time in nanoseconds; at one instant in the order of scheduling.
 ///
-/// A binary heap of small keys; the events themselves stay where they are until they are due, so
-/// that sifting moves three words.
+/// The heap has small keys, so that it moves three words. The events stay where they are until
+/// they are due. No two keys are equal, so the order does not depend on the heap.
 struct EventQueue<Event> {
-    private struct Key {
+    private struct Key: Comparable {
         let time: Int64
         let sequence: UInt64
         let slot: Int
@@ -13,7 +15,7 @@ struct EventQueue<Event> {
         }
     }
 
-    private var keys: [Key] = []
+    private var keys = Heap<Key>()
     private var events: [Event?] = []
     private var free: [Int] = []
     private var lastSequence: UInt64 = 0
@@ -21,7 +23,7 @@ struct EventQueue<Event> {
     var count: Int { keys.count }
 
     /// Of the next event; nil when nothing is scheduled.
-    var nextTime: Int64? { keys.first?.time }
+    var nextTime: Int64? { keys.min?.time }
 
     mutating func schedule(_ event: Event, at time: Int64) {
         lastSequence += 1
@@ -33,48 +35,15 @@ struct EventQueue<Event> {
             slot = events.count
             events.append(event)
         }
-        keys.append(Key(time: time, sequence: lastSequence, slot: slot))
-        siftUp(keys.count - 1)
+        keys.insert(Key(time: time, sequence: lastSequence, slot: slot))
     }
 
     mutating func next() -> (time: Int64, event: Event)? {
-        guard let first = keys.first else { return nil }
-        let last = keys.removeLast()
-        if !keys.isEmpty {
-            keys[0] = last
-            siftDown()
-        }
-        guard let event = events[first.slot] else {
+        guard let first = keys.popMin() else { return nil }
+        guard let event = events[first.slot].take() else {
             preconditionFailure("event \(first.sequence) is gone")
         }
-        events[first.slot] = nil
         free.append(first.slot)
         return (first.time, event)
-    }
-
-    private mutating func siftUp(_ start: Int) {
-        var child = start
-        let key = keys[child]
-        while child > 0 {
-            let parent = (child - 1) / 2
-            guard key < keys[parent] else { break }
-            keys[child] = keys[parent]
-            child = parent
-        }
-        keys[child] = key
-    }
-
-    private mutating func siftDown() {
-        var parent = 0
-        let key = keys[0]
-        while true {
-            var child = 2 * parent + 1
-            guard child < keys.count else { break }
-            if child + 1 < keys.count, keys[child + 1] < keys[child] { child += 1 }
-            guard keys[child] < key else { break }
-            keys[parent] = keys[child]
-            parent = child
-        }
-        keys[parent] = key
     }
 }

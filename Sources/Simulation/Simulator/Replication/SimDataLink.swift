@@ -1,4 +1,5 @@
 import DataPath
+import EmberCluster
 import NodeDriver
 import ShardReplication
 
@@ -52,7 +53,7 @@ final class SimDataLink {
         mutating func countEffects(in bytes: [UInt8]) {
             var start = 0
             while start < bytes.count {
-                let count = bytes[start..<start + 4].reversed().reduce(0) { $0 << 8 | Int($1) }
+                let count = Int(littleEndianBytes: bytes[start..<start + 4])
                 if bytes[start + 4] == LinkMessage.Kind.effects.rawValue {
                     effectByteCount += UInt64(count)
                 }

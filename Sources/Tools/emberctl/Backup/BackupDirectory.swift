@@ -67,8 +67,7 @@ struct BackupDirectory {
             throw BackupFault("has \(byteCount) bytes instead of \(file.byte_count)")
         }
         let end = try input.read(count: 8, at: max(byteCount - 8, 0))
-        let checksum = end.reversed().reduce(UInt64.zero) { $0 << 8 | UInt64($1) }
-        guard checksum.hexadecimal == file.crc64 else {
+        guard UInt64(littleEndianBytes: end).hexadecimal == file.crc64 else {
             throw BackupFault("has another checksum than the manifest says")
         }
     }

@@ -13,6 +13,8 @@
 //     01nnnnnn nnnnnnnn   n + 1 zeros
 //     1vvvvvnn            n + 1 times the value v + 1
 
+import EmberCluster
+
 /// A view of a string that has the header of a HyperLogLog.
 struct HyperLogLog {
     static let registerCount = 1 << indexBits
@@ -105,7 +107,7 @@ struct HyperLogLog {
             hash = (hash ^ (mix(word &* factor) &* factor)) &* factor
         }
         if wordsEnd < bytes.count {
-            let rest = bytes[wordsEnd...].reversed().reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
+            let rest = UInt64(littleEndianBytes: bytes[wordsEnd...])
             hash = (hash ^ rest) &* factor
         }
         return mix(mix(hash) &* factor)

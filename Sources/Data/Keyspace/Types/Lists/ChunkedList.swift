@@ -1,7 +1,12 @@
+import EmberCluster
+
 /// A large list: a deque of chunks. A push or a pop at either end takes constant time, and an index
 /// is found by a binary search over the chunks.
 ///
 /// A copy shares all chunks, and takes O(chunks) when one side is changed first.
+///
+/// The ring is no `Deque`, which hides its block: ``byteCount`` counts that, and the defragmenter
+/// moves it.
 struct ChunkedList {
     private(set) var count = 0
     private let limits: ListLimits
@@ -228,12 +233,7 @@ struct ChunkedList {
 
     private func chunkIndex(of item: Int) -> Int {
         let position = ring[first]!.position + item
-        var (low, high) = (0, chunkCount - 1)
-        while low < high {
-            let middle = (low + high + 1) / 2
-            if ring[slot(middle)]!.position <= position { low = middle } else { high = middle - 1 }
-        }
-        return low
+        return (1..<chunkCount).partitioningIndex { ring[slot($0)]!.position > position } - 1
     }
 
     private mutating func pushChunk(_ chunk: ListChunk, at end: ListEnd) {

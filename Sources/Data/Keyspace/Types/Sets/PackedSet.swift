@@ -3,6 +3,7 @@
 //     0        strings, as a `Pack`, in the order in which they were added
 //     2, 4, 8  integers of so many bytes, in ascending order, as in Redis' intset
 
+import EmberCluster
 import RESPCodec
 
 /// Reads a packed set, and says how to change it.
@@ -167,14 +168,8 @@ struct PackedSet {
 
     /// Where the integer is, or belongs.
     private func search(_ value: Int64) -> (offset: Int, isPresent: Bool) {
-        var (low, high) = (0, count)
-        while low < high {
-            let middle = (low &+ high) / 2
-            let found = Self.integer(storedInteger(at: middle))
-            if found == value { return (1 + middle * width, true) }
-            if found < value { low = middle &+ 1 } else { high = middle }
-        }
-        return (1 + low * width, false)
+        let index = (0..<count).partitioningIndex { Self.integer(storedInteger(at: $0)) >= value }
+        return (1 + index * width, index < count && Self.integer(storedInteger(at: index)) == value)
     }
 
     /// Where the string is, and how many the search has passed.

@@ -1,3 +1,5 @@
+import EmberCluster
+
 /// The order of a large sorted set: a B+ tree whose nodes know how many members they hold.
 ///
 /// Nodes are values over arrays. So a copy of the tree takes constant time, and a later write
@@ -152,18 +154,13 @@ private struct Node {
     /// The last child that begins in front of the bound, or else the first one.
     private func child(at bound: SortedSetBound) -> Int {
         children.withUnsafeBufferPointer { children in
-            var (low, high) = (0, children.count &- 1)
-            while low < high {
-                let middle = (low &+ high &+ 1) / 2
-                if bound.isBehind(
-                    score: children[middle].firstScore, name: children[middle].firstName)
-                {
-                    low = middle
-                } else {
-                    high = middle &- 1
-                }
+            let last = children.count &- 1
+            let distance = (0..<last).partitioningIndex { distance in
+                let index = last &- distance
+                return bound.isBehind(
+                    score: children[index].firstScore, name: children[index].firstName)
             }
-            return low
+            return last &- distance
         }
     }
 

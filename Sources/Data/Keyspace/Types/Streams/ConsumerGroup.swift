@@ -67,14 +67,14 @@ struct ConsumerGroup: StreamNamed {
     var size: Size { (byteCount, consumers.count, name.count) }
 
     func pendingEntry(_ id: StreamID) -> PendingEntry? {
-        let index = pending.lowerBound { $0.id >= id }
+        let index = pending.partitioningIndex { $0.id >= id }
         return index != pending.endIndex && pending[index].id == id ? pending[index] : nil
     }
 
     func pendingEntries(
         of consumer: StreamConsumer, from start: StreamID = .zero
     ) -> some Sequence<PendingEntry> {
-        let first = consumer.pending.lowerBound { $0 >= start }
+        let first = consumer.pending.partitioningIndex { $0 >= start }
         return consumer.pending[first...].lazy.map { pendingEntry($0)! }
     }
 
@@ -96,7 +96,7 @@ struct ConsumerGroup: StreamNamed {
         let consumer = consumers.remove(at: index)
         consumerByteCount -= consumer.byteCount
         for id in consumer.pending.reversed() {
-            pending.remove(at: pending.lowerBound { $0.id >= id })
+            pending.remove(at: pending.partitioningIndex { $0.id >= id })
         }
         return consumer.pending.count
     }
@@ -105,7 +105,7 @@ struct ConsumerGroup: StreamNamed {
     mutating func assign(_ entry: consuming PendingEntry, to owner: ConsumerIndex) {
         let id = entry.id
         entry.consumer = consumers[owner].name
-        let index = pending.lowerBound { $0.id >= id }
+        let index = pending.partitioningIndex { $0.id >= id }
         if index != pending.endIndex, pending[index].id == id {
             swap(&pending[index], &entry)
             guard entry.consumer != consumers[owner].name else { return }
@@ -113,13 +113,13 @@ struct ConsumerGroup: StreamNamed {
         } else {
             pending.insert(entry, at: index)
         }
-        changeIDs(of: owner) { ids in ids.insert(id, at: ids.lowerBound { $0 >= id }) }
+        changeIDs(of: owner) { ids in ids.insert(id, at: ids.partitioningIndex { $0 >= id }) }
     }
 
     /// - Returns: Whether the entry was pending.
     @discardableResult
     mutating func acknowledge(_ id: StreamID) -> Bool {
-        let index = pending.lowerBound { $0.id >= id }
+        let index = pending.partitioningIndex { $0.id >= id }
         guard index != pending.endIndex, pending[index].id == id else { return false }
         takeFromConsumer(pending.remove(at: index))
         return true
@@ -127,7 +127,7 @@ struct ConsumerGroup: StreamNamed {
 
     private mutating func takeFromConsumer(_ entry: PendingEntry) {
         let owner = entry.consumer.withUnsafeBytes { consumers.lowerBound(named: $0) }
-        changeIDs(of: owner) { ids in ids.remove(at: ids.lowerBound { $0 >= entry.id }) }
+        changeIDs(of: owner) { ids in ids.remove(at: ids.partitioningIndex { $0 >= entry.id }) }
     }
 
     private mutating func changeIDs(
@@ -142,7 +142,7 @@ struct ConsumerGroup: StreamNamed {
 extension PagedList where Element: StreamNamed {
     /// The position of the name, or the position where it belongs.
     func lowerBound(named name: UnsafeRawBufferPointer) -> Index {
-        lowerBound { $0.compareName(with: name) >= 0 }
+        partitioningIndex { $0.compareName(with: name) >= 0 }
     }
 
     func index(named name: UnsafeRawBufferPointer) -> Index? {

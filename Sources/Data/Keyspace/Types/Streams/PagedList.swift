@@ -1,3 +1,5 @@
+import EmberCluster
+
 /// A list in pages of bounded size, which its user keeps sorted.
 ///
 /// Copies share their pages. The first change of a copy duplicates the array of pages and one page.
@@ -46,12 +48,12 @@ struct PagedList<Element>: BidirectionalCollection, MutableCollection {
     /// The first element for which the predicate holds, or the end. The predicate must also hold
     /// for all later elements.
     @inline(__always)
-    func lowerBound(where holds: (Element) -> Bool) -> Index {
+    func partitioningIndex(where holds: (Element) -> Bool) -> Index {
         // A queue grows at its end and shrinks at its start.
         guard count > 0, holds(self[index(before: endIndex)]) else { return endIndex }
         if holds(self[startIndex]) { return startIndex }
-        let page = pages.lowerBound { holds($0[$0.count - 1]) }
-        return Index(page: page, offset: pages[page].lowerBound(where: holds))
+        let page = pages.partitioningIndex { holds($0[$0.count - 1]) }
+        return Index(page: page, offset: pages[page].partitioningIndex(where: holds))
     }
 
     mutating func append(_ element: consuming Element) {
@@ -116,19 +118,6 @@ struct PagedList<Element>: BidirectionalCollection, MutableCollection {
     private mutating func mergeWithNext(_ page: Int) {
         let next = pages.remove(at: page + 1)
         pages[page] += next
-    }
-}
-
-extension RandomAccessCollection where Index == Int {
-    /// The first index at which the condition holds. It must hold for all later elements too.
-    @inline(__always)
-    package func lowerBound(where holds: (Element) -> Bool) -> Int {
-        var (low, high) = (startIndex, endIndex)
-        while low < high {
-            let middle = (low &+ high) &>> 1
-            if holds(self[middle]) { high = middle } else { low = middle &+ 1 }
-        }
-        return low
     }
 }
 

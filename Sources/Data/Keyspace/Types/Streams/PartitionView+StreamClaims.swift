@@ -126,14 +126,14 @@ private struct Claim {
         from start: StreamID, count: Int, _ entries: StreamEntries, _ group: inout ConsumerGroup,
         into reply: inout ReplyWriter
     ) -> StreamID {
-        var (index, attempts) = (group.pending.lowerBound { $0.id >= start }, 10 * count)
+        var (index, attempts) = (group.pending.partitioningIndex { $0.id >= start }, 10 * count)
         while index != group.pending.endIndex {
             let id = group.pending[index].id
             guard attempts > 0, claimed.count + dropped.count < count else { return id }
             guard claimed.isEmpty || reply.count < reply.byteLimit / 2 else { return id }
             attempts -= 1
             attempt(id, entries, &group, into: &reply)
-            index = group.pending.lowerBound { $0.id > id }
+            index = group.pending.partitioningIndex { $0.id > id }
         }
         return .zero
     }

@@ -170,7 +170,7 @@ extension PartitionView {
             let group = existingGroup(call, into: &reply)?.group
         else { return }
         guard let name = query.consumer else {
-            let first = group.pending.lowerBound { $0.id >= query.start }
+            let first = group.pending.partitioningIndex { $0.id >= query.start }
             return query.write(group.pending[first...], now: call.time, into: &reply)
         }
         guard let consumer = group.consumers.index(named: name) else { return reply.array(0) }

@@ -301,7 +301,7 @@ private struct Delivery {
     ) -> Int {
         // The entries keep their owner, so this list does not change.
         let ids = group.consumers[consumer].pending
-        let first = ids.lowerBound { $0 >= start }
+        let first = ids.partitioningIndex { $0 >= start }
         var count = 0
         for id in ids[first...] {
             guard count < options.limit, count == 0 || takesMore(reply) else { break }

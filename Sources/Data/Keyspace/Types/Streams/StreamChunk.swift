@@ -8,6 +8,7 @@
 //
 // Ids are relative to the base and not to their neighbour, so a deletion only removes bytes.
 
+import EmberCluster
 import RDBFormat
 
 /// One entry of a stream. It is valid while its chunk is being read.
@@ -109,9 +110,9 @@ struct StreamChunk {
             listpackByteCount += ListpackWriter.byteCount(of: string)
         }
         let elapsed = id.milliseconds - base.milliseconds
-        appendVarint(elapsed)
-        appendVarint(elapsed == 0 ? id.sequence - base.sequence : id.sequence)
-        appendVarint(UInt64(bodyBytes) << 1 | (hasNames ? 1 : 0))
+        bytes.append(varint: elapsed)
+        bytes.append(varint: elapsed == 0 ? id.sequence - base.sequence : id.sequence)
+        bytes.append(varint: UInt64(bodyBytes) << 1 | (hasNames ? 1 : 0))
         for string in body { Pack.append(string, to: &bytes) }
         lastAddedID = id
         liveCount += 1
@@ -129,15 +130,6 @@ struct StreamChunk {
         listpackByteCount = byteCount
         addedCount = Int32(entryCount)
         lastAddedID = max(lastAddedID, lastID)
-    }
-
-    private mutating func appendVarint(_ number: UInt64) {
-        var rest = number
-        while rest >= 0x80 {
-            bytes.append(UInt8(truncatingIfNeeded: rest) | 0x80)
-            rest >>= 7
-        }
-        bytes.append(UInt8(truncatingIfNeeded: rest))
     }
 
     /// The bytes of the entry with this id.

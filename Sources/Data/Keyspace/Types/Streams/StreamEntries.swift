@@ -102,7 +102,7 @@ struct StreamEntries {
 
     /// The only chunk that can have the id.
     private func chunk(for id: StreamID) -> ChunkIndex? {
-        let next = chunks.lowerBound { $0.base > id }
+        let next = chunks.partitioningIndex { $0.base > id }
         return next == chunks.startIndex ? nil : chunks.index(before: next)
     }
 

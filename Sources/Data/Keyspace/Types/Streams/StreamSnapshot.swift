@@ -1,3 +1,4 @@
+import EmberCluster
 import RDBFormat
 
 /// Writes a stream in the order of an RDB file: entries, counters, and then each group with its
@@ -110,7 +111,7 @@ struct StreamSnapshot: ValueSnapshot {
         let batch = group.pending[first...].prefix(Self.batchSize)
         for entry in batch {
             entry.id.appendRaw(to: &record)
-            RDBString.appendTime(entry.deliveryTime, to: &record)
+            record.append(littleEndian: entry.deliveryTime)
             RDBString.appendNumber(UInt64(bitPattern: entry.deliveryCount), to: &record)
         }
         part = .pending(batch.endIndex)
@@ -132,7 +133,7 @@ struct StreamSnapshot: ValueSnapshot {
         part = .owned(index, consumer.pending.startIndex)
         guard output.form != .commands else { return }
         consumer.name.withUnsafeBytes { RDBString.append($0, to: &record) }
-        RDBString.appendTime(consumer.seenTime, to: &record)
+        record.append(littleEndian: consumer.seenTime)
         RDBString.appendLength(consumer.pending.count, to: &record)
         endRecord(output)
     }

@@ -69,15 +69,12 @@ package struct LinearizabilityChecker<Model: SequentialModel> {
     /// answer that breaks it.
     private func shortestViolation(of history: History) -> History {
         let ends = history.compactMap { $0.answer?.at }.sorted()
-        var low = 0
-        var high = ends.count - 1
-        while low < high {
-            let middle = (low + high) / 2
+        let first = ends.dropLast().partitioningIndex { end in
             var search = LinearizationSearch(
-                model, Self.beginning(of: history, through: ends[middle]), stepLimit: stepLimit)
-            if case .violation = search.run() { high = middle } else { low = middle + 1 }
+                model, Self.beginning(of: history, through: end), stepLimit: stepLimit)
+            return if case .violation = search.run() { true } else { false }
         }
-        return Self.beginning(of: history, through: ends[high])
+        return Self.beginning(of: history, through: ends[first])
     }
 
     private static func beginning(of history: History, through end: Instant) -> History {
