@@ -41,8 +41,8 @@ extension ControlHandlers {
 
     func deleteLibrary(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
-        return try await service.deleteLibrary(named: request.parameter("name")).replying(
-            revocation)
+        let name = request.parameter("name")
+        return try await service.deleteLibrary(named: name).replying(revocation)
     }
 
     func restoreFunctions(_ request: HTTPRequest) async throws -> Change {

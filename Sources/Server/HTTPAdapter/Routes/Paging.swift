@@ -45,16 +45,23 @@ extension HTTPRequest {
     func page<Item>(
         of items: some Sequence<Item>, descending: Bool = false, by key: (Item) -> PageKey
     ) throws(Problem) -> Page<Item> {
+        let all = Array(items)
+        let page = try page(ofKeys: all.map(key), descending: descending)
+        return Page(items: page.items.map { all[$0] }, nextToken: page.nextToken)
+    }
+
+    /// The indices of the page. This is not generic, so that the program has one copy of the sort.
+    @inline(never)
+    private func page(ofKeys keys: [PageKey], descending: Bool) throws(Problem) -> Page<Int> {
         let (size, start) = (try pageSize, try pageStart)
         func precedes(_ first: PageKey, _ second: PageKey) -> Bool {
             descending ? second < first : first < second
         }
-        let rest = items.map { (key: key($0), item: $0) }
-            .filter { entry in start.map { precedes($0, entry.key) } ?? true }
-            .sorted { precedes($0.key, $1.key) }
+        let rest = keys.indices.filter { index in start.map { precedes($0, keys[index]) } ?? true }
+            .sorted { precedes(keys[$0], keys[$1]) }
         return Page(
-            items: rest.prefix(size).map { $0.item },
-            nextToken: rest.count > size ? pageToken(rest[size - 1].key) : nil)
+            items: Array(rest.prefix(size)),
+            nextToken: rest.count > size ? pageToken(keys[rest[size - 1]]) : nil)
     }
 
     // A list that is too long to sort uses the three steps below by itself.
