@@ -384,7 +384,7 @@ let checks: [Target] = [
         name: "FuzzingTests",
         dependencies: ["EmberCluster", "RaftConsensus", "DurableLog", "ember-fuzz"],
         swiftSettings: strict),
-    // Compares a node with redis-server; Tests/Clients/differential runs it.
+    // Compares a node with redis-server; Tests/Clients/test_differential.py runs it.
     .executableTarget(
         name: "ember-differential", dependencies: ["CommandGrammar", "TestKit"],
         path: "Tests/Data/Differential", swiftSettings: strict),
@@ -393,7 +393,7 @@ let checks: [Target] = [
         name: "gossip-bars",
         dependencies: ["EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", heap],
         path: "Tests/Benchmarks/gossip", swiftSettings: strict),
-    // The least that a commit can take on a machine; Tests/Benchmarks/control runs it.
+    // The least that a commit can take on a machine; Tests/Benchmarks/control.py runs it.
     .executableTarget(
         name: "bare-commit", path: "Tests/Benchmarks/bare", swiftSettings: strict),
 ]

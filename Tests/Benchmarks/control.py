@@ -1,71 +1,51 @@
-"""The measurements of Tests/Benchmarks/control, which checks that everything is installed."""
+"""How fast a real cluster decides, beside etcd, and whether deciding ever gets in the way of data.
 
+  commits   a topology change through three nodes: how long one takes beside this disk's fdatasync
+            and beside processes that only forward and flush, and how many a second many clients
+            get, beside etcd's writes; a round takes a minute
+  fleet     thirty nodes: how soon they are one cluster, and what each costs that does nothing
+  leader    the Raft leader killed fifty times while data is written to the other nodes
+  rolling   every node of five restarted in turn, three times, while data is written to the others
+  history   slots changed and read while nodes are killed and stopped: whether what the clients saw
+            is linearizable
+"""
+
+import itertools
 import json
 import os
 import pathlib
 import random
 import re
-import shutil
-import signal
 import socket
 import statistics
-import subprocess
 import tempfile
-import threading
 import time
-import urllib.request
 
-from bench import (
-    Cluster, Server, Trouble, cpu_seconds, free_ports, main, report, run, wait_for_pong,
-    wait_until)
+import redis
+
+from Tests.Benchmarks.benchmark import Benchmark, cpu_percents, turns
+from Tests.Harness.cluster import Cluster
+from Tests.Harness.processes import (
+    HOST, REFUSALS, Process, Repeater, entered, free_ports, wait_until)
+from Tests.Harness.resp import Refusal, request_rate
+from Tests.Harness.tools import Failure, attempt, product, report, run
 
 COMMIT_TO_FLUSH_MAX = 2.0
 COMMITS_PER_SECOND_MIN = 10_000
 COMMITS = 500
-CLIENTS = 500
-BATCHED_COMMITS = 100_000
-FLEET = 30
 FLEET_SECONDS_MAX = 15
 IDLE_CPU_PERCENT_MAX = 1.0
-IDLE_SECONDS = 30
-KILLS = 50
-ROUNDS_OF_RESTARTS = 3
-HISTORY_SECONDS = 60
-HISTORY_CLIENTS = 8
-HISTORY_SLOTS = 16
+HISTORY_CLIENTS, HISTORY_SLOTS = 8, 16
 # Longer than the node itself waits for the outcome of a change.
 HISTORY_TIMEOUT = 7
 
-
-# --- commits ----------------------------------------------------------------------------------
-
-
-class Connection:
-    """One Redis connection, a request at a time."""
-
-    def __init__(self, port, timeout=10):
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout=timeout)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-
-    def ask(self, line):
-        """The reply to an inline command, which must be one line."""
-        self.socket.sendall(line + b"\r\n")
-        reply = b""
-        while not reply.endswith(b"\r\n"):
-            piece = self.socket.recv(4_096)
-            if not piece:
-                raise ConnectionError("closed")
-            reply += piece
-        return reply
-
-    def close(self):
-        self.socket.close()
+# --- commits ------------------------------------------------------------------------------------
 
 
 def flush_milliseconds(directory):
     """How long fdatasync takes after a kilobyte was appended."""
     times = []
-    with (directory / "flush").open("wb", buffering=0) as file:
+    with open(f"{directory}/flush", "wb", buffering=0) as file:
         for _ in range(COMMITS):
             file.write(bytes(1_024))
             start = time.perf_counter()
@@ -74,424 +54,246 @@ def flush_milliseconds(directory):
     return statistics.median(times)
 
 
-def commit_milliseconds(port, other):
-    """A shard whose epoch is the highest has nothing to raise, so two nodes take turns."""
-    connections = [Connection(other), Connection(port)]
+def commit_milliseconds(leader, other):
+    """A shard whose epoch is the highest has nothing to raise, so two nodes take turns. The sockets
+    are bare, because the time of a client library would count against the bar."""
     times = []
-    for _ in range(COMMITS):
-        for connection in connections:
-            start = time.perf_counter()
-            reply = connection.ask(b"CLUSTER BUMPEPOCH")
-            duration = (time.perf_counter() - start) * 1e3
-        if not reply.startswith(b"+BUMPED"):
-            raise Trouble(f"a change was not made: {reply.decode()}")
-        times.append(duration)
-    for connection in connections:
-        connection.close()
+    with entered(socket.create_connection(node.endpoint, 10) for node in (other, leader)) as both:
+        for _ in range(COMMITS):
+            for connection in both:
+                start = time.perf_counter()
+                connection.sendall(b"CLUSTER BUMPEPOCH\r\n")
+                reply = connection.recv(4_096)
+            times.append((time.perf_counter() - start) * 1e3)
+            if not reply.startswith(b"+BUMPED"):
+                raise Failure(f"a change was not made: {reply}")
     return statistics.median(times)
 
 
-def median_ratio(ours, theirs):
-    return statistics.median(a / b for a, b in zip(ours, theirs))
+def etcd_writes_per_second():
+    """Three members, by their own tool at its highest load: 1,000 clients that want 15,000."""
+    urls = [f"http://{HOST}:{port}" for port in free_ports(6)]
+    clients, peers = urls[:3], urls[3:]
+    cluster = ",".join(f"m{number}={url}" for number, url in enumerate(peers))
+    etcdctl = "etcdctl", "--endpoints", ",".join(clients)
+    with entered(
+            Process("etcd", "etcd", "--name", f"m{number}", "--initial-cluster", cluster,
+                    "--listen-client-urls", client, "--advertise-client-urls", client,
+                    "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer)
+            for number, (client, peer) in enumerate(zip(clients, peers))) as members:
+        wait_until(lambda: attempt(*etcdctl, "endpoint", "health", ETCDCTL_API="3").returncode == 0,
+                   "a healthy etcd", 30, members[0])
+        result = attempt(*etcdctl, "check", "perf", "--load", "xl", ETCDCTL_API="3")
+    output = result.stdout + result.stderr
+    if not (found := re.search(r"[Tt]hroughput.*?([\d.]+) writes/s", output)):
+        raise Failure(f"etcdctl said: {output[-300:]}")
+    return float(found[1])
 
 
-def commits_per_second(port):
-    """Entries that are proposed, committed and applied; most find their change made already."""
-    output = run(
-        "redis-benchmark", "-p", port, "-c", CLIENTS, "-n", BATCHED_COMMITS, "--csv",
-        "CLUSTER", "BUMPEPOCH")
-    return float(output.strip().splitlines()[-1].split(",")[1].strip('"'))
-
-
-class Etcd:
-    """Three members, as its documentation starts them on one machine."""
-
-    def __init__(self, directory):
-        directory.mkdir()
-        clients, peers = free_ports(6)[:3], free_ports(12)[9:]
-        self.endpoints = ",".join(f"http://127.0.0.1:{port}" for port in clients)
-        cluster = ",".join(f"m{i}=http://127.0.0.1:{port}" for i, port in enumerate(peers))
-        self.members = [
-            Server(
-                f"etcd-{i}",
-                ["etcd", "--name", f"m{i}", "--data-dir", directory / f"etcd-{i}.data",
-                 "--listen-client-urls", f"http://127.0.0.1:{client}",
-                 "--advertise-client-urls", f"http://127.0.0.1:{client}",
-                 "--listen-peer-urls", f"http://127.0.0.1:{peer}",
-                 "--initial-advertise-peer-urls", f"http://127.0.0.1:{peer}",
-                 "--initial-cluster", cluster], directory)
-            for i, (client, peer) in enumerate(zip(clients, peers))]
-        wait_until(self.is_healthy, "a healthy etcd", 30, self.members[0])
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        for member in self.members:
-            member.__exit__()
-
-    def control(self, *words):
-        return subprocess.run(
-            ["etcdctl", "--endpoints", self.endpoints, *words], capture_output=True, text=True,
-            env={**os.environ, "ETCDCTL_API": "3"})
-
-    def is_healthy(self):
-        return self.control("endpoint", "health").returncode == 0
-
-    def writes_per_second(self):
-        """By its own tool, at its highest load: 1,000 clients that want 15,000 a second."""
-        result = self.control("check", "perf", "--load", "xl")
-        found = re.search(r"[Tt]hroughput.*?([\d.]+) writes/s", result.stdout + result.stderr)
-        if not found:
-            raise Trouble(f"etcdctl said: {(result.stdout + result.stderr)[-300:]}")
-        return float(found[1])
-
-
-def bare_milliseconds(directory):
-    """The same between processes that only forward and flush: what the machine itself takes."""
-    return float(run(os.environ["BARE_COMMIT"], directory, COMMITS))
-
-
-def measure_commits(program, rounds, table, directory):
-    report("commits: one at a time")
-    with Cluster(program, directory) as cluster:
+def measure_commits(options, table):
+    bare_commit = product("bare-commit")
+    with Cluster() as cluster, tempfile.TemporaryDirectory(prefix="ember-") as directory:
         leader = cluster.leader()
-        port, other = cluster.ports[leader], cluster.ports[leader - 1]
+        other = cluster.nodes[cluster.nodes.index(leader) - 1]
         flushes, bares, commits = [], [], []
-        for _ in range(5):
+        for _ in range(options.size(5, 1)):
             flushes.append(flush_milliseconds(directory))
-            bares.append(bare_milliseconds(directory))
-            commits.append(commit_milliseconds(port, other))
+            bares.append(float(run(bare_commit, directory, COMMITS)))
+            commits.append(commit_milliseconds(leader, other))
             report(f"commits: {commits[-1]:.2f} ms, processes that only forward and flush "
                    f"{bares[-1]:.2f} ms, fdatasync {flushes[-1]:.2f} ms")
-        table.limit(
-            "a change, beside fdatasync: p50", [median_ratio(commits, flushes)], "×",
-            COMMIT_TO_FLUSH_MAX)
-        table.limit(
-            "  the same without any work in between", [median_ratio(bares, flushes)], "×", None)
-        table.compare(
-            "  a change, beside the same without work, ms", commits, bares, False)
+        for what, times, bar in (("a change, beside fdatasync: p50", commits, COMMIT_TO_FLUSH_MAX),
+                                 ("  the same without any work in between", bares, None)):
+            table.limit(what, statistics.median(a / b for a, b in zip(times, flushes)), "×", bar)
+        table.compare("  a change, beside the same without work, ms", commits, bares, False)
         ours, theirs = [], []
-        for turn in range(rounds):
-            report(f"commits: round {turn + 1} of {rounds}, ours")
-            ours.append(commits_per_second(port))
-            report(f"commits: round {turn + 1} of {rounds}, etcd's (a minute)")
-            with Etcd(directory / f"etcd-{turn}") as etcd:
-                theirs.append(etcd.writes_per_second())
-        table.least("changes a second, 500 clients", ours, "", COMMITS_PER_SECOND_MIN)
-        table.compare("  beside three members of etcd", ours, theirs, True, 1)
+        for _ in turns("commits", options.rounds):
+            # Each is proposed, committed and applied; most find their change made already.
+            ours.append(request_rate(leader.port, options.size(100_000, 5_000), "CLUSTER",
+                                     "BUMPEPOCH", clients=500))
+            theirs.append(etcd_writes_per_second())
+    table.least("changes a second, 500 clients", ours, "", COMMITS_PER_SECOND_MIN)
+    table.compare("  beside three members of etcd", ours, theirs, True, 1)
 
 
-# --- thirty nodes -----------------------------------------------------------------------------
+# --- thirty nodes -------------------------------------------------------------------------------
 
 
-def post(url, body):
-    request = urllib.request.Request(
-        url, json.dumps(body).encode(), {"Content-Type": "application/json"}, method="POST")
-    with urllib.request.urlopen(request, timeout=90) as reply:
-        return json.load(reply)
+def measure_fleet(options, table):
+    def sees_all(node):
+        info = node.info(command="CLUSTER INFO")
+        return (info["cluster_state"], info["cluster_known_nodes"]) == ("ok", count)
 
-
-def is_whole(port):
-    connection = Connection(port)
-    connection.socket.sendall(b"CLUSTER INFO\r\n")
-    text = connection.socket.recv(65_536)
-    connection.close()
-    return b"cluster_state:ok" in text and b"cluster_known_nodes:%d\r" % FLEET in text
-
-
-def measure_fleet(program, table, directory):
-    ports = free_ports(FLEET)
-    report(f"fleet: {FLEET} nodes")
+    count = options.size(30, 5)
+    product("ember-node")  # A build must not count.
     start = time.monotonic()
-    nodes = [
-        Server(f"node-{i}", [program, "--data-dir", directory / f"fleet-{i}", "--port", str(port)],
-               directory)
-        for i, port in enumerate(ports)]
-    try:
-        for node, port in zip(nodes, ports):
-            wait_for_pong(node, port)
-        body = {"nodes": [{"address": f"127.0.0.1:{port}"} for port in ports]}
-        job = post(f"http://127.0.0.1:{ports[0] + 1_000}/v1/cluster/bootstrap?wait=60s", body)
-        if job["state"] != "succeeded":
-            raise Trouble(f"the cluster does not form: {job['phase']}, {job['blockers']}")
-        for port in ports:
-            wait_until(lambda port=port: is_whole(port), f"node {port} sees a whole cluster", 60)
-        table.limit(
-            f"{FLEET} nodes: from exec to a cluster that every node sees whole",
-            [time.monotonic() - start], " s", FLEET_SECONDS_MAX)
-        report(f"fleet: {IDLE_SECONDS} s of nothing")
-        time.sleep(15)  # Voters are chosen, and standbys caught up.
-        begin = time.monotonic()
-        before = [cpu_seconds(node.process.pid) for node in nodes]
-        time.sleep(IDLE_SECONDS)
-        after = [cpu_seconds(node.process.pid) for node in nodes]
-        seconds = time.monotonic() - begin
-        loads = sorted((b - a) / seconds * 100 for a, b in zip(before, after))
-        table.limit(
-            f"an idle node of {FLEET}: CPU, least, median, most",
-            [loads[0], statistics.median(loads), loads[-1]], " %", IDLE_CPU_PERCENT_MAX)
-    finally:
-        for node in nodes:
-            node.process.terminate()
-        for node in nodes:
-            node.__exit__()
+    with Cluster(count, is_formed=False) as cluster:
+        cluster.bootstrap()
+        for node in cluster.nodes:
+            wait_until(lambda: sees_all(node), f"{node.address} sees a whole cluster", 60)
+        table.limit(f"{count} nodes: from exec to a cluster that every node sees whole",
+                    time.monotonic() - start, " s", FLEET_SECONDS_MAX)
+        time.sleep(options.size(15, 0))  # Voters are chosen, and standbys caught up.
+        loads = cpu_percents(cluster.nodes, options.size(30, 1))
+    table.limit(f"an idle node of {count}: CPU, least, median, most",
+                [min(loads), statistics.median(loads), max(loads)], " %", IDLE_CPU_PERCENT_MAX)
 
 
-# --- the leader dies --------------------------------------------------------------------------
+# --- nodes that go and come back ----------------------------------------------------------------
 
 
-class Writer(threading.Thread):
-    """Writes to one node, keys of that node only, and keeps count of what is refused."""
+class NodeWriter(Repeater):
+    """Writes a key of one node to that node, and keeps what is refused."""
 
-    def __init__(self, port, key):
-        super().__init__(daemon=True)
-        self.port = port
-        self.key = key
+    def __init__(self, node):
+        super().__init__()
+        self.connection = node.connect(timeout=10)
+        self.key = next(key for key in map("key-{}".format, range(10_000)) if node.takes_write(key))
         self.writes = 0
         self.refusals = []
         self.slowest = 0.0
-        self.is_stopping = False
 
-    def run(self):
-        while not self.is_stopping:
-            try:
-                connection = Connection(self.port)
-                while not self.is_stopping:
-                    self.write(connection)
-            except OSError:
-                # The node is the one that was killed: that its own slots are away is no refusal.
-                time.sleep(0.05)
-
-    def write(self, connection):
+    def step(self):
         start = time.perf_counter()
-        reply = connection.ask(b"SET %s %d" % (self.key, self.writes))
-        if reply == b"+OK\r\n":
+        try:
+            self.connection("SET", self.key, self.writes)
+        except Refusal as refusal:
+            self.refusals.append(refusal)
+            time.sleep(0.01)
+        except redis.RedisError:
+            time.sleep(0.05)  # The node is the one that went, and that is no refusal.
+        else:
             self.writes += 1
             self.slowest = max(self.slowest, time.perf_counter() - start)
-        else:
-            self.refusals.append(reply.decode().strip())
-            time.sleep(0.01)
 
 
-def key_of(port):
-    """Some key that the node at the port serves."""
-    connection = Connection(port)
-    try:
-        for number in range(10_000):
-            key = b"key-%d" % number
-            if not connection.ask(b"EXPIRE %s 0" % key).startswith(b"-"):
-                return key
-    finally:
-        connection.close()
-    raise Trouble(f"node {port} serves nothing")
-
-
-def measure_leader(program, table, directory):
-    with Cluster(program, directory, shards=5) as cluster:
+def refused_elsewhere(table, what, count, remove_one):
+    """`remove_one(cluster, turn, writers)` lets one of five nodes go, and returns it."""
+    with Cluster(5) as cluster:
         # Voters take their time to be chosen, and a group of fewer bears less.
-        wait_until(
-            lambda: sum(m["role"] == "voter" for m in cluster.get("/v1/raft")["members"]) == 5,
-            "five voters", 60)
-        writers = [Writer(port, key_of(port)) for port in cluster.ports]
-        for writer in writers:
-            writer.start()
-        refused = kill_leaders(cluster, writers, program, directory)
-        for writer in writers:
-            writer.is_stopping = True
-        report(f"leader: {sum(writer.writes for writer in writers):,} writes, the slowest "
-               f"{max(writer.slowest for writer in writers) * 1e3:.0f} ms")
-        for text in refused[:5]:
-            report(f"leader: refused: {text}")
-        table.limit(f"{KILLS} leaders killed: writes refused elsewhere", [len(refused)], "", 0)
+        wait_until(lambda: sum(member["role"] == "voter"
+                               for member in cluster.get("/v1/raft")["members"]) == 5,
+                   "five voters", 60)
+        refused = []
+        with entered([NodeWriter(node) for node in cluster.nodes]) as threads:
+            writers = dict(zip(cluster.nodes, threads))
+            for turn in turns(what, count):
+                before = {node: len(writer.refusals) for node, writer in writers.items()}
+                gone = remove_one(cluster, turn, writers)
+                time.sleep(1.6)  # Every lease of before has run out, or was renewed.
+                refused += [refusal for node, writer in writers.items() if node is not gone
+                            for refusal in writer.refusals[before[node]:]]
+                if not gone.child:
+                    gone.start()
+                    cluster.await_health()
+    report(f"{sum(writer.writes for writer in threads):,} writes, the slowest "
+           f"{max(writer.slowest for writer in threads) * 1e3:.0f} ms")
+    for refusal in refused[:5]:
+        report(f"refused: {refusal}")
+    table.zero(f"{count} {what}: writes refused elsewhere", len(refused))
 
 
-def kill_leaders(cluster, writers, program, directory):
-    """What nodes other than the killed one refused meanwhile."""
-    refused = []
-    for turn in range(KILLS):
-        wait_until(lambda: cluster.leader() is not None, "a leader", 30)
-        leader = cluster.leader()
-        before = [len(writer.refusals) for writer in writers]
-        os.kill(cluster.pids()[leader], signal.SIGKILL)
-        wait_until(
-            lambda: cluster.leader() not in (None, leader), "another leader", 30)
-        time.sleep(1.6)  # Every lease of before has run out, or was renewed.
-        for position, writer in enumerate(writers):
-            if position != leader:
-                refused += writer.refusals[before[position]:]
-        cluster.command("start")
-        if (turn + 1) % 10 == 0:
-            report(f"leader: {turn + 1} killed, {len(refused)} writes refused")
-    return refused
+def measure_leader(options, table):
+    def kill_leader(cluster, *_):
+        leader = wait_until(cluster.leader, "a leader", 30)
+        leader.kill()
+        wait_until(lambda: cluster.leader() not in (None, leader), "another leader", 30)
+        return leader
+
+    refused_elsewhere(table, "leaders killed", options.size(50, 1), kill_leader)
 
 
-# --- every node is restarted ---
-
-
-def measure_rolling(program, table, directory):
+def measure_rolling(options, table):
     """As an upgrade does it: one after the other, each with a clean stop."""
-    with Cluster(program, directory, shards=5) as cluster:
-        wait_until(
-            lambda: sum(m["role"] == "voter" for m in cluster.get("/v1/raft")["members"]) == 5,
-            "five voters", 60)
-        writers = [Writer(port, key_of(port)) for port in cluster.ports]
-        for writer in writers:
-            writer.start()
-        refused, away = [], []
-        for node in list(range(len(writers))) * ROUNDS_OF_RESTARTS:
-            before = [len(writer.refusals) for writer in writers]
-            start = time.monotonic()
-            cluster.restart(node, 0, signal.SIGTERM)
-            wait_until(lambda node=node: serves(cluster.ports[node], writers[node].key),
-                       f"node {node + 1} serves again", 60)
-            away.append(time.monotonic() - start)
-            time.sleep(1.6)  # Every lease of before has run out, or was renewed.
-            for position, writer in enumerate(writers):
-                if position != node:
-                    refused += writer.refusals[before[position]:]
-        for writer in writers:
-            writer.is_stopping = True
-        report(f"rolling: {sum(writer.writes for writer in writers):,} writes, a node away for "
-               f"{statistics.median(away):.2f} s")
-        for text in refused[:5]:
-            report(f"rolling: refused: {text}")
-        table.limit(f"{len(away)} nodes restarted: writes refused elsewhere", [len(refused)], "", 0)
+    def restart(cluster, turn, writers):
+        node, start = cluster.nodes[turn % len(cluster.nodes)], time.monotonic()
+        node.stop()
+        node.start()
+        wait_until(lambda: node.takes_write(writers[node].key), f"{node.address} serves again", 60)
+        report(f"it was away for {time.monotonic() - start:.2f} s")
+        return node
+
+    refused_elsewhere(table, "nodes restarted", options.size(15, 1), restart)
 
 
-def serves(port, key):
-    try:
-        connection = Connection(port)
-        try:
-            return connection.ask(b"EXPIRE %s 0" % key).startswith(b":")
-        finally:
-            connection.close()
-    except OSError:
-        return False
+# --- a history ----------------------------------------------------------------------------------
 
 
-# --- a history --------------------------------------------------------------------------------
-
-
-class Historian(threading.Thread):
+class Historian(Repeater):
     """One client that changes and reads a few slots, and writes down what it saw."""
 
-    def __init__(self, number, cluster, shards, end):
-        super().__init__(daemon=True)
+    def __init__(self, number, shards):
+        super().__init__()
         self.number = number
-        self.cluster = cluster
         self.shards = shards
-        self.end = end
         self.random = random.Random(number)
+        # Pairs of a start and a line, in the format of `ember-sim check`.
         self.lines = []
-        self.answers = 0
 
-    def run(self):
-        while time.monotonic() < self.end:
-            node = self.random.randrange(len(self.cluster.ports))
-            slot = self.random.randrange(HISTORY_SLOTS)
-            kind = self.random.choice(["assign", "unassign", "read"])
-            word = {"assign": f"assign {self.shards[node]}", "unassign": "unassign any"}
-            start = time.monotonic_ns()
-            try:
-                outcome = self.read(node, slot) if kind == "read" else self.change(
-                    node, slot, kind)
-            except (OSError, ValueError, KeyError):
-                outcome = None  # It may have happened, and may happen yet.
-            if outcome == "again":
-                continue
-            end = time.monotonic_ns() if outcome else "-"
-            self.answers += outcome is not None
-            self.lines.append(
-                f"{slot} {self.number} {start} {end} {word.get(kind, kind)} {outcome or '-'}")
-            time.sleep(0.002 if outcome else 0.1)
+    def step(self):
+        node = self.random.choice(list(self.shards))
+        slot = self.random.randrange(HISTORY_SLOTS)
+        kind, command = self.random.choice([
+            (f"assign {self.shards[node]}", "ADDSLOTS"), ("unassign any", "DELSLOTS"),
+            ("read", None)])
+        start = time.monotonic_ns()
+        try:
+            outcome = self.change(node, slot, command) if command else self.read(node, slot)
+        except (*REFUSALS, ValueError, KeyError):
+            outcome = None  # It may have happened, and may happen yet.
+        end = time.monotonic_ns() if outcome else "-"
+        self.lines.append((start, f"{slot} {self.number} {start} {end} {kind} {outcome or '-'}\n"))
+        time.sleep(0.002 if outcome else 0.1)
 
     def read(self, node, slot):
-        url = (f"http://127.0.0.1:{self.cluster.ports[node] + 1_000}"
-               f"/v1/slots/{slot}?consistency=linearizable")
-        with urllib.request.urlopen(url, timeout=HISTORY_TIMEOUT) as reply:
-            slot = json.load(reply)
-            return f"{slot['shard_id'] or 'none'} {reply.headers['X-Revision']}"
+        path = f"/v1/slots/{slot}?consistency=linearizable"
+        with node.open(path, timeout=HISTORY_TIMEOUT) as reply:
+            return f"{json.load(reply)['shard_id'] or 'none'} {reply.headers['X-Revision']}"
 
-    def change(self, node, slot, kind):
-        connection = Connection(self.cluster.ports[node], timeout=HISTORY_TIMEOUT)
-        try:
-            command = "ADDSLOTS" if kind == "assign" else "DELSLOTS"
-            reply = connection.ask(b"CLUSTER %s %d" % (command.encode(), slot))
-        finally:
-            connection.close()
-        if reply == b"+OK\r\n":
+    def change(self, node, slot, command):
+        with node.connect(HISTORY_TIMEOUT) as connection:
+            reply = connection.attempt("CLUSTER", command, slot)
+        if reply == b"OK":
             return "done"
-        if b"already busy" in reply or b"already unassigned" in reply:
-            return "refused"
-        return None
+        return "refused" if re.search("already (busy|unassigned)", str(reply)) else None
 
 
-def disturb(cluster, end):
-    """Kills and stops nodes, one at a time, and brings them back."""
-    chance = random.Random(1)
-    count = 0
+def disturb(cluster, seconds):
+    """Kills and stops nodes, one at a time, and brings them back. The last 5 s are quiet."""
+    chance, end = random.Random(1), time.monotonic() + seconds
     while time.monotonic() < end - 5:
-        node = chance.randrange(len(cluster.ports))
-        if chance.random() < 0.5:
-            cluster.restart(node, chance.uniform(0.2, 2))
-        else:
-            pid = cluster.pids()[node]
-            os.kill(pid, signal.SIGSTOP)
-            time.sleep(chance.uniform(0.2, 3))
-            os.kill(pid, signal.SIGCONT)
-        count += 1
+        node = chance.choice(cluster.nodes)
+        absence, longest = (node.killed, 2) if chance.random() < 0.5 else (node.suspended, 3)
+        with absence():
+            time.sleep(chance.uniform(0.2, longest))
         time.sleep(chance.uniform(0.5, 2))
-    return count
+    time.sleep(max(0, end - time.monotonic()))
 
 
-def measure_history(program, table, directory):
-    # Slots without owners, so that clients can fight for them.
-    with Cluster(program, directory) as cluster:
-        shards = {}
-        for node in cluster.get("/v1/nodes")["nodes"]:
-            shards[cluster.ports.index(int(node["address"].rpartition(":")[2]))] = node["shard_id"]
+def measure_history(options, table):
+    checker = product("ember-sim")
+    with Cluster() as cluster:
+        shards = {node: node.shard_id for node in cluster.nodes}
+        # Slots without owners, so that clients can fight for them.
         for slot in range(HISTORY_SLOTS):
-            Connection(cluster.ports[0]).ask(b"CLUSTER DELSLOTS %d" % slot)
+            cluster.nodes[0].ask("CLUSTER DELSLOTS", slot)
         time.sleep(1)
-        report(f"history: {HISTORY_SECONDS} s of kill -9 and SIGSTOP")
-        end = time.monotonic() + HISTORY_SECONDS
-        clients = [Historian(i, cluster, shards, end) for i in range(HISTORY_CLIENTS)]
-        for client in clients:
-            client.start()
-        count = disturb(cluster, end)
-        for client in clients:
-            client.join(HISTORY_SECONDS)
-    path = directory / "history.txt"
-    lines = [line for client in clients for line in client.lines]
-    lines.sort(key=lambda line: int(line.split()[2]))
-    path.write_text("\n".join(lines) + "\n")
-    checker = subprocess.run(
-        [os.environ["CHECKER"], "check", "--history", path], capture_output=True,
-        text=True)
-    answers = sum(client.answers for client in clients)
-    report(f"history: {count} disturbances, {answers:,} of {len(lines):,} operations answered")
-    report("history: " + checker.stdout.strip().splitlines()[-1])
-    if checker.returncode != 0:
-        kept = pathlib.Path(tempfile.gettempdir()) / f"ember-history-{os.getpid()}.txt"
-        shutil.copy(path, kept)
-        report(f"history: kept as {kept}\n{checker.stdout}")
-    table.limit("a history under kill -9 and SIGSTOP: violations", [checker.returncode], "", 0)
+        with entered(Historian(number, shards) for number in range(HISTORY_CLIENTS)) as clients:
+            disturb(cluster, options.size(60, 8))
+    lines = [line for _, line in sorted(itertools.chain(*(client.lines for client in clients)))]
+    path = pathlib.Path(tempfile.gettempdir(), f"ember-history-{os.getpid()}.txt")
+    path.write_text("".join(lines))
+    verdict = attempt(checker, "check", "--history", path)
+    answers = sum(not line.endswith("-\n") for line in lines)
+    report(f"history: {answers:,} of {len(lines):,} operations answered")
+    if verdict.returncode == 0:
+        report("history: " + verdict.stdout.strip().splitlines()[-1])
+        path.unlink()
+    else:
+        report(f"history: kept as {path}\n{verdict.stdout}{verdict.stderr}")
+    table.zero("a history under kill -9 and SIGSTOP: violations", verdict.returncode)
 
 
-def measure(arguments, table, directory):
-    parts = arguments.parts or ["commits", "fleet", "leader", "rolling", "history"]
-    if "commits" in parts:
-        measure_commits(arguments.program, arguments.rounds, table, directory)
-    if "fleet" in parts:
-        measure_fleet(arguments.program, table, directory)
-    if "leader" in parts:
-        measure_leader(arguments.program, table, directory)
-    if "rolling" in parts:
-        measure_rolling(arguments.program, table, directory)
-    if "history" in parts:
-        measure_history(arguments.program, table, directory)
-
-
-if __name__ == "__main__":
-    main("control", measure, rounds=1)
+BENCHMARK = Benchmark(
+    {"commits": measure_commits, "fleet": measure_fleet, "leader": measure_leader,
+     "rolling": measure_rolling, "history": measure_history}, rounds=1)

@@ -1,17 +1,20 @@
-"""The measurements of Tests/Benchmarks/datatypes, which installs what they need."""
+"""How small and how quick the data types are, beside redis-server in the same run.
 
-import contextlib
+  memory  resident bytes for an element with names and values of 16 bytes, against the best peer;
+          measured while two million elements become four
+  speed   the tests of redis-benchmark at 50 connections and P=16, and their geometric mean
+
+PEERS=/path/redis-server:/path/valkey-server names more servers.
+"""
+
 import math
-import os
 import random
 import statistics
-import tempfile
 import time
 
-from bench import (
-    Server, Trouble, free_ports, main, name_of, pipelines, redis_server, report, resident_mb, run,
-    send)
-from doors import prepare
+from Tests.Benchmarks.benchmark import NODE, Benchmark, alternating, lone_servers, turns
+from Tests.Harness.resp import pipelines, request_rate, send
+from Tests.Harness.tools import report
 
 ELEMENTS = 2_000_000
 # We may take so many times the memory of the best peer.
@@ -25,27 +28,6 @@ TESTS = """ping_inline ping_mbulk set get incr lpush rpush lpop rpop sadd hset s
     lrange_100 lrange_300 lrange_500 lrange_600 mset""".split()
 # The MSET of redis-benchmark has keys of several slots.
 MSET = ["MSET", *["{t}key:__rand_int__", "xxx"] * 10]
-
-
-@contextlib.contextmanager
-def servers(program, directory):
-    """Pairs of a new server and its port. The node comes first, and redis-server second."""
-    peers = [redis_server(), *filter(None, os.environ.get("PEERS", "").split(":"))]
-    ports = free_ports(1 + len(peers))
-    with contextlib.ExitStack() as stack:
-        home = directory / stack.enter_context(tempfile.TemporaryDirectory(dir=directory))
-        words = [program, "--data-dir", "node", "--port", str(ports[0]), "--persistence", "none"]
-        started = [stack.enter_context(Server("ember-node", words, home))]
-        for peer, port in zip(peers, ports[1:]):
-            words = [peer, "--port", str(port), "--bind", "127.0.0.1", "--cluster-enabled", "yes",
-                     "--cluster-config-file", f"{port}.conf", "--save", "", "--appendonly", "no"]
-            started.append(stack.enter_context(Server(name_of(peer), words, home)))
-        for server, port in zip(started, ports):
-            prepare(server, port, has_user=False)
-        yield list(zip(started, ports))
-
-
-# --- memory -----------------------------------------------------------------------------------
 
 
 def text():
@@ -98,84 +80,64 @@ ROWS = {
 }
 
 
-def bytes_per_element(started, halves, count):
+def bytes_per_element(servers, halves, count, rest):
     """The growth by the second half of the requests, by the name of the server.
 
     An empty server is no baseline: it has free memory from its start, which it uses or returns.
     """
     resident = []
     for half in halves:
-        for _, port in started:
-            send(port, half)
-        time.sleep(REST_SECONDS)
-        resident.append([resident_mb(server.process.pid) for server, _ in started])
+        for server in servers:
+            send(server, half)
+        time.sleep(rest)
+        resident.append([server.resident_mb() for server in servers])
     # Few elements may fit into free memory. That is no result.
     return {server.name: (after - before) * 1e6 / count if after > before else math.nan
-            for (server, _), before, after in zip(started, *resident)}
+            for server, before, after in zip(servers, *resident)}
 
 
-def measure_memory(arguments, table, directory, scale):
-    count = ELEMENTS // scale
+def measure_memory(options, table):
+    count, rest = ELEMENTS // options.size(1, 50), options.size(REST_SECONDS, 0)
     for what, make in ROWS.items():
         halves, results = [list(pipelines(make(count), batch=100)) for _ in range(2)], {}
-        for _ in range(arguments.rounds):
-            with servers(arguments.program, directory) as started:
-                for name, size in bytes_per_element(started, halves, count).items():
+        for _ in range(options.rounds):
+            with lone_servers(options.redis, *options.more_peers) as servers:
+                for name, size in bytes_per_element(servers, halves, count, rest).items():
                     results.setdefault(name, []).append(size)
         medians = {name: statistics.median(sizes) for name, sizes in results.items()}
         report(f"{what}: " + ", ".join(f"{name} {size:.1f}" for name, size in medians.items()))
-        ours = results.pop("ember-node")
+        ours = results.pop(NODE)
         best = min(results, key=medians.get)
         table.compare(f"{what}: bytes, against {best}", ours, results[best], False,
                       round(1 / MEMORY_FACTOR_MAX, 3), 1)
 
 
-# --- speed ------------------------------------------------------------------------------------
-
-
-def rate(port, test, count):
-    """Requests per second."""
+def rate(server, test, count):
     if test.startswith("lrange"):
         count //= int(test.partition("_")[2]) // 10
-    output = run("redis-benchmark", "-h", "127.0.0.1", "-p", port, "-n", max(count, 1_000),
-                 "-c", 50, "-P", 16, "-r", 100_000, "--csv",
-                 *(MSET if test == "mset" else ["-t", test]))
-    fields = output.strip().splitlines()[-1].replace('"', "").split(",")
-    if not fields[0].lower().startswith(test):
-        raise Trouble(f"redis-benchmark says: {output.strip()[-200:]}")
-    return float(fields[1])
+    words = MSET if test == "mset" else ["-t", test]
+    return request_rate(server.port, max(count, 1_000), *words, pipeline=16)
 
 
-def measure_speed(arguments, table, directory, scale):
+def measure_speed(options, table):
     # By the name of the server, then by test; one number for each round.
     rates = {}
-    for turn in range(arguments.rounds):
-        report(f"speed: round {turn + 1} of {arguments.rounds}")
-        with servers(arguments.program, directory) as started:
+    for turn in turns("speed", options.rounds):
+        with lone_servers(options.redis, *options.more_peers) as servers:
             for test in TESTS:
-                for server, port in started[::1 if turn % 2 == 0 else -1]:
-                    measured = rate(port, test, REQUESTS // scale)
+                for server in alternating(servers, turn):
+                    measured = rate(server, test, REQUESTS // options.size(1, 50))
                     rates.setdefault(server.name, {}).setdefault(test, []).append(measured)
-    ours = rates.pop("ember-node")
+    ours = rates.pop(NODE)
     for number, (name, theirs) in enumerate(rates.items()):
         # The floors are set against redis-server.
-        floors = (RATIO_MIN, MEAN_RATIO_MIN) if number == 0 else (None, None)
+        floor, mean_floor = (RATIO_MIN, MEAN_RATIO_MIN) if number == 0 else (None, None)
         for test in TESTS:
             table.compare(f"{test.upper()}: requests/s, against {name}", ours[test], theirs[test],
-                          True, floors[0])
+                          True, floor)
         means = [[statistics.geometric_mean(one) for one in zip(*each.values())]
                  for each in (ours, theirs)]
-        table.compare(f"geometric mean, against {name}", *means, True, floors[1], MEAN_RATIO_AIM)
+        table.compare(f"geometric mean, against {name}", *means, True, mean_floor, MEAN_RATIO_AIM)
 
 
-def measure(arguments, table, directory):
-    parts = set(arguments.parts) - {"small"} or {"memory", "speed"}
-    scale = 50 if "small" in arguments.parts else 1
-    if "memory" in parts:
-        measure_memory(arguments, table, directory, scale)
-    if "speed" in parts:
-        measure_speed(arguments, table, directory, scale)
-
-
-if __name__ == "__main__":
-    main("datatypes", measure)
+BENCHMARK = Benchmark({"memory": measure_memory, "speed": measure_speed}, rounds=5)

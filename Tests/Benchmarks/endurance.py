@@ -1,81 +1,81 @@
-"""The measurement of Tests/Benchmarks/endurance, which checks that everything needed is installed."""
+"""What is left of the data when much goes wrong, on three shards of two nodes. Clients keep a
+ledger of all that was acknowledged. In each round a node is killed or stopped.
 
+  sync        random nodes are killed or stopped, each after every replica is in sync again, with
+              durability `sync`; no acknowledged write may be lost
+  async       the same with durability `async`; shows what is lost
+  migrations  source, target and leader are killed in each phase of a migration, with durability
+              `sync`; every slot keeps one owner, and every key is on one shard
+  resize      six nodes join, share all slots and leave again, with durability `sync`; every key
+              stays as it was
+  recovery    kill -9 of a single node with 1 GB; how fast it reads its files
+  restart     kill -9 of all nodes with 1 GB in each shard; how long until all slots take writes
+  saturated   clients use all processor time for --seconds; no failover may happen
+  leases      the same at leases of 450, 1,000 and 1,500 ms; counts the false failovers
+"""
+
+import concurrent.futures
 import contextlib
 import datetime
-import os
+import functools
 import random
 import re
-import signal
-import socket
-import subprocess
-import threading
 import time
 
-from bench import (
-    Cluster, Trouble, acknowledge_failovers, ask, cpu_seconds, environment, main, report, run,
-    wait_until)
-from failovers import KEYS, SHARDS, Writer, await_health, replicated, writers
-from resize import measure_resize
-from steps import measure_steps
+from Tests.Benchmarks.benchmark import Benchmark, turns
+from Tests.Benchmarks.phases import measure_phases
+from Tests.Harness.cluster import SHARDS, Cluster
+from Tests.Harness.processes import Process, end, entered, wait_until
+from Tests.Harness.resp import Client, Router, load
+from Tests.Harness.tools import report
+from Tests.Harness.workloads import KEYS, Writer, writers
 
-# How long a process stays stopped.
+# How long a process stays stopped, at most.
 STOP_SECONDS = 2
 # Seconds that a report to the leader, or a reply to a client, may be on its way.
 DELAY = 0.02
 # The ledger begins a new key after so many entries.
 ENTRIES_PER_KEY = 5_000
 # A gigabyte.
-VALUE_BYTES = 1_000
-KEYS_PER_SHARD = 1_000_000
+VALUE, KEYS_PER_SHARD = b"x" * 1_000, 1_000_000
 KEYS_PER_REQUEST = 1_000
-SATURATED_SECONDS = 1_200
-LEASES_MS = 450, 1_000, 1_500
 RECOVERY_ROUNDS = 7
+EXPIRY = 4_000_000_000_000
+# A time to live is read some time after the clock.
+TTL_TOLERANCE_MS = 10_000
 
 
 class Ledger(Writer):
     """Appends the next number to its key again and again, each number once."""
 
-    def __init__(self, ports, key):
-        super().__init__(ports, key, pause=0.002, timeout=0.5)
-        self.key = key
+    def __init__(self, servers, key):
+        super().__init__(servers, key, pause=0.002, timeout=0.5)
         self.count = 0
         # When each number was acknowledged.
         self.kept = {}
 
-    def name(self, number):
+    def key_of(self, number):
         return f"{{{self.key}}}{number // ENTRIES_PER_KEY}"
 
-    def write(self):
+    def command(self):
         # A number without a reply may be there or not, so it is not sent again.
         self.count += 1
-        self.line = f"APPEND {self.name(self.count)} {self.count};\r\n".encode()
-        if not super().write():
-            return False
+        return "APPEND", self.key_of(self.count), f"{self.count};"
+
+    def note_success(self):
         self.kept[self.count] = time.time()
-        return True
 
-    def check(self, port):
-        """Numbers that were acknowledged and are gone, and those that are there twice."""
-        found = []
+    def audit(self, cluster):
+        """The times of the acknowledged numbers that are gone, and how many are there twice."""
+        client, found = Client(cluster.nodes), []
         for first in range(0, self.count + 1, ENTRIES_PER_KEY):
-            text = run("redis-cli", "-c", "-p", port, "GET", self.name(first)).strip()
-            found += [int(entry) for entry in text.split(";") if entry]
+            found += map(int, (client("GET", self.key_of(first)) or b"").split(b";")[:-1])
         there = set(found)
-        return [number for number in self.kept if number not in there], len(found) - len(there)
+        lost = [when for number, when in self.kept.items() if number not in there]
+        return lost, len(found) - len(there)
 
 
-def trouble(cluster, node):
-    """Kills or stops one node, and lets it come back."""
-    if random.random() < 0.6:
-        cluster.end([node])
-        time.sleep(random.random())
-        cluster.start_again(node)
-        return
-    pid = cluster.pids()[node]
-    os.kill(pid, signal.SIGSTOP)
-    time.sleep(STOP_SECONDS * random.random())
-    os.kill(pid, signal.SIGCONT)
+# --- kills and stops ----------------------------------------------------------------------------
 
 
 def admits(operation, when):
@@ -92,175 +92,186 @@ def admits(operation, when):
     return start - DELAY <= when <= began + failover["fencing_ms"] / 1e3 + DELAY
 
 
-def measure_losses(arguments, directory, table, durability):
-    with replicated(arguments, directory, durability) as cluster:
-        ledgers = [Ledger(cluster.ports, key) for key in KEYS]
-        for ledger in ledgers:
-            ledger.start()
-        wait_until(lambda: all(ledger.owner for ledger in ledgers), "the first writes")
-        try:
-            for turn in range(arguments.rounds):
-                if turn % 20 == 0:
-                    report(f"{durability}: round {turn} of {arguments.rounds}")
-                trouble(cluster, random.randrange(len(cluster.ports)))
-                await_health(cluster)
-        finally:
-            for ledger in ledgers:
-                ledger.stop()
-        lost, doubled = [], 0
-        for ledger in ledgers:
-            missing, twice = ledger.check(cluster.base_port)
-            lost += [ledger.kept[number] for number in missing]
-            doubled += twice
-        kept = sum(len(ledger.kept) for ledger in ledgers)
-        what = f"{durability}, {arguments.rounds} kills and stops, {kept:,} writes"
-        table.limit(f"{what}: lost", [len(lost)], "", 0 if durability == "sync" else None)
+def measure_losses(durability, options, table):
+    with Cluster(replicas=1, durability=durability) as cluster:
+        with writers(cluster.nodes, Ledger) as ledgers:
+            for _ in turns(durability, options.rounds):
+                node, is_killed = random.choice(cluster.nodes), random.random() < 0.6
+                with node.killed() if is_killed else node.suspended():
+                    time.sleep(random.random() * (1 if is_killed else STOP_SECONDS))
+                cluster.await_health()
+        missing, doubled = zip(*(ledger.audit(cluster) for ledger in ledgers))
         records = cluster.list("/v1/failovers", "operations")
-        untold = [when for when in lost if not any(admits(record, when) for record in records)]
-        table.limit("  lost outside of what the failover records say", [len(untold)], "", 0)
-        table.limit("  doubled", [doubled], "", 0)
-        table.limit("  longest wait of a client",
-                    [max(ledger.longest_wait for ledger in ledgers)], " s", None)
+    lost, kept = sum(missing, []), sum(len(ledger.kept) for ledger in ledgers)
+    table.limit(f"{durability}, {options.rounds} kills and stops, {kept:,} writes: lost", len(lost),
+                bar=0 if durability == "sync" else None)
+    table.zero("  lost outside of what the failover records say",
+               sum(not any(admits(record, when) for record in records) for when in lost))
+    table.zero("  doubled", sum(doubled))
+    table.limit("  longest wait of a client", max(each.longest_wait for each in ledgers), " s")
 
 
-def measure_restart(arguments, directory, table):
-    with Cluster(arguments.program, directory, SHARDS, 1) as cluster:
-        await_health(cluster)
-        fillers = [threading.Thread(target=fill, args=(cluster.ports, [key])) for key in KEYS]
-        for filler in fillers:
-            filler.start()
-        for filler in fillers:
-            filler.join()
-        await_health(cluster)
-        everybody = range(len(cluster.ports))
-        cluster.end(everybody)
-        begin = time.monotonic()
-        starters = [threading.Thread(target=cluster.start_again, args=(node,))
-                    for node in everybody]
-        for starter in starters:
-            starter.start()
-        with writers(cluster.ports, limit=180):
-            writable = time.monotonic() - begin
-        for starter in starters:
-            starter.join()
-        await_health(cluster)
-        reading = max(recoveries(cluster, node)[-1][1] for node in everybody)
-        keys = sum(int(ask(port, "DBSIZE")[1:]) for port in cluster.ports) // 2
-        expected = SHARDS * (KEYS_PER_SHARD + 1)  # The tag is a key too.
-        table.limit("kill -9 of all with 1 GB a shard: all slots take writes after", [writable],
-                    " s", None)
-        table.limit("  beyond the longest recovery of a node", [writable - reading], " s", 3)
-        table.limit("  keys lost", [expected - min(keys, expected)], "", 0)
+# --- twice the size, and back -------------------------------------------------------------------
 
 
-def measure_recovery(arguments, directory, table):
+def grow(cluster, added):
+    """The first half of the new nodes get slots, the others become their replicas."""
+    for node, primary in zip(added, [None] * SHARDS + added):
+        cluster.join(node, primary)
+    cluster.operate("/v1/rebalances", {}, 300)
+
+
+def shrink(cluster, added):
+    shards = list({node.shard_id for node in added})
+    cluster.operate("/v1/rebalances", {"excluded_shard_ids": shards}, 300)
+    for node in reversed(added):
+        cluster.call("DELETE", f"/v1/nodes/{node.id}")
+        cluster.nodes.remove(node)
+
+
+def wrong_keys(cluster, batches):
+    """The number of keys with another value or another time to live."""
+    router, wrong = Router(cluster), []
+    for batch in batches:
+        replies = router((word, f"key:{key}") for key in batch for word in ("GET", "PTTL"))
+        now = time.time() * 1_000
+        for key, value, rest in zip(batch, replies[::2], replies[1::2]):
+            is_due = abs(EXPIRY + key - now - rest) < TTL_TOLERANCE_MS if key % 2 else rest == -1
+            if value != b"%d" % key or not is_due:
+                wrong.append(f"key:{key} has {value}, and {rest} ms to live")
+    for each in wrong[:5]:
+        report(f"  {each}")
+    return len(wrong)
+
+
+def measure_resize(options, table):
+    """All by REST, while clients write. Half of the keys expire some day."""
+    batches = [range(first, first + 5_000) for first in range(0, options.size(100_000, 1), 5_000)]
+    wrong, different = [], []
+    with Cluster(replicas=1, durability="sync") as cluster:
+        router = Router(cluster)
+        for batch in batches:
+            router(("SET", f"key:{key}", key, *(("PXAT", EXPIRY + key) if key % 2 else ()))
+                   for key in batch)
+        added = cluster.add_blank(2 * SHARDS)
+        with writers(cluster.nodes, Ledger) as ledgers:
+            for step in (grow, shrink):
+                report(f"resize: {step.__name__}")
+                step(cluster, added)
+                cluster.await_health()
+                wrong.append(wrong_keys(cluster, batches))
+                different.append(
+                    sum(not cluster.is_equal(node.shard_id) for node in cluster.primaries()))
+        lost = sum(len(ledger.audit(cluster)[0]) for ledger in ledgers)
+    table.zero("3 × 2 nodes grow to 6 × 2 and shrink again: keys that are wrong", wrong)
+    table.zero("  shards whose replicas are not equal", different)
+    table.zero(f"  lost of {sum(len(ledger.kept) for ledger in ledgers):,} writes meanwhile", lost)
+    table.limit("  longest wait of a client", [ledger.longest_wait for ledger in ledgers], " s")
+
+
+# --- recovery -----------------------------------------------------------------------------------
+
+
+def fill(cluster, tags, count):
+    """Writes so many keys to the slots of the tags. One shard must have them all."""
+    def request(first):
+        tag = tags[first // KEYS_PER_REQUEST % len(tags)].encode()
+        return [b"MSET", *(word for number in range(first, first + KEYS_PER_REQUEST)
+                           for word in (b"{%s}%d" % (tag, number), VALUE))]
+
+    load(cluster.primary_of(tags[0]), map(request, range(0, count, KEYS_PER_REQUEST)), batch=1)
+
+
+def recovery(node):
+    """The bytes and the seconds of the node's last recovery."""
+    found = re.findall(r"keys recovered bytes=(\d+) duration_ms=(\d+)", node.log_text())
+    return int(found[-1][0]), int(found[-1][1]) / 1_000
+
+
+def measure_recovery(options, table):
     # One thread executes all effects of a slot, so a single slot is the slowest case.
     for name, tags in (("many slots", [str(tag) for tag in range(1_000)]), ("one slot", ["0"])):
-        with Cluster(arguments.program, directory, 1) as cluster:
-            fill(cluster.ports, tags)
-            rates = []
-            for _ in range(min(arguments.rounds, RECOVERY_ROUNDS)):
-                cluster.restart(0, pause=0)
-                wait_until(lambda: ask(cluster.base_port, "SET", "0", "1") == b"+OK\r\n",
-                           "the first write", 120)
-                size, seconds = recoveries(cluster, 0)[-1]
+        with Cluster(1) as cluster:
+            fill(cluster, tags, options.size(KEYS_PER_SHARD, 20_000))
+            [node], rates = cluster.nodes, []
+            for _ in range(min(options.rounds, RECOVERY_ROUNDS)):
+                node.kill()
+                node.start()
+                wait_until(lambda: node.takes_write("0"), "the first write", 120)
+                size, seconds = recovery(node)
                 rates.append(size / seconds / 1e6)
-            table.least(f"a node reads the files of 1 GB in {name}", rates, " MB/s", 500)
+        table.least(f"a node reads the files of 1 GB in {name}", rates, " MB/s", 500)
 
 
-def recoveries(cluster, node):
-    """The bytes and the seconds of each recovery that the node has logged."""
-    log = (cluster.directory / f"node-{node + 1}.log").read_text()
-    return [(int(size), int(milliseconds) / 1_000) for size, milliseconds
-            in re.findall(r"keys recovered bytes=(\d+) duration_ms=(\d+)", log)]
+def measure_restart(options, table):
+    count = options.size(KEYS_PER_SHARD, 10_000)
+    with Cluster(replicas=1) as cluster:
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            list(pool.map(lambda key: fill(cluster, [key], count), KEYS))
+        cluster.await_health()
+        end(cluster.nodes)
+        begin = time.monotonic()
+        for node in cluster.nodes:
+            node.start()
+        with writers(cluster.nodes, seconds=180):
+            writable = time.monotonic() - begin
+        cluster.await_health()
+        reading = max(recovery(node)[1] for node in cluster.nodes)
+        keys = sum(node.ask("DBSIZE") for node in cluster.nodes) // 2
+    table.limit("kill -9 of all with 1 GB a shard: all slots take writes after", writable, " s")
+    table.limit("  beyond the longest recovery of a node", writable - reading, " s", 3)
+    table.zero("  keys lost", max(0, SHARDS * (count + 1) - keys))  # The tag is a key too.
 
 
-def fill(ports, tags):
-    """Writes a gigabyte to the slots of the tags. One shard must have them all."""
-    port = next(port for port in ports if ask(port, "SET", tags[0], "1") == b"+OK\r\n")
-    value = b"x" * VALUE_BYTES
-    with socket.create_connection(("127.0.0.1", port)) as connection:
-        for first in range(0, KEYS_PER_SHARD, KEYS_PER_REQUEST):
-            tag = tags[first // KEYS_PER_REQUEST % len(tags)]
-            words = [b"MSET"]
-            for number in range(first, first + KEYS_PER_REQUEST):
-                words += [b"{%s}%d" % (tag.encode(), number), value]
-            connection.sendall(b"*%d\r\n" % len(words) + b"".join(
-                b"$%d\r\n%s\r\n" % (len(word), word) for word in words))
-            if connection.recv(100) != b"+OK\r\n":
-                raise Trouble("the keys cannot be written")
-
-
-def measure_saturated(arguments, directory, table, what="saturated", bar=0):
-    with Cluster(arguments.program, directory, SHARDS, 1) as cluster:
-        await_health(cluster)
-        term = cluster.get("/v1/raft")["term"]
-        report(f"{what}: {arguments.seconds} s of load")
-        begin, used = time.monotonic(), -cpu_of(cluster)
-        failovers, restarts = saturate(cluster, arguments.seconds)
-        used += cpu_of(cluster)
-        table.limit(f"{what}: processor time of the nodes",
-                    [used / (time.monotonic() - begin) * 100], " %", None)
-        table.limit("  failovers", [failovers], "", bar)
-        table.limit("  elections", [cluster.get("/v1/raft")["term"] - term], "", None)
-        table.limit("  clients that ended at an error", [restarts], "", bar)
+# --- saturation ---------------------------------------------------------------------------------
 
 
 def saturate(cluster, seconds):
     """Returns the number of failovers, and how often a client had to be started again."""
-    def start(command):
-        return subprocess.Popen(
-            ["redis-benchmark", "-c", "50", "-P", "16", "-r", "100000", "-n", "1000000000", "-q",
-             "--cluster", "-p", str(cluster.base_port), "-t", command], stdout=subprocess.DEVNULL)
-
     def failovers():
         return {record["id"] for record in cluster.list("/v1/failovers", "operations")}
 
     before, seen, restarts = failovers(), set(), 0
-    loads = {command: start(command) for command in ("set", "get")}
-    try:
+    with entered(
+            Process("redis-benchmark", "redis-benchmark", "-c", 50, "-P", 16, "-r", 100_000, "-q",
+                    "-n", 10**9, "--cluster", "-p", cluster.ports[0], "-t", command)
+            for command in ("set", "get")) as clients:
         for _ in range(seconds):
             time.sleep(1)
-            for command, load in loads.items():
-                if load.poll() is not None:
-                    loads[command] = start(command)
+            for client in clients:
+                if client.child.poll() is not None:
+                    client.start()
                     restarts += 1
             # A node without a leader may refuse. The next turn asks again.
             with contextlib.suppress(OSError):
                 seen |= failovers()
-                acknowledge_failovers("127.0.0.1", cluster.base_port)
-    finally:
-        for load in loads.values():
-            load.kill()
-            load.wait()
-    await_health(cluster)
+                cluster.acknowledge_failovers()
+        end(clients)
+    cluster.await_health()
     return len((seen | failovers()) - before), restarts
 
 
-def cpu_of(cluster):
-    return sum(map(cpu_seconds, cluster.pids()))
+def measure_saturated(options, table, what="saturated", bar=0, **settings):
+    with Cluster(replicas=1, **settings) as cluster:
+        term = cluster.get("/v1/raft")["term"]
+        report(f"{what}: {options.seconds} s of load")
+        begin, before = time.monotonic(), sum(node.cpu_seconds() for node in cluster.nodes)
+        failovers, restarts = saturate(cluster, options.seconds)
+        used = sum(node.cpu_seconds() for node in cluster.nodes) - before
+        table.limit(f"{what}: processor time of the nodes",
+                    used / (time.monotonic() - begin) * 100, " %")
+        table.limit("  failovers", failovers, bar=bar)
+        table.limit("  elections", cluster.get("/v1/raft")["term"] - term)
+        table.limit("  clients that ended at an error", restarts, bar=bar)
 
 
-def measure(arguments, table, directory):
-    parts = arguments.parts or [
-        "sync", "async", "migrations", "resize", "recovery", "restart", "saturated"]
-    for durability in ("sync", "async"):
-        if durability in parts:
-            measure_losses(arguments, directory, table, durability)
-    if "migrations" in parts:
-        measure_steps(arguments, directory, table)
-    if "resize" in parts:
-        measure_resize(arguments, directory, table, Ledger)
-    if "recovery" in parts:
-        measure_recovery(arguments, directory, table)
-    if "restart" in parts:
-        measure_restart(arguments, directory, table)
-    if "saturated" in parts:
-        measure_saturated(arguments, directory, table)
-    for lease in LEASES_MS if "leases" in parts else ():
-        with environment(EMBER_LEASE_MS=str(lease)):
-            measure_saturated(arguments, directory, table, f"saturated, lease of {lease} ms", None)
+def measure_leases(options, table):
+    for lease in (450, 1_000, 1_500):
+        measure_saturated(options, table, f"saturated, lease of {lease} ms", None, lease_ms=lease)
 
 
-if __name__ == "__main__":
-    main("endurance", measure, rounds=200, seconds=SATURATED_SECONDS)
+BENCHMARK = Benchmark(
+    {name: functools.partial(measure_losses, name) for name in ("sync", "async")}
+    | {"migrations": measure_phases, "resize": measure_resize, "recovery": measure_recovery,
+       "restart": measure_restart, "saturated": measure_saturated, "leases": measure_leases},
+    optional=["leases"], rounds=200, seconds=1_200)

@@ -1,25 +1,30 @@
-"""The measurement of Tests/Benchmarks/memory, which installs what it needs."""
+"""The resident memory of a cache of 300 MiB while its keys are replaced, and what it returns after
+deletions. With --small no bar is checked.
 
-import binascii
+  restart      new keys replace those that the node has read from its disk
+  handover     new keys replace those that the new primary got as a replica
+  move         three quarters of the slots leave, and larger values fill the rest
+  sizes        larger values replace all keys but each tenth, which is read
+  deletion     nine of ten keys are deleted; the same for the elements of large values
+"""
+
 import contextlib
 import itertools
-import json
-import pathlib
-import re
-import signal
 import time
 
-from bench import Cluster, Trouble, ask, load, main, report, resident_mb, wait_until
-from failovers import await_health
+from Tests.Benchmarks.benchmark import Benchmark
+from Tests.Harness.cluster import Cluster
+from Tests.Harness.processes import wait_until
+from Tests.Harness.resp import SLOTS, load, slot_of
+from Tests.Harness.tools import Failure, report
 
-LIMIT = 300 << 20
 # Resident memory may peak at so many times the limit, and the process takes some MB more.
 FACTOR_MAX, FACTOR_AIM, PROCESS_MB = 1.25, 1.1, 80
 # So many seconds after the deletions, resident memory is at most this share of what it was.
 RETURN_SECONDS, SHARE_MAX = 60, 1 / 3
 WAIT_SECONDS_MAX = 120
-SLOTS = 16_384
 LARGE_VALUES = 20
+NAMES = (b"key:%012d" % number for number in itertools.count())
 # For each type, the requests that write and remove the element with a name.
 ELEMENTS = {
     "keys": (lambda key, name: [b"SET", name, b"v" * 200], lambda key, name: [b"DEL", name]),
@@ -31,134 +36,101 @@ ELEMENTS = {
 }
 
 
-def used_memory(port):
-    return int(re.search(rb"used_memory:(\d+)", ask(port, "INFO", "memory"))[1])
+def limit_of(options):
+    return options.size(300, 20) << 20
 
 
-def slot_of(key):
-    return binascii.crc_hqx(key, 0) % SLOTS
+class Cache(Cluster):
+    def __init__(self, options, table, shards=1, replicas=0):
+        self.options = options
+        self.table = table
+        self.limit = limit_of(options)
+        super().__init__(shards, replicas, max_memory=self.limit, max_memory_policy="allkeys-lru")
 
-
-class Cases:
-    """Each case has a cluster of its own, and adds its rows to the table."""
-
-    def __init__(self, arguments, table, directory):
-        self.program, self.table, self.directory = arguments.program, table, directory
-        self.is_small = "small" in arguments.parts
-        self.limit = LIMIT // 5 if self.is_small else LIMIT
-        self.names = (b"key:%012d" % number for number in itertools.count())
-
-    @contextlib.contextmanager
-    def cache(self, shards=1, replicas=0):
-        with Cluster(self.program, self.directory, shards, replicas,
-                     EMBER_MAX_MEMORY=str(self.limit),
-                     EMBER_MAX_MEMORY_POLICY="allkeys-lru") as cluster:
-            await_health(cluster)
-            yield cluster
-
-    def fill(self, port, size, rounds=1.0, slots=range(SLOTS)):
+    def fill(self, node, size, rounds=1.0, slots=range(SLOTS)):
         """Writes so many times the limit in new keys, and returns them."""
-        names = (name for name in self.names if slot_of(name) in slots)
+        names = (name for name in NAMES if slot_of(name) in slots)
         keys = list(itertools.islice(names, int(rounds * self.limit) // size))
-        load(port, ([b"SET", key, b"v" * size] for key in keys))
+        load(node, ([b"SET", key, b"v" * size] for key in keys))
         return keys
 
     @contextlib.contextmanager
-    def peaks(self, cluster, rows):
-        """Adds a row for each node in `rows`, with its highest resident memory during the block."""
-        pids = {what: cluster.pids()[node] for node, what in rows.items()}
-        for pid in pids.values():
-            pathlib.Path(f"/proc/{pid}/clear_refs").write_text("5")
+    def peak(self, node, what):
+        """Adds a row with the node's highest resident memory during the block."""
+        node.reset_peak()
         yield
+        peak = node.peak_mb()
         bar, aim = (factor * self.limit / 1e6 + PROCESS_MB for factor in (FACTOR_MAX, FACTOR_AIM))
-        for what, pid in pids.items():
-            status = pathlib.Path(f"/proc/{pid}/status").read_text()
-            peak = int(re.search(r"VmHWM:\s+(\d+)", status)[1]) * 1024 / 1e6
-            report(f"{what}: {peak:.0f} MB at the peak, {resident_mb(pid):.0f} MB at the end")
-            self.table.limit(
-                f"{what} (aim {aim:.0f} MB {'met' if peak <= aim else 'missed'})", [peak], " MB",
-                None if self.is_small else round(bar))
-
-    def restart(self):
-        for size in (1_900, 900):
-            with self.cache() as cluster:
-                port = cluster.base_port
-                self.fill(port, size, rounds=2)
-                cluster.restart(0, 0, signal.SIGTERM)
-                wait_until(lambda: ask(port, "SET", "k", "v") == b"+OK\r\n", "the restart",
-                           WAIT_SECONDS_MAX)
-                with self.peaks(cluster, {0: f"after a restart, values of {size} bytes"}):
-                    self.fill(port, size)
-
-    def handover(self):
-        with self.cache(replicas=1) as cluster:
-            primary, replica = cluster.ports
-            self.fill(primary, 900, rounds=2)
-            await_health(cluster)
-            ask(replica, "CLUSTER", "FAILOVER")
-            wait_until(lambda: ask(replica, "SET", "k", "v") == b"+OK\r\n", "the handover",
-                       WAIT_SECONDS_MAX)
-            rows = {1: "after a handover, the primary", 0: "after a handover, the replica"}
-            with self.peaks(cluster, rows):
-                self.fill(replica, 900)
-                await_health(cluster)
-
-    def move(self):
-        with self.cache(shards=2) as cluster:
-            port, own, kept = cluster.base_port, range(SLOTS // 2), range(SLOTS // 8)
-            self.fill(port, 900, slots=own)
-            other = next(node["shard_id"] for node in cluster.get("/v1/topology")["nodes"]
-                         if node["resp_port"] != port)
-            order = {"slots": [f"{kept.stop}-{own.stop - 1}"], "target_shard_id": other,
-                     "options": {"bytes_per_second": 0}}
-            with self.peaks(cluster, {0: "after a move, larger values"}):
-                path = "/v1/migrations/" + cluster.post("/v1/migrations", json.dumps(order))["id"]
-                wait_until(lambda: cluster.get(path)["state"] == "succeeded", "the migration",
-                           WAIT_SECONDS_MAX)
-                self.fill(port, 3_000, slots=kept)
-
-    def sizes(self):
-        with self.cache() as cluster:
-            port = cluster.base_port
-            read = self.fill(port, 900)[::10]
-            with self.peaks(cluster, {0: "larger values among keys that are read"}):
-                for _ in range(25):
-                    load(port, ([b"TOUCH", key] for key in read))
-                    self.fill(port, 3_000, rounds=0.05)
-
-    def deletion(self):
-        for what, (write, remove) in ELEMENTS.items():
-            with Cluster(self.program, self.directory, 1) as cluster:
-                await_health(cluster)
-                port, pid = cluster.base_port, cluster.pids()[0]
-                elements = []
-                while used_memory(port) < self.limit:
-                    some = [(b"large:%d" % (number // 10 % LARGE_VALUES), name)
-                            for number, name in zip(range(20_000), self.names)]
-                    load(port, itertools.starmap(write, some))
-                    elements += some
-                before = resident_mb(pid)
-                load(port, (remove(*each) for place, each in enumerate(elements) if place % 10))
-                self.await_return(what, pid, before)
-
-    def await_return(self, what, pid, before):
-        start = time.monotonic()
-        with contextlib.suppress(Trouble):
-            wait_until(lambda: resident_mb(pid) <= SHARE_MAX * before, "the return of memory",
-                       RETURN_SECONDS // 4 if self.is_small else RETURN_SECONDS)
-        after = resident_mb(pid)
-        report(f"{what}: from {before:.0f} to {after:.0f} MB in {time.monotonic() - start:.1f} s")
-        self.table.limit(
-            f"left after nine of ten {what} are deleted", [100 * after / before], " %",
-            None if self.is_small else 100 * SHARE_MAX)
+        report(f"{what}: {peak:.0f} MB at the peak, {node.resident_mb():.0f} MB at the end")
+        self.table.limit(f"{what} (aim {aim:.0f} MB {'met' if peak <= aim else 'missed'})", peak,
+                         " MB", self.options.size(round(bar), None))
 
 
-def measure(arguments, table, directory):
-    cases = Cases(arguments, table, directory)
-    named = [part for part in arguments.parts if part != "small"]
-    for name in named or ["restart", "handover", "move", "sizes", "deletion"]:
-        getattr(cases, name)()
+def restart(options, table):
+    for size in (1_900, 900):
+        with Cache(options, table) as cache:
+            [node] = cache.nodes
+            cache.fill(node, size, rounds=2)
+            node.stop()
+            node.start()
+            wait_until(lambda: node.takes_write("k"), "the restart", WAIT_SECONDS_MAX)
+            with cache.peak(node, f"after a restart, values of {size} bytes"):
+                cache.fill(node, size)
 
 
-if __name__ == "__main__":
-    main("memory", measure, rounds=1)
+def handover(options, table):
+    with Cache(options, table, replicas=1) as cache:
+        first, second = cache.nodes
+        cache.fill(first, 900, rounds=2)
+        cache.await_health()
+        second.ask("CLUSTER FAILOVER")
+        wait_until(lambda: second.takes_write("k"), "the handover", WAIT_SECONDS_MAX)
+        with (cache.peak(first, "after a handover, the replica"),
+              cache.peak(second, "after a handover, the primary")):
+            cache.fill(second, 900)
+            cache.await_health()
+
+
+def move(options, table):
+    with Cache(options, table, shards=2) as cache:
+        node, other = cache.nodes
+        cache.fill(node, 900, slots=range(SLOTS // 2))
+        with cache.peak(node, "after a move, larger values"):
+            leaving = range(SLOTS // 8, SLOTS // 2)
+            job = cache.begin_migration(leaving, other.shard_id, bytes_per_second=0)
+            cache.finish(job, WAIT_SECONDS_MAX)
+            cache.fill(node, 3_000, slots=range(leaving.start))
+
+
+def sizes(options, table):
+    with Cache(options, table) as cache:
+        [node] = cache.nodes
+        read = cache.fill(node, 900)[::10]
+        with cache.peak(node, "larger values among keys that are read"):
+            for _ in range(25):
+                load(node, ([b"TOUCH", key] for key in read))
+                cache.fill(node, 3_000, rounds=0.05)
+
+
+def deletion(options, table):
+    for what, (write, remove) in ELEMENTS.items():
+        with Cluster(1) as cluster:
+            [node], elements = cluster.nodes, []
+            while node.info("memory")["used_memory"] < limit_of(options):
+                some = [(b"large:%d" % (number // 10 % LARGE_VALUES), name)
+                        for number, name in zip(range(20_000), NAMES)]
+                load(node, itertools.starmap(write, some))
+                elements += some
+            before = node.resident_mb()
+            load(node, (remove(*each) for index, each in enumerate(elements) if index % 10))
+            start = time.monotonic()
+            with contextlib.suppress(Failure):
+                wait_until(lambda: node.resident_mb() <= SHARE_MAX * before, "the return of memory",
+                           options.size(RETURN_SECONDS, 1))
+            after, seconds = node.resident_mb(), time.monotonic() - start
+        report(f"{what}: from {before:.0f} to {after:.0f} MB in {seconds:.1f} s")
+        table.limit(f"left after nine of ten {what} are deleted", 100 * after / before, " %",
+                    options.size(100 * SHARE_MAX, None))
+
+
+BENCHMARK = Benchmark({part.__name__: part for part in (restart, handover, move, sizes, deletion)})

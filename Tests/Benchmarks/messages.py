@@ -1,4 +1,8 @@
-"""The measurements of Tests/Benchmarks/messages, which installs what they need."""
+"""Pub/Sub beside redis-server in the same run, with messages of 64 bytes.
+
+  fan-out  messages per second to 100 subscribers of one node, from 10 connections at P=16
+  links    bytes between 12 nodes for one PUBLISH, with one subscriber on another node
+"""
 
 import concurrent.futures
 import contextlib
@@ -6,86 +10,81 @@ import re
 import socket
 import time
 
-from bench import Cluster, Trouble, free_ports, main, run, wait_until
-from datatypes import servers
-from failovers import RedisCluster
+from Tests.Benchmarks.benchmark import NODE, Benchmark, on_new_servers
+from Tests.Harness.cluster import Cluster, PeerCluster
+from Tests.Harness.processes import BUS_OFFSET, entered
+from Tests.Harness.resp import encode, request_rate
+from Tests.Harness.tools import Failure, run
 
 CHANNEL, MESSAGE = "news", "x" * 64
-DELIVERY = f"*3\r\n$7\r\nmessage\r\n$4\r\n{CHANNEL}\r\n$64\r\n{MESSAGE}\r\n"
+DELIVERY = encode([b"message", CHANNEL.encode(), MESSAGE.encode()])
 SUBSCRIBERS, MESSAGES, RATIO_MIN, RATIO_AIM = 100, 160_000, 0.9, 1.5
-NODES, LINK_MESSAGES, LINK_RATIO_MIN = 12, 8_000, 5
+SHARDS, LINK_MESSAGES, LINK_RATIO_MIN = 6, 8_000, 5
 
 
 @contextlib.contextmanager
-def subscribers(port, count):
-    with contextlib.ExitStack() as stack:
-        connections = [stack.enter_context(socket.create_connection(("127.0.0.1", port), 30))
-                       for _ in range(count)]
-        for connection in connections:
+def subscribers(server, count):
+    """Bare sockets, because they must read millions of messages a second."""
+    with entered(socket.create_connection(server.endpoint, 30) for _ in range(count)) as sockets:
+        for connection in sockets:
             connection.sendall(f"SUBSCRIBE {CHANNEL}\r\n".encode())
             if not connection.recv(100).endswith(b":1\r\n"):
-                raise Trouble(f"port {port} refuses SUBSCRIBE")
-        yield connections
+                raise Failure(f"{server.name} refuses SUBSCRIBE")
+        yield sockets
 
 
-def deliver(port, connections, count, *options):
+def deliver(server, sockets, count, **load):
     """Publishes messages, and returns when each subscriber has all of them."""
-    missing = dict.fromkeys(connections, count * len(DELIVERY))
+    missing = dict.fromkeys(sockets, count * len(DELIVERY))
     room = bytearray(1 << 20)
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        publisher = pool.submit(run, "redis-benchmark", "-h", "127.0.0.1", "-p", port, "-n", count,
-                                "-q", *options, "PUBLISH", CHANNEL, MESSAGE)
+        publisher = pool.submit(
+            request_rate, server.port, count, "PUBLISH", CHANNEL, MESSAGE, **load)
         while missing := {each: left for each, left in missing.items() if left > 0}:
             for connection in missing:
                 if not (received := connection.recv_into(room)):
-                    raise Trouble(f"port {port} has cut off a subscriber")
+                    raise Failure(f"{server.name} has cut off a subscriber")
                 missing[connection] -= received
         publisher.result()
 
 
-def measure_fan_out(arguments, table, directory):
-    rates = {}
-    for turn in range(arguments.rounds):
-        with servers(arguments.program, directory) as started:
-            for server, port in started[::1 if turn % 2 == 0 else -1]:
-                with subscribers(port, SUBSCRIBERS) as connections:
-                    begin = time.monotonic()
-                    deliver(port, connections, MESSAGES, "-c", 10, "-P", 16)
-                    rates.setdefault(server.name, []).append(MESSAGES / (time.monotonic() - begin))
-    ours = rates.pop("ember-node")
+def measure_fan_out(options, table):
+    def rate(server):
+        with subscribers(server, SUBSCRIBERS) as sockets:
+            begin = time.monotonic()
+            deliver(server, sockets, count, clients=10, pipeline=16)
+            return count / (time.monotonic() - begin)
+
+    count = MESSAGES // options.size(1, 20)
+    rates = on_new_servers("fan-out", options, rate)
+    ours = rates.pop(NODE)
     for name, theirs in rates.items():
         table.compare(f"messages/s to {SUBSCRIBERS} subscribers, against {name}", ours, theirs,
                       True, RATIO_MIN, RATIO_AIM)
 
 
-def bus_bytes(ports):
+def bus_bytes(cluster):
     """All that was sent over the TCP connections between the nodes, as the kernel counts it."""
-    ends = " or ".join(f"{end} = :{port + 10_000}" for port in ports for end in ("sport", "dport"))
+    ends = " or ".join(f"{end} = :{port + BUS_OFFSET}"
+                       for port in cluster.ports for end in ("sport", "dport"))
     return sum(map(int, re.findall(r"bytes_sent:(\d+)", run("ss", "-tinH", ends))))
 
 
-def bytes_per_message(ports):
+def bytes_per_message(cluster, count):
     """One message is published at a time, so that each travels in a frame of its own."""
-    with subscribers(ports[1], 1) as connections:
-        before = bus_bytes(ports)
-        deliver(ports[0], connections, LINK_MESSAGES, "-c", 1)
-        return (bus_bytes(ports) - before) / LINK_MESSAGES
+    with subscribers(cluster.nodes[1], 1) as sockets:
+        before = bus_bytes(cluster)
+        deliver(cluster.nodes[0], sockets, count, clients=1)
+        return (bus_bytes(cluster) - before) / count
 
 
-def measure_links(arguments, table, directory):
-    with Cluster(arguments.program, directory, NODES // 2, 1) as cluster:
-        ours = [bytes_per_message(cluster.ports) for _ in range(arguments.rounds)]
-    with RedisCluster(directory, ports=free_ports(NODES)) as cluster:
-        wait_until(cluster.is_whole, "redis-servers with replicas", 60)
-        theirs = [bytes_per_message(cluster.ports) for _ in range(arguments.rounds)]
-    table.compare(f"bytes between {NODES} nodes for a PUBLISH", ours, theirs, False, LINK_RATIO_MIN)
+def measure_links(options, table):
+    shards, count, results = options.size(SHARDS, 3), LINK_MESSAGES // options.size(1, 20), []
+    for cluster in (Cluster(shards, 1), PeerCluster(shards, 1, program=options.redis)):
+        with cluster:
+            results.append([bytes_per_message(cluster, count) for _ in range(options.rounds)])
+    table.compare(f"bytes between {2 * shards} nodes for a PUBLISH", *results, False,
+                  LINK_RATIO_MIN)
 
 
-def measure(arguments, table, directory):
-    for part, measure_part in {"fan-out": measure_fan_out, "links": measure_links}.items():
-        if part in arguments.parts or not arguments.parts:
-            measure_part(arguments, table, directory)
-
-
-if __name__ == "__main__":
-    main("messages", measure)
+BENCHMARK = Benchmark({"fan-out": measure_fan_out, "links": measure_links}, rounds=5)

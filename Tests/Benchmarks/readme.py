@@ -1,20 +1,23 @@
-"""The table of Tests/Benchmarks/readme. It measures nothing itself: it picks rows of the others."""
+"""Runs the other benchmarks, prints the README's table of measurements as Markdown, and draws its
+ratios. Where a peer is better, the cell is bold. A part is the rows of one benchmark.
 
-import argparse
+Only a full run writes the chart to deploy/docs; the others write .build/measurements.svg. Rows with
+hosts that are cut off need root. If a measurement fails, its cells say "failed", the others go on,
+and the exit status is 1. --rounds counts for comparisons of speed; memory and hit rates get one.
+"""
+
 import html
-import importlib
 import math
-import pathlib
 import re
 import statistics
 import sys
-import tempfile
 import traceback
 from typing import NamedTuple
 
-from bench import (
-    REPOSITORY, Result, Table, Trouble, environment, main, name_of, number, peers, redis_server,
-    report)
+from Tests.Benchmarks.benchmark import Benchmark, Options, load, peers
+from Tests.Benchmarks.table import Result, Table, number
+from Tests.Harness.processes import REFUSALS
+from Tests.Harness.tools import REPOSITORY, Failure, report
 
 KILLS = 20
 # Of the commands in which a round is one failure.
@@ -24,7 +27,6 @@ FAILURES = {"failovers killed": 20, "failovers cut": 20, "failovers lease": 20,
 ROUNDS = {**FAILURES, "datatypes memory": 1, "cache": 1}
 # These run once. All others run once for each peer, which they take for redis-server.
 RUN_ONCE = ("replication", *FAILURES)
-HAS_SMALL = ("replication", "datatypes", "cache")
 COLORS = "#6983ff", "#d9822b"
 
 
@@ -68,9 +70,9 @@ ROWS = [
         (".*primary cut off: p50", ".*leader cut off: p50")),
     Row("Acknowledged writes lost in {0} failures, `sync`, of {1}", "endurance sync",
         (r"sync, (\d+) kills and stops, ([\d,]+) writes",)),
-    Row("GET; SET per second, no persistence", "doors resp", ("GET.*P=1:", "SET.*P=1:"),
+    Row("GET; SET per second, no persistence", "ports resp", ("GET.*P=1:", "SET.*P=1:"),
         ("GET", "SET")),
-    Row("The same in pipelines of 16", "doors resp", ("GET.*P=16", "SET.*P=16"),
+    Row("The same in pipelines of 16", "ports resp", ("GET.*P=16", "SET.*P=16"),
         ("GET, pipelines", "SET, pipelines")),
     Row("The tests of `redis-benchmark` in pipelines of 16, geometric mean", "datatypes speed",
         ("geometric mean",), ("redis-benchmark, pipelines",)),
@@ -94,28 +96,25 @@ ROWS = [
 class Runs:
     """Runs each command when its results are first needed."""
 
-    def __init__(self, arguments, directory):
-        self.arguments, self.directory = arguments, directory
-        self.peers = {name_of(peer): peer for peer in peers()}
+    def __init__(self, options):
+        self.options = options
+        self.peers = peers()
         self.results = {}
 
     def run(self, command, peer):
         """None if the command fails."""
         name, *parts = command.split()
-        is_small = "small" in self.arguments.parts
-        arguments = argparse.Namespace(
-            program=self.arguments.program, kills=KILLS,
-            parts=parts + ["small"] * (is_small and name in HAS_SMALL),
-            rounds=1 if is_small else ROUNDS.get(command, self.arguments.rounds))
+        benchmark, table = load(name).BENCHMARK, Table()
+        numbers = {"kills": KILLS, "rounds": ROUNDS.get(command, self.options.rounds)}
+        options = Options(benchmark, parts, self.options.is_small, **self.options.size(numbers, {}))
+        options.redis = self.peers.get(peer, options.redis)
+        options.more_peers = []
         report(f"readme: {command}, {peer or 'once'}")
-        table = Table()
-        with (environment(REDIS=self.peers.get(peer, redis_server()), PEERS=""),
-              tempfile.TemporaryDirectory(dir=self.directory) as home):
-            try:
-                importlib.import_module(name).measure(arguments, table, pathlib.Path(home))
-            except (Trouble, OSError):
-                traceback.print_exc()
-                return None
+        try:
+            benchmark.run(options, table)
+        except (Failure, *REFUSALS):
+            traceback.print_exc()
+            return None
         table.show(sys.stderr)
         return table.results
 
@@ -188,8 +187,8 @@ def chart(bars, names):
              'font-family="sans-serif" font-size="12" fill="#24292f">',
              '<rect width="100%" height="100%" fill="white"/>',
              text(10, 20, "ember-cluster beside each peer; to the right it is better")]
-    lines += [text(440 + 100 * place, 20, f"■ {name}", more=f' fill="{COLORS[place]}"')
-              for place, name in enumerate(names)]
+    lines += [text(440 + 100 * index, 20, f"■ {name}", more=f' fill="{COLORS[index]}"')
+              for index, name in enumerate(names)]
     for ratio in (0.25, 0.5, 1, 2, 4, 8, 16):
         lines += [f'<path d="M{x(ratio)} {top - 4}V{height - 8}" stroke="#d0d7de"/>',
                   text(x(ratio), top - 10, f"{ratio} ×", "middle")]
@@ -203,9 +202,9 @@ def chart(bars, names):
     return "\n".join([*lines, "</svg>\n"])
 
 
-def measure(arguments, _, directory):
-    runs, bars = Runs(arguments, directory), {}
-    names, programs = list(runs.peers), set(arguments.parts) - {"small"}
+def publish(options):
+    runs, bars = Runs(options), {}
+    names, programs = list(runs.peers), options.parts
     lines = [["What", "ember-cluster", *names, "Command"], ["---"] * (len(names) + 3)]
     for row in ROWS:
         program = row.command.split()[0]
@@ -214,19 +213,26 @@ def measure(arguments, _, directory):
         title, ours, beside = runs.measure(row)
         lines.append([title, "; ".join(map(short, ours)) or "failed",
                       *(cell(beside[name]) if name in beside else "not measured" for name in names),
-                      f"[`{row.command}`](Tests/Benchmarks/{program})"])
+                      f"[`{row.command}`](Tests/Benchmarks/{program}.py)"])
         for name, results in beside.items():
             for label, result in zip(row.bars, results or ()):
                 if not math.isnan(result.ratio):
                     bars.setdefault(label, {})[name] = result.ratio
     print("\n".join(f"| {' | '.join(line)} |" for line in lines))
-    path = REPOSITORY / (".build" if arguments.parts else "deploy/docs") / "measurements.svg"
+    is_full = not programs and not options.is_small
+    path = REPOSITORY / ("deploy/docs" if is_full else ".build") / "measurements.svg"
     path.parent.mkdir(exist_ok=True)
     path.write_text(chart(bars, names))
     report(f"readme: the chart is {path}")
     if None in runs.results.values():
-        raise Trouble("a measurement has failed; see above")
+        raise Failure("a measurement has failed; see above")
 
 
-if __name__ == "__main__":
-    main("readme", measure)
+class Readme(Benchmark):
+    """Its parts make one table together."""
+
+    def run(self, options, _):
+        publish(options)
+
+
+BENCHMARK = Readme(dict.fromkeys(row.command.split()[0] for row in ROWS), rounds=5)

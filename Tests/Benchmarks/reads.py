@@ -1,65 +1,33 @@
-"""The measurements of Tests/Benchmarks/reads, which checks that everything needed is installed."""
+"""Whether reads of the API cost the same in a large cluster.
 
-import contextlib
-import json
-import os
-import urllib.request
+One of the nodes answers GET at 64 keep-alive connections. The reference of each path is
+/v1/topology at the same node in the same round. That of /metrics is a node that is alone.
+"""
 
-from bench import Server, Trouble, free_ports, main, report, wait_until
-from control import post
-from doors import HTTP_SECONDS, wrk
+from Tests.Benchmarks.benchmark import Benchmark, in_turn
+from Tests.Benchmarks.ports import HTTP_SECONDS, wrk
+from Tests.Harness.cluster import Cluster
+from Tests.Harness.processes import wait_until
 
-NODES = int(os.environ.get("READ_NODES", 96))
-RATIO_MIN = 0.5
-
-
-def read(url):
-    with urllib.request.urlopen(url, timeout=10) as reply:
-        return reply.read()
+# The bar of each path.
+RATIO_MIN = {"/v1/nodes": 0.5, "/v1/cluster": 0.5, "/v1/shards": None, "/metrics": None}
 
 
-def bootstrap(stack, program, ports, directory):
-    """Starts a cluster, and returns its first node with the URL of its API."""
-    nodes = [
-        stack.enter_context(Server(
-            f"node-{port}", [program, "--data-dir", directory / str(port), "--port", str(port)],
-            directory))
-        for port in ports]
-    for node, port in zip(nodes, ports):
-        wait_until(lambda port=port: read(f"http://127.0.0.1:{port + 1_000}/readyz"),
-                   f"node {port} is ready", 60, node)
-    api = f"http://127.0.0.1:{ports[0] + 1_000}"
-    body = {"nodes": [{"address": f"127.0.0.1:{port}"} for port in ports]}
-    if post(f"{api}/v1/cluster/bootstrap?wait=60s", body)["state"] != "succeeded":
-        raise Trouble(f"{len(ports)} nodes form no cluster within a minute")
-    wait_until(lambda: json.loads(read(f"{api}/v1/cluster"))["nodes"]["alive"] == len(ports),
-               "all nodes are alive", 60)
-    return nodes[0], api
+def measure(options, table):
+    with Cluster(options.nodes, is_formed=False) as cluster, Cluster(1) as lone:
+        cluster.bootstrap()
+        wait_until(lambda: cluster.get("/v1/cluster")["nodes"]["alive"] == options.nodes,
+                   "all nodes are alive", 60)
+        node = cluster.nodes[0]
+        urls = {path: node.url + path for path in ("/v1/topology", *RATIO_MIN)}
+        urls["alone"] = lone.nodes[0].url + "/metrics"
+        sizes = {path: len(node.read(path)) for path in RATIO_MIN}
+        rates = in_turn("reads", options.rounds, urls,
+                        lambda name: wrk(urls[name], options.size(HTTP_SECONDS, 1))[0])
+    for path, bar in RATIO_MIN.items():
+        reference = "alone" if path == "/metrics" else "/v1/topology"
+        table.compare(f"{options.nodes} nodes, GET {path} ({sizes[path]:,} B): requests/s",
+                      rates[path], rates[reference], True, bar)
 
 
-def measure(arguments, table, directory):
-    report(f"reads: {NODES} nodes")
-    lone_port, *ports = free_ports(NODES + 1)
-    with contextlib.ExitStack() as stack:
-        node, api = bootstrap(stack, arguments.program, ports, directory)
-        lone, lone_api = bootstrap(stack, arguments.program, [lone_port], directory)
-        targets = {
-            path: (node, api + path)
-            for path in ("/v1/topology", "/v1/nodes", "/v1/cluster", "/v1/shards", "/metrics")}
-        targets["alone"] = (lone, lone_api + "/metrics")
-        sizes = {name: len(read(url)) for name, (_, url) in targets.items()}
-        rates = {name: [] for name in targets}
-        for turn in range(arguments.rounds):
-            report(f"reads: round {turn + 1} of {arguments.rounds}")
-            for name in list(targets)[::1 if turn % 2 == 0 else -1]:
-                rates[name].append(wrk(*targets[name], HTTP_SECONDS)[0])
-    for path, reference, bar in (
-            ("/v1/nodes", "/v1/topology", RATIO_MIN), ("/v1/cluster", "/v1/topology", RATIO_MIN),
-            ("/v1/shards", "/v1/topology", None), ("/metrics", "alone", None)):
-        table.compare(
-            f"{NODES} nodes, GET {path} ({sizes[path]:,} B): requests/s", rates[path],
-            rates[reference], True, bar)
-
-
-if __name__ == "__main__":
-    main("reads", measure)
+BENCHMARK = Benchmark({"reads": measure}, rounds=5, nodes=96)

@@ -1,7 +1,10 @@
-"""The measurement of Tests/Benchmarks/scripts, which installs what it needs."""
+"""Scripts per second beside redis-server in the same run: a rate limiter with EVALSHA at 50
+connections, without and with pipelining.
+"""
 
-from bench import Trouble, main, run
-from datatypes import servers
+from Tests.Benchmarks.benchmark import NODE, Benchmark, on_new_servers
+from Tests.Harness.resp import request_rate
+from Tests.Harness.tools import Failure
 
 RATIO_MIN, RATIO_AIM = 0.8, 1.2
 # By the length of the pipeline.
@@ -19,29 +22,24 @@ return {taken, tokens - taken}
 """
 
 
-def rate(port, pipeline):
+def rate(server, pipeline, count):
     """Scripts per second. redis-benchmark fails if one of them does."""
-    digest = run("redis-cli", "-p", port, "SCRIPT", "LOAD", TOKEN_BUCKET).strip()
-    output = run("redis-benchmark", "-h", "127.0.0.1", "-p", port, "-n", REQUESTS[pipeline],
-                 "-c", 50, "-P", pipeline, "-r", 100_000, "--csv",
-                 "EVALSHA", digest, 1, "user:__rand_int__", 10, 1)
-    if int(run("redis-cli", "-p", port, "DBSIZE")) == 0:
-        raise Trouble(f"the script has written nothing: {output.strip()[-200:]}")
-    return float(output.strip().splitlines()[-1].replace('"', "").split(",")[1])
+    digest = server.ask("SCRIPT LOAD", TOKEN_BUCKET).decode()
+    result = request_rate(server.port, count, "EVALSHA", digest, 1, "user:__rand_int__", 10, 1,
+                          pipeline=pipeline)
+    if server.ask("DBSIZE") == 0:
+        raise Failure("the script has written nothing")
+    return result
 
 
-def measure(arguments, table, directory):
-    for pipeline in REQUESTS:
-        rates = {}
-        for turn in range(arguments.rounds):
-            with servers(arguments.program, directory) as started:
-                for server, port in started[::1 if turn % 2 == 0 else -1]:
-                    rates.setdefault(server.name, []).append(rate(port, pipeline))
-        ours = rates.pop("ember-node")
+def measure(options, table):
+    for pipeline, count in REQUESTS.items():
+        what = f"rate limiter at P={pipeline}: scripts/s"
+        rates = on_new_servers(
+            what, options, lambda server: rate(server, pipeline, count // options.size(1, 20)))
+        ours = rates.pop(NODE)
         for name, theirs in rates.items():
-            table.compare(f"rate limiter at P={pipeline}: scripts/s, against {name}", ours, theirs,
-                          True, RATIO_MIN, RATIO_AIM)
+            table.compare(f"{what}, against {name}", ours, theirs, True, RATIO_MIN, RATIO_AIM)
 
 
-if __name__ == "__main__":
-    main("scripts", measure)
+BENCHMARK = Benchmark({"scripts": measure}, rounds=5)

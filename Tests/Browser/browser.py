@@ -7,25 +7,34 @@ import pathlib
 import subprocess
 import time
 
+from Tests.Harness.tools import require
+
 KEY_CODES = {"Enter": 13, "Escape": 27, "ArrowRight": 39, "ArrowDown": 40}
 
 
 class Browser:
     def __init__(self, profile, screenshots=None):
+        require("chromium")
         # Chromium reads from descriptor 3 and writes to 4.
         self.process = subprocess.Popen(
             ["sh", "-c", 'exec "$@" 3<&0 4>&1 </dev/null >/dev/null 2>&1', "sh", "chromium",
              "--headless", "--no-sandbox", "--disable-gpu", "--no-proxy-server",
              "--hide-scrollbars", "--remote-debugging-pipe", f"--user-data-dir={profile}"],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
-        self.buffer, self.number, self.session, self.events = b"", 0, {}, []
+        self.buffer = b""
+        self.number = 0
+        self.session = {}
+        self.events = []
         self.screenshots = screenshots
         self.target = self.call("Target.createTarget", url="about:blank")
         self.session = self.call("Target.attachToTarget", flatten=True, **self.target)
         for domain in ("Runtime", "Log", "Network"):
             self.call(f"{domain}.enable")
 
-    def close(self):
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
         self.process.terminate()
         self.process.wait()
 

@@ -1,5 +1,5 @@
 <?php
-// The applications in PHP of applications.py: php applications.php NAME PORT
+// The applications in PHP of test_applications.py: php applications.php NAME PORT
 
 require '/usr/share/php/Symfony/Component/Cache/autoload.php';
 

@@ -1,20 +1,14 @@
-"""The check of Tests/Clients/applications, which installs what it needs.
+"""The applications in Python of test_applications.py: python3 applications.py NAME PORT
 
-Each application gets the port of one node, and imports its own package.
+Each gets the port of one node, and imports its own package from those of applications.txt.
 """
 
 import asyncio
 import functools
-import pathlib
 import sys
-import time
-import traceback
 
 import redis
 import redis.asyncio
-
-from bench import Cluster, Trouble, main, run, wait_until
-from failovers import RedisCluster
 
 HOST = "127.0.0.1"
 SECONDS_MAX = 30
@@ -22,10 +16,6 @@ SECONDS_MAX = 30
 
 def client(port, **options):
     return redis.RedisCluster(HOST, port, **options)
-
-
-def php(name, port):
-    run("php", pathlib.Path(__file__).with_suffix(".php"), name, port)
 
 
 # --- caches and locks -------------------------------------------------------------------------
@@ -181,9 +171,6 @@ def channels(port):
 
 APPLICATIONS = {
     "flask-caching": flask_caching,
-    "php-session": functools.partial(php, "session"),
-    "php-symfony-cache": functools.partial(php, "cache"),
-    "php-symfony-tags": functools.partial(php, "tags"),
     "lock": lock,
     "dogpile": dogpile,
     "limits": limits,
@@ -196,29 +183,6 @@ APPLICATIONS = {
 }
 
 
-def passes(name, port):
-    begin = time.monotonic()
-    try:
-        if coroutine := APPLICATIONS[name](port):
-            asyncio.run(asyncio.wait_for(coroutine, SECONDS_MAX))
-    except Exception:
-        print(f"FAILED {name}\n{traceback.format_exc(limit=-4)}", flush=True)
-        return False
-    print(f"passed {name} in {time.monotonic() - begin:.1f} s", flush=True)
-    return True
-
-
-def check(arguments, _, directory):
-    names = [name for name in arguments.parts if name != "redis"] or list(APPLICATIONS)
-    if unknown := set(names) - set(APPLICATIONS):
-        raise Trouble(f"{unknown.pop()} is none of {', '.join(APPLICATIONS)}")
-    is_redis = "redis" in arguments.parts
-    with RedisCluster(directory) if is_redis else Cluster(arguments.program, directory) as cluster:
-        if is_redis:
-            wait_until(cluster.is_whole, "redis-servers with replicas", 60)
-        results = [passes(name, cluster.ports[0]) for name in names]
-    sys.exit(not all(results))
-
-
 if __name__ == "__main__":
-    main("applications", check)
+    if coroutine := APPLICATIONS[sys.argv[1]](int(sys.argv[2])):
+        asyncio.run(asyncio.wait_for(coroutine, SECONDS_MAX))

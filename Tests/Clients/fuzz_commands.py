@@ -1,10 +1,10 @@
 """Sends well-formed commands of a node's whole table, in and out of MULTI, and watches the node.
 
     ember-node --data-dir fuzzed --port 7010 --max-memory 16000000 &
-    python3 Tests/Clients/fuzz_commands.py --port 7010 --seed 5 --rounds 100000
+    .build/venv/bin/python3 -m Tests.Clients.fuzz_commands --port 7010 --seed 5 --rounds 100000
 
-The node must be alone, and its keys are lost. The commands, their arities and the places of their
-keys come from the node's answer to COMMAND, so a new row of the table is fuzzed from then on.
+The node must be alone, and its keys are lost. The commands, their arities and the positions of
+their keys come from the node's answer to COMMAND, so a new row of the table is fuzzed from then on.
 
 A round is one burst of commands on a new connection. It fails unless every command gets exactly one
 reply (a subscriber may get more), another client is answered in time, and the node's memory stays
@@ -17,7 +17,10 @@ import re
 import socket
 import sys
 import threading
-import time
+
+from Tests.Harness.processes import HOST, REFUSALS, wait_until
+from Tests.Harness.resp import Connection, encode
+from Tests.Harness.tools import Failure
 
 # Numbers at the edges of what commands take.
 NUMBERS = [-2**63, -2, -1, 0, 0, 1, 1, 2, 3, 10, 100, 3300, 16383, 16384, 2**31, 2**53, 2**63 - 1]
@@ -30,17 +33,12 @@ LARGE = 1 << 18
 MORE_REPLIES_MAX = 1_000_000
 
 
-class Failure(Exception):
-    pass
+class Framing:
+    """A bare socket. It only finds the ends of replies, in RESP2 and RESP3: their number is what is
+    tested, and a client library would act on some of them."""
 
-
-def encode(words):
-    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words)
-
-
-class Connection:
     def __init__(self, port, timeout):
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout)
+        self.socket = socket.create_connection((HOST, port), timeout)
         self.input = self.socket.makefile("rb")
 
     def close(self):
@@ -64,31 +62,26 @@ class Connection:
             return [self.read() for _ in range(int(text) * (2 if kind == b"%" else 1))]
         if kind not in b"+-:_,#":
             raise Failure(f"no reply begins with {line[:60]!r}")
-        return int(text) if kind == b":" else line[:-2]
-
-    def ask(self, *words):
-        self.send([[w if isinstance(w, bytes) else str(w).encode() for w in words]])
-        return self.read()
-
-    def info(self, field):
-        return int(re.search(rb"\n%s:(\d+)" % field, self.ask("INFO")).group(1))
+        return line[:-2]
 
 
 class Commands:
     """Draws commands from the node's table."""
 
     def __init__(self, node, dice, closed_port):
-        self.dice, self.closed_port = dice, b"%d" % closed_port
-        self.rows, self.words = [], [word.encode() for word in OPTIONS]
-        for row in node.ask("COMMAND"):
+        self.dice = dice
+        self.closed_port = b"%d" % closed_port
+        self.rows = []
+        self.words = [word.encode() for word in OPTIONS]
+        for row in node("COMMAND"):
             self.rows += [row] + row[9]
             self.words.append(row[0])
             if row[9]:
-                text = b" ".join(node.ask(row[0], "HELP"))
+                text = b" ".join(node(row[0], "HELP"))
                 self.words += re.findall(rb"[A-Z][A-Z-]+", text)
         self.rows.sort(key=lambda row: row[0])
-        node.ask("SET", "{a}0", "payload")
-        self.rare = [node.ask("DUMP", "{a}0"), node.ask("CLUSTER", "MYID"), b"", b"\r\n\0\xff"]
+        node("SET", "{a}0", "payload")
+        self.rare = [node("DUMP", "{a}0"), node("CLUSTER", "MYID"), b"", b"\r\n\0\xff"]
 
     def key(self):
         tag = b"a" if self.dice.random() < 0.97 else b"b"
@@ -129,7 +122,7 @@ class Commands:
             words.append(b"ABORT")
         if name in (b"wait", b"waitaof") and not may_wait:
             words[2 if name == b"wait" else 3] = b"1"
-        if b"+blocking" in row[2] and name[:1] == b"b" and not may_wait:
+        if b"blocking" in row[2] and name[:1] == b"b" and not may_wait:
             words[1 if name in (b"blmpop", b"bzmpop") else -1] = b"0.001"
         return words
 
@@ -180,48 +173,42 @@ def converse(client, commands):
         writer.join()
 
 
-def wait_until(what, is_so, timeout):
-    deadline = time.monotonic() + timeout
-    while not is_so():
-        if time.monotonic() > deadline:
-            raise Failure(f"not within {timeout} s: {what}")
-        time.sleep(0.01)
-
-
 def serve_keys(node, timeout):
     """Gives the node the slots of the keys back, if a command has taken them."""
     def is_served():
-        missing = [key for key in ("{a}", "{b}") if node.ask("EXISTS", key) != 0]
+        missing = [key for key in ("{a}", "{b}") if node.attempt("EXISTS", key) != 0]
         for key in missing:
-            node.ask("CLUSTER", "ADDSLOTS", node.ask("CLUSTER", "KEYSLOT", key))
+            node.attempt("CLUSTER", "ADDSLOTS", node("CLUSTER", "KEYSLOT", key))
         return not missing
-    wait_until("the node serves the keys", is_served, timeout)
+
+    wait_until(is_served, "the node serves the keys", timeout, interval=0.01)
 
 
 def fuzz(options, closed_port):
-    node = Connection(options.port, options.timeout)
+    node = Connection(options.port, timeout=options.timeout)
     serve_keys(node, options.timeout)
     dice = random.Random(options.seed)
     table = Commands(node, dice, closed_port)
-    memory_limit = node.info(b"used_memory_rss") + (options.memory_mb << 20)
+    memory_limit = node.info()["used_memory_rss"] + (options.memory_mb << 20)
     for number in range(options.rounds):
         leaves = dice.random() < 0.1
         commands = table.burst(number, may_wait=leaves)
         try:
-            client = Connection(options.port, options.timeout)
+            client = Framing(options.port, options.timeout)
             if leaves:
                 client.send(commands)
             else:
                 converse(client, commands)
             client.close()
+            node("PING")  # It fails if the node is late, or has closed this connection.
             serve_keys(node, options.timeout)
-            if (resident := node.info(b"used_memory_rss")) > memory_limit:
+            if (resident := node.info()["used_memory_rss"]) > memory_limit:
                 raise Failure(f"the node takes {resident >> 20} MiB")
-        except (OSError, Failure) as error:
+        except (*REFUSALS, Failure) as error:
             shown = [f"  {[w[:40] for w in words[:8]]} ({len(words)})" for words in commands[:16]]
             raise Failure("\n".join([f"round {number}: {error!r}"] + shown)) from error
-    wait_until("no client is left", lambda: node.info(b"connected_clients") == 1, options.timeout)
-    if held := node.info(b"mem_clients_normal"):
+    wait_until(lambda: node.info()["connected_clients"] == 1, "no client is left", options.timeout)
+    if held := node.info()["mem_clients_normal"]:
         raise Failure(f"{held} bytes are held for clients that are gone")
     print(f"seed {options.seed}: {options.rounds} rounds of {len(table.rows)} commands")
 

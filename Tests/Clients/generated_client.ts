@@ -1,4 +1,4 @@
-// Drives four blank nodes with the generated client; `generated` runs it.
+// Drives four blank nodes with the generated client; test_contract.py runs it.
 
 import * as ember from "./ember-client";
 

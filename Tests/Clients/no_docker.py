@@ -1,4 +1,4 @@
-"""A plugin of pytest. The suite of limits asks for containers, but suites.py has a cluster."""
+"""A plugin of pytest. The suite of limits asks for containers, but it gets a cluster."""
 
 import unittest.mock
 

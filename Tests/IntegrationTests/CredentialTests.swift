@@ -135,10 +135,8 @@ extension RealProcesses {
                 mkdir(node.data, 0o700)
                 write(Self.bootstrap, to: node.data + "/bootstrap-token")
                 try await start(node)
-                let fixtures = Repository.root + "/Tests/IntegrationTests/Fixtures"
-                let script = fixtures + "/strangers.py"
-                let output = try await run(
-                    [try Environment.python, script, "\(node.client.httpPort)", Self.bootstrap])
+                let output = try await runPython(
+                    "attacks", ["http", "\(node.client.httpPort)", Self.bootstrap])
                 let megabytes = try #require(Int(output.line), "\(output)")
                 #expect(megabytes <= 50)
             }

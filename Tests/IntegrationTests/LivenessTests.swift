@@ -9,10 +9,8 @@ extension RealProcesses {
             async throws
         {
             try await withNodes(1, options: ["--max-memory", "16000000"]) { nodes in
-                let script = Repository.root + "/Tests/Clients/fuzz_commands.py"
-                let result = try await run(
-                    [Environment.python, script, "--port", "\(nodes[0].client.port)"],
-                    within: .seconds(300))
+                let result = try await runPython(
+                    "fuzz_commands", ["--port", "\(nodes[0].client.port)"], within: .seconds(300))
                 #expect(result.succeeded, "\(result)\(nodes[0].logText)")
             }
         }

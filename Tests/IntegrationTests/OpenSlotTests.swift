@@ -104,11 +104,9 @@ extension RealProcesses {
         @Test func `random commands get the replies of a cluster of redis-server`() async throws {
             let servers = try (0..<3).map { _ in try RedisServer() }
             try await withThree { nodes in
-                let file =
-                    Repository.root + "/Tests/IntegrationTests/Fixtures/open_slots.py"
                 let ports = nodes.map { "\($0.client.port)" } + servers.map { "\($0.port)" }
-                let script = try await run(
-                    [Environment.python, file, "1", "500"] + ports, within: .seconds(300))
+                let script = try await runPython(
+                    "open_slots", ["1", "500"] + ports, within: .seconds(300))
                 #expect(script.succeeded, "\(script)")
                 #expect(script.line == "ASK BUSYKEY MOVED NOKEY TRYAGAIN")
             }

@@ -58,11 +58,8 @@ extension RealProcesses {
         /// B42
         @Test func `a thousand hostile clients take little memory`() async throws {
             try await withClosedNodes(1) { nodes in
-                let path =
-                    Repository.root
-                    + "/Tests/IntegrationTests/Fixtures/resp_strangers.py"
-                let script = try await run(
-                    [Environment.python, path, "\(nodes[0].client.port)", "bootstrap", Self.token],
+                let script = try await runPython(
+                    "attacks", ["resp", "\(nodes[0].client.port)", Self.token],
                     within: .seconds(120))
                 let megabytes = try #require(Int(script.line), "\(script)")
                 #expect(megabytes <= 50)

@@ -5,7 +5,7 @@ struct CheckCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "check", abstract: "Checks that a recorded history of slots is linearizable.")
 
-    @Option(name: .customLong("history"), help: "A file that Tests/Benchmarks/control has written.")
+    @Option(name: .customLong("history"), help: "A file that the benchmark control has written.")
     var path: String
 
     func run() throws {

@@ -1,7 +1,7 @@
 import Glibc
 
 /// Prints the bars of the failure detector: what is asked for, what was measured, the verdict.
-/// `Tests/Benchmarks/simulated` builds and explains it.
+/// `Tests/Benchmarks/run simulated` builds and explains it.
 ///
 ///     gossip-bars [detection] [topology] [stalls-1000] [stalls-100]
 ///         [--seed N] [--seconds S] [--kills K]

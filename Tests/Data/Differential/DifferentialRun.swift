@@ -1,4 +1,4 @@
-// Compares a real node with redis-server, over sockets. Tests/Clients/differential runs it.
+// Compares a real node with redis-server, over sockets. Tests/Clients/test_differential.py runs it.
 //
 //   ember-differential NODE REDIS_SERVER REQUESTS SEED [FAMILY…]
 

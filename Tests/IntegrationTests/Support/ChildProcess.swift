@@ -164,6 +164,15 @@ func run(
     return Output(ending: ending, text: files[1].text, errors: files[2].text)
 }
 
+/// Runs a program of the Python package, from `Tests/Clients`.
+func runPython(
+    _ name: String, _ arguments: [String], within limit: Duration = .seconds(60)
+) async throws -> Output {
+    try await run(
+        [Environment.python, "-m", "Tests.Clients.\(name)"] + arguments, in: Repository.root,
+        within: limit)
+}
+
 /// A file without a name: nothing to remove, and no pipe that could fill up.
 private final class TemporaryFile {
     let handle: FileHandle

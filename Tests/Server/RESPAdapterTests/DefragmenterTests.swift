@@ -44,7 +44,7 @@ import Testing
         #expect(pauses == [.seconds(4), .seconds(1)])
     }
 
-    /// `Tests/Benchmarks/memory` measures the bytes.
+    /// `Tests/Benchmarks/run memory` measures the bytes.
     @Test func `keys leave the slabs of deleted ones without a request`() async {
         // A pass depends on the memory of the whole process, so this test has its own.
         await #expect(processExitsWith: .success) {

@@ -1,0 +1,103 @@
+"""What a benchmark declares, and what the comparisons share."""
+
+import contextlib
+import importlib
+import time
+
+from Tests.Harness.processes import entered
+from Tests.Harness.servers import Node, Peer
+from Tests.Harness.tools import name_of, programs_in, redis_server, report, valkey_server
+
+NODE = "ember-node"
+# The options that take a number, with `--small`.
+SMALL = {"rounds": 1, "kills": 2, "seconds": 5, "nodes": 6}
+
+
+def load(name):
+    """The module of a benchmark. Its docstring is the help, and `BENCHMARK` has the rest."""
+    return importlib.import_module(f"Tests.Benchmarks.{name.replace('-', '_')}")
+
+
+class Benchmark:
+    """`parts` has a function `(options, table)` for each name. Those in `optional` run only when
+    they are named. `numbers` are the defaults of the options that take one."""
+
+    def __init__(self, parts, optional=(), **numbers):
+        self.parts = parts
+        self.optional = optional
+        self.numbers = numbers
+
+    def run(self, options, table):
+        for name, measure in self.parts.items():
+            if name in options.parts or not options.parts and name not in self.optional:
+                measure(options, table)
+
+
+class Options:
+    """Has an attribute for each of the benchmark's numbers."""
+
+    def __init__(self, benchmark, parts=(), small=False, **numbers):
+        self.parts = parts
+        self.is_small = small
+        # The reference of comparisons, and further ones.
+        self.redis = redis_server()
+        self.more_peers = programs_in("PEERS")
+        for name, default in benchmark.numbers.items():
+            setattr(self, name, numbers.get(name) or self.size(default, SMALL.get(name, default)))
+
+    def size(self, full, small):
+        return small if self.is_small else full
+
+
+def peers():
+    """Valkey, if it is installed, and Redis, by their names. Bars are set against the first."""
+    return {name_of(program): program for program in (valkey_server(), redis_server()) if program}
+
+
+def alternating(subjects, turn):
+    """Every other round has the reverse order, so that no subject gains from its position."""
+    return list(subjects)[::1 if turn % 2 == 0 else -1]
+
+
+def turns(what, count):
+    for turn in range(count):
+        report(f"{what}: round {turn + 1} of {count}")
+        yield turn
+
+
+def in_turn(what, count, subjects, measure):
+    """The results of so many rounds, by subject. A machine is rarely quiet, and the ratio of one
+    round is steadier than either of its numbers."""
+    results = {subject: [] for subject in subjects}
+    for turn in turns(what, count):
+        for subject in alternating(subjects, turn):
+            results[subject].append(measure(subject))
+    return results
+
+
+@contextlib.contextmanager
+def lone_servers(*programs):
+    """A new node and these peers. Each has all slots and no persistence."""
+    with entered([Node(persistence="none"), *map(Peer, programs)]) as servers:
+        for server in servers:
+            server.take_all_slots()
+        yield servers
+
+
+def on_new_servers(what, options, measure):
+    """The results of the rounds by the name of the server. Each round has new `lone_servers`."""
+    results = {}
+    for turn in turns(what, options.rounds):
+        with lone_servers(options.redis, *options.more_peers) as servers:
+            found = {server: measure(server) for server in alternating(servers, turn)}
+        for server in servers:
+            results.setdefault(server.name, []).append(found[server])
+    return results
+
+
+def cpu_percents(nodes, seconds):
+    """The processor time that each node takes in the next seconds."""
+    start, before = time.monotonic(), [node.cpu_seconds() for node in nodes]
+    time.sleep(seconds)
+    used = [node.cpu_seconds() - first for node, first in zip(nodes, before)]
+    return [100 * each / (time.monotonic() - start) for each in used]

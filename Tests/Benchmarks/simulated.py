@@ -1,0 +1,40 @@
+"""What Raft and gossip promise, measured in virtual time with the engines that nodes run. Here a
+missed bar is a failure. All parts take about two hours of one core.
+
+  elections     a lost leader is replaced, and a live one is kept: whole clusters
+  mass-failure  500 shards lose their primaries at once: the time until all serve again
+  detection     1,000 nodes: what an idle one sends, and how soon a dead one is known
+  topology      10,000 nodes: how soon a change is known everywhere
+  stalls-1000   1,000 nodes for half an hour, some of which stall: who is declared dead and is not
+  stalls-100    the same with 100 nodes for a day
+
+--kills is the number of lost leaders (400) or dead nodes (200), --seconds the length of the runs
+with stalls, and --seed chooses another course of events.
+"""
+
+from Tests.Benchmarks.benchmark import Benchmark
+from Tests.Harness.tools import Failure, product, run_visibly
+
+COMMANDS = {"elections": ["ember-sim", "bars"],
+            "mass-failure": ["ember-sim", "bars", "--shards", 500],
+            **{part: ["gossip-bars", part]
+               for part in ("detection", "topology", "stalls-1000", "stalls-100")}}
+
+
+class Simulated(Benchmark):
+    """Its programs are in Swift, and print their own bars."""
+
+    def run(self, options, _):
+        missed = []
+        for part in options.parts or self.parts:
+            name, *words = self.parts[part]
+            for option in ("seed", "kills") if name == "ember-sim" else self.numbers:
+                if value := getattr(options, option):
+                    words += [f"--{option}", value]
+            if not run_visibly(product(name), *words):
+                missed.append(part)
+        if missed:
+            raise Failure(f"bars are missed in {', '.join(missed)}")
+
+
+BENCHMARK = Simulated(COMMANDS, seed=None, kills=None, seconds=None)

@@ -1,0 +1,76 @@
+"""Secured nodes beside their contract: generated clients, schemathesis, and repeated requests."""
+
+import os
+import pathlib
+import shlex
+import shutil
+import sys
+
+import pytest
+
+from Tests.Harness.cluster import Cluster
+from Tests.Harness.servers import credentials, with_tls, with_token
+from Tests.Harness.tools import REPOSITORY, require, run, run_visibly
+
+HERE = pathlib.Path(__file__).parent
+CONTRACT = REPOSITORY / "openapi/openapi.json"
+
+
+def drive(directory, *program):
+    """The program forms a cluster of four blank nodes, moves slots, applies the plan of a rebalance
+    and fails over, with TLS and a token."""
+    shutil.copy(credentials() / "ca.crt", directory)
+    with Cluster(4, is_formed=False, **with_token(), **with_tls()) as cluster:
+        first = cluster.nodes[0]
+        run(*program, first.url, first.token, *(node.address for node in cluster.nodes),
+            cwd=directory, NODE_EXTRA_CA_CERTS="ca.crt")
+
+
+@pytest.mark.program("generated_clients")
+def test_a_generated_python_client_drives_a_cluster(tmp_path):
+    shutil.copy(HERE / "generated_client.py", tmp_path)
+    run("openapi-python-client", "generate", "--path", CONTRACT, "--meta", "none",
+        "--output-path", "ember_client", "--fail-on-warning", cwd=tmp_path)
+    drive(tmp_path, sys.executable, "generated_client.py")
+
+
+@pytest.mark.program("generated_clients")
+def test_a_generated_typescript_client_drives_a_cluster(tmp_path):
+    require("java", "node", "tsc")
+    shutil.copy(HERE / "generated_client.ts", tmp_path)
+    run("openapi-generator-cli", "generate", "--generator-name", "typescript-fetch",
+        "--input-spec", CONTRACT, "--output", "ember-client", cwd=tmp_path)
+    # TypeScript before 4.9 cannot follow the checks of types in the generated code.
+    run("tsc", "--strict", "--noImplicitAny", "false", "--target", "es2020", "--module", "commonjs",
+        "generated_client.ts", cwd=tmp_path)
+    drive(tmp_path, "node", "generated_client.js")
+
+
+@pytest.mark.program("schemathesis")
+@pytest.mark.parametrize("phases, role", [
+    ("examples,fuzzing", "nobody"), ("examples,fuzzing", "admin"), ("stateful", "admin")])
+def test_schemathesis_finds_no_difference(phases, role, tmp_path, pytestconfig):
+    """Nodes try to reach the hosts that the requests make up. SUITE_OPTIONS go to `schemathesis
+    run`, such as `--seed 7`. Each run gets a new cluster, because it may take that apart."""
+    options = ["--phases", phases, *shlex.split(os.environ.get("SUITE_OPTIONS", ""))]
+    if pytestconfig.option.small:
+        options += ["--max-examples", 1, "--max-time", 5]
+    elif phases == "stateful":
+        options += ["--max-time", 90]
+    with Cluster(**with_token(), **with_tls()) as cluster:
+        node = cluster.nodes[0]
+        if role == "admin":
+            options += ["--header", f"Authorization: Bearer {node.token}"]
+        # An operation that goes on, so that links lead to one.
+        cluster.begin_migration(range(10), cluster.nodes[1].shard_id, cutover="manual")
+        assert run_visibly(
+            "schemathesis", "--config-file", CONTRACT.with_name("schemathesis.toml"), "run",
+            CONTRACT, "--url", node.url, "--tls-verify", credentials() / "ca.crt", *options,
+            cwd=tmp_path)
+
+
+@pytest.mark.program("repeated_requests")
+def test_a_request_that_is_repeated_after_a_kill_makes_one_operation(size):
+    """The test is in Swift, where it has three rounds. It can have 450 at most."""
+    assert run_visibly(REPOSITORY / "deploy/test", "--filter", "RepeatedRequests.*killed",
+                       EMBER_TEST_ROUNDS=str(size(200, 1)))

@@ -1,0 +1,87 @@
+"""Discovery, alerts and dashboards on a real Prometheus."""
+
+import contextlib
+import json
+import math
+import random
+import signal
+import time
+
+import pytest
+import redis
+
+from Tests.Clients.prometheus import Prometheus
+from Tests.Harness.cluster import Cluster
+from Tests.Harness.processes import Repeater, end
+from Tests.Harness.resp import Client
+from Tests.Harness.servers import credentials, with_tls, with_token
+from Tests.Harness.tools import REPOSITORY, run
+
+VARIABLES = {"$job": "ember", "$instance": ".*", "$__rate_interval": "5s", "$__range": "10m"}
+
+
+@pytest.mark.program("prometheus")
+def test_prometheus_finds_new_nodes_and_alerts_when_all_are_down():
+    with Cluster() as cluster, Prometheus(cluster.nodes[:2]) as prometheus:
+        prometheus.await_result("sum(up) == 3", 120)
+        for replica, primary in zip(cluster.add_blank(3), cluster.nodes):
+            cluster.join(replica, primary)
+        for query in ("sum(up) == 6", "count(count by (shard) (up == 1) == 2) == 3",
+                      'absent(ALERTS{alertname="ClusterDown"})'):
+            prometheus.await_result(query, 120)
+        end(cluster.nodes, signal.SIGTERM)
+        prometheus.await_result('ALERTS{alertname="ClusterDown",alertstate="firing"}', 120)
+
+
+def queries():
+    """Each query of the dashboards with its title, and with the variables filled in."""
+    for path in sorted(REPOSITORY.glob("deploy/grafana/*.json")):
+        dashboard = json.loads(path.read_text())
+        found = [(each["name"], each["expr"]) for each in dashboard["annotations"]["list"]]
+        found += [(panel["title"], target["expr"])
+                  for panel in dashboard["panels"] for target in panel.get("targets", [])]
+        for title, query in found:
+            for variable, value in VARIABLES.items():
+                query = query.replace(variable, value)
+            # A panel that hides the series whose value is 0 is empty while all is well.
+            yield f"{path.name}: {title}", query.removesuffix(" > 0")
+
+
+def use_some_keys(cluster):
+    """Reads, writes with and without a TTL, redirects and errors."""
+    client = Client(cluster.nodes, timeout=1)
+    for key in random.sample(range(32_768), 3):
+        for command in (f"SET {key} text", f"GET {key}", f"INCR {key}", f"GET no-{key}",
+                        f"SETEX t{key} 2 v"):
+            with contextlib.suppress(redis.RedisError):
+                client(command)
+
+
+@pytest.mark.program("dashboards")
+def test_every_query_of_the_dashboards_gives_a_number():
+    """Six secured nodes are scraped during load, a migration and a crash."""
+    with (Cluster(replicas=1, max_memory=500_000_000, **with_token(), **with_tls()) as cluster,
+          Prometheus(cluster.nodes[:1], cluster.make_token("prometheus", "viewer")) as prometheus):
+        prometheus.await_result("sum(up) == 6")
+        start, first = time.time(), cluster.nodes[0]
+        run("redis-benchmark", "--tls", "--cacert", credentials() / "ca.crt", "--user", "bootstrap",
+            "-a", first.token, "-p", first.port, "--cluster", "-t", "set,get", "-n", 30_000,
+            "-r", 100_000, "-d", 200, "-c", 6, "-q")
+        with Repeater(lambda: use_some_keys(cluster), pause=0.1):
+            time.sleep(8)
+            cluster.begin_migration(range(4_000), cluster.nodes[1].shard_id,
+                                    bytes_per_second=200_000)
+            time.sleep(12)
+            prometheus.await_result(
+                'max(ember_operations{kind="migration",state="succeeded"}) == 1')
+            with cluster.nodes[2].killed():
+                time.sleep(8)
+            prometheus.await_result('sum(ember_cluster_health{state="healthy"}) == 6')
+            time.sleep(6)
+
+        def gives_a_number(query):
+            found = prometheus.ask("query_range", query=query, start=start, end=time.time(), step=1)
+            return any(math.isfinite(float(value)) for each in found for _, value in each["values"])
+
+        results = [(title, query, gives_a_number(query)) for title, query in queries()]
+    assert results and [result for result in results if not result[2]] == []

@@ -1,0 +1,139 @@
+"""The Tcl tests of Redis 7.0.15, unchanged and in their external mode, against a lone node.
+
+A test that fails must be listed in tcl-exceptions.txt with a reason, and each line there must be
+needed. The source of Redis comes from Debian, unless REDIS_SOURCE names a tree of it. The log of
+each unit stays in .build/tcl-suite. SUITE_OPTIONS go to the suite, such as "--only NAME".
+"""
+
+import collections
+import concurrent.futures
+import os
+import pathlib
+import re
+import shlex
+import shutil
+import warnings
+
+import pytest
+
+from Tests.Harness.processes import HOST, free_ports
+from Tests.Harness.servers import LONG_TIMEOUTS, Node, with_secret
+from Tests.Harness.tools import REPOSITORY, attempt, report, require, run
+
+VERSION = "redis-7.0.15"
+LOGS = REPOSITORY / ".build" / "tcl-suite"
+# The suite's own options for a server that is not Redis, or that it has not started.
+OPTIONS = ["--cluster-mode", "--singledb", "--ignore-encoding", "--ignore-digest", "--durable",
+           "--timeout", "300", "--tags", "-needs:repl -needs:debug -slow -large-memory",
+           *shlex.split(os.environ.get("SUITE_OPTIONS", ""))]
+UNIT_SECONDS_MAX = 900
+# A unit and its node mostly wait for each other, so several run at a time.
+WORKERS = 4
+# Some tests of the suite measure time. So a unit with a fault runs again, alone, up to so many
+# times, and a warning says so. A node that ends fails the suite at once.
+REPETITIONS = 2
+# The name of a failure between two tests. It ends their block.
+OUTSIDE = "(outside of a test)"
+
+
+@pytest.fixture
+def source(tmp_path):
+    """Apt gets lists of its own, so that it needs no root and changes no setting of the machine."""
+    require("tclsh", "redis-cli")
+    tree = pathlib.Path(os.environ.get("REDIS_SOURCE") or REPOSITORY / ".build" / VERSION)
+    if (tree / "tests").exists():
+        return tree
+    require("dpkg-source")
+    for name in ("lists/partial", "none", "cache"):
+        (tmp_path / name).mkdir(parents=True)
+    targets = run("apt-get", "indextargets", "--no-release-info", "--format",
+                  "deb-src $(REPO_URI) $(RELEASE) main").splitlines(keepends=True)
+    (tmp_path / "sources.list").write_text("".join({line for line in targets if "/debian" in line}))
+    paths = {"Etc::SourceList": "sources.list", "Etc::SourceParts": "none", "State::Lists": "lists",
+             "Cache": "cache"}
+    apt = ["apt-get", "-qq", *(f"-oDir::{name}={tmp_path / path}" for name, path in paths.items())]
+    run(*apt, "update")
+    run(*apt, "source", "redis", cwd=tmp_path)
+    assert (tmp_path / VERSION).exists(), f"Debian has no {VERSION}; set REDIS_SOURCE"
+    shutil.move(tmp_path / VERSION, tree)
+    return tree
+
+
+def read_exceptions():
+    """Patterns of names by unit. Each has a reason above it."""
+    exceptions = collections.defaultdict(list)
+    for line in (pathlib.Path(__file__).parent / "tcl-exceptions.txt").read_text().splitlines():
+        if line and not line.startswith("#"):
+            unit, _, pattern = line.partition(": ")
+            exceptions[unit].append(pattern)
+    return exceptions
+
+
+def matches(pattern, name):
+    return re.fullmatch(".*".join(map(re.escape, pattern.split("*"))), name) is not None
+
+
+def failures(log):
+    """Pairs of a name and the beginning of the message."""
+    found = []
+    for line, following in re.findall(r"^\[(?:err|exception|TIMEOUT)\]: (.*)\n(?=(.*))", log, re.M):
+        named = re.fullmatch(r"(.*) in tests/.*\.tcl", line)
+        found.append((named[1], following) if named else (OUTSIDE, line))
+    if not re.search(r"^\[\d+/\d+ done\]", log, re.M):
+        found.append((OUTSIDE, "the unit has not reached its end"))
+    return found
+
+
+def run_unit(source, unit):
+    """Returns the log. Each unit gets a new node, so that none suffers from the one before."""
+    # The suite listens below its base port.
+    port, *_, base_port = free_ports(40)
+    with Node(port=port, **with_secret(), **LONG_TIMEOUTS) as node:
+        node.take_all_slots()
+        if unit == "unit/scripting":
+            # It gives this user rights, and loads functions with it. A node also asks for a role.
+            node.ask("ACL SETUSER", "bob", "role=admin")
+        # The suite empties its tests/tmp, and looks for the tools in src.
+        home = node.directory
+        shutil.copytree(source / "tests", home / "tests")
+        for made in (home / "tests/tmp", home / "src", LOGS):
+            made.mkdir(parents=True, exist_ok=True)
+        for tool in ("redis-cli", "redis-benchmark"):
+            (home / "src" / tool).symlink_to(shutil.which(tool))
+        # `timeout` ends the suite's client too.
+        result = attempt("timeout", UNIT_SECONDS_MAX, "tclsh", "tests/test_helper.tcl", "--single",
+                         unit, "--host", HOST, "--port", port, "--baseport", base_port, *OPTIONS,
+                         cwd=home, TERM="dumb")
+        (LOGS / f"{unit.replace('/', '-')}.log").write_text(result.stdout + result.stderr)
+    return result.stdout + result.stderr
+
+
+def judge(log, patterns):
+    """The message of each fault by its name: failures without a pattern, and the reverse."""
+    failed = failures(log)
+    return ({name: message[:200] for name, message in failed
+             if not any(matches(pattern, name) for pattern in patterns)}
+            | {pattern: "it is listed, but no such test fails" for pattern in patterns
+               if not any(matches(pattern, name) for name, _ in failed)})
+
+
+@pytest.mark.ci
+def test_only_the_listed_tests_fail(source, pytestconfig):
+    exceptions, option = read_exceptions(), pytestconfig.option
+    listed = run("tclsh", "tests/test_helper.tcl", "--list-tests", cwd=source).split()
+    units = option.only or (["unit/type/incr"] if option.small
+                            else [unit for unit in listed if exceptions[unit] != ["*"]])
+    with concurrent.futures.ThreadPoolExecutor(WORKERS) as pool:
+        logs = dict(zip(units, pool.map(lambda unit: run_unit(source, unit), units)))
+    lasting = []
+    for unit in units:
+        faults = judge(logs[unit], exceptions[unit])
+        for _ in range(REPETITIONS):
+            if faults:
+                warnings.warn(f"{unit} runs again, because of {faults}")
+                logs[unit] = run_unit(source, unit)
+                faults = judge(logs[unit], exceptions[unit])
+        lasting += [f"{unit}: {name}: {message}" for name, message in faults.items()]
+    passed = sum(len(re.findall(r"^\[ok\]", log, re.M)) for log in logs.values())
+    report(f"{passed:,} tests of {len(units)} units have passed")
+    assert passed and not lasting, "\n".join(lasting)

@@ -1,0 +1,191 @@
+"""One ember-node, or one peer: a redis-server or a valkey-server."""
+
+import atexit
+import functools
+import json
+import pathlib
+import re
+import secrets
+import shutil
+import ssl
+import tempfile
+import urllib.error
+import urllib.request
+
+from Tests.Harness.processes import HOST, HTTP_OFFSET, Process, free_ports, wait_until
+from Tests.Harness.resp import SLOTS, Connection, TLSConnection
+from Tests.Harness.tools import name_of, product, run
+
+# Settings with which a busy machine causes no election and no failover.
+LONG_TIMEOUTS = {"heartbeat_interval_ms": 400, "election_timeout_ms": 3_000, "lease_ms": 10_000,
+                 "probe_interval_ms": 1_500, "probe_timeout_ms": 1_000}
+
+
+@functools.cache
+def credentials():
+    """A directory with `secret`, `token`, `ca.crt`, and the P-256 `node.crt` and `node.key`."""
+    directory = pathlib.Path(tempfile.mkdtemp(prefix="ember-credentials-"))
+    atexit.register(shutil.rmtree, directory)
+    for name in ("secret", "token"):
+        (directory / name).touch(0o600)
+        (directory / name).write_text(secrets.token_hex(32))
+    extensions = {"ca": "-addext keyUsage=keyCertSign",
+                  "node": "-CA ca.crt -CAkey ca.key -addext basicConstraints=CA:FALSE "
+                          f"-addext subjectAltName=DNS:localhost,IP:{HOST}"}
+    for name, more in extensions.items():
+        run(*f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 -subj "
+            f"/CN={name} -keyout {name}.key -out {name}.crt {more}".split(), cwd=directory)
+    return directory
+
+
+def with_secret():
+    """The settings that users and tokens need."""
+    return {"cluster_secret_file": credentials() / "secret"}
+
+
+def with_token():
+    """The settings of a node that asks everybody to log in."""
+    return with_secret() | {"bootstrap_token_file": credentials() / "token"}
+
+
+def with_tls():
+    return {"tls_cert_file": credentials() / "node.crt", "tls_key_file": credentials() / "node.key"}
+
+
+class Server(Process):
+    """Serves RESP. A setting `some_name=1` becomes the option `--some-name 1`."""
+
+    def __init__(self, name, program, port, settings, host=HOST):
+        super().__init__(name)
+        self.program = program
+        self.port = port or free_ports(1)[0]
+        self.endpoint = host, self.port
+        self.address = f"{host}:{self.port}"
+        self.settings = {"port": self.port, "bind": host} | settings
+        # A program that runs this one.
+        self.prefix = ()
+        self.login = {}
+
+    def command_line(self):
+        options = [word for name, value in self.settings.items()
+                   for word in ("--" + name.replace("_", "-"), value)]
+        return [*self.prefix, self.program, *options]
+
+    def await_start(self):
+        wait_until(lambda: self.ask("PING"), f"{self.name} answers", 120, self)
+
+    def connect(self, timeout=60):
+        return Connection(self.port, self.endpoint[0], timeout, **self.login)
+
+    def ask(self, *words):
+        """The reply to one command, on a new connection. Raises a `Refusal`."""
+        with self.connect() as connection:
+            return connection(*words)
+
+    def attempt(self, *words):
+        with self.connect() as connection:
+            return connection.attempt(*words)
+
+    def info(self, *sections, command="INFO"):
+        with self.connect() as connection:
+            return connection.info(*sections, command=command)
+
+    def takes_write(self, key):
+        return self.attempt("SET", key, 1) == b"OK"
+
+    def serves(self):
+        return self.info(command="CLUSTER INFO")["cluster_state"] == "ok"
+
+    def is_linked(self):
+        """Whether it is a replica that follows its primary."""
+        return self.info("replication").get("master_link_status") == "up"
+
+    def take_all_slots(self):
+        def has_them():
+            self.attempt("CLUSTER ADDSLOTSRANGE", 0, SLOTS - 1)
+            return self.serves()
+
+        wait_until(has_them, f"{self.name} serves all slots", 120, self)
+
+    @property
+    def id(self):
+        return self.ask("CLUSTER MYID").decode()
+
+
+class Peer(Server):
+    """By default in cluster mode, without persistence, and without a delay before a copy."""
+
+    def __init__(self, program="redis-server", port=None, **settings):
+        defaults = {"cluster_enabled": "yes", "save": "", "repl_diskless_sync_delay": 0}
+        super().__init__(name_of(program), program, port, defaults | settings)
+
+
+class Problem(OSError):
+    """An answer of the API with a status of 400 or more."""
+
+    def __init__(self, request, status, body):
+        super().__init__(f"{request}: {status} {body}")
+        self.status = status
+
+
+class Node(Server):
+    """Its clients use the token and the certificate that its settings name."""
+
+    def __init__(self, program=None, port=None, host=None, **settings):
+        super().__init__("ember-node", program or product("ember-node"), port,
+                         {"data_dir": "data"} | settings, host.address if host else HOST)
+        self.data = self.directory / "data"
+        self.host = host
+        if host:
+            self.prefix = host.prefix
+            self.settings["insecure_bind"] = "yes"
+        self.token = None
+        if "bootstrap_token_file" in settings:
+            self.token = settings["bootstrap_token_file"].read_text()
+            self.login = {"username": "bootstrap", "password": self.token}
+        has_tls = "tls_cert_file" in settings
+        scheme = "https" if has_tls and "tls_port" not in settings else "http"
+        self.url = f"{scheme}://{self.endpoint[0]}:{self.port + HTTP_OFFSET}"
+        self.tls = ssl.create_default_context(cafile=credentials() / "ca.crt") if has_tls else None
+        self.opener = urllib.request.build_opener(
+            urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=self.tls))
+
+    def await_start(self):
+        wait_until(lambda: self.read("/readyz"), f"{self.address} is ready", 120, self)
+
+    def connect(self, timeout=60):
+        if self.url.startswith("http:"):
+            return super().connect(timeout)
+        return TLSConnection(self.port, self.endpoint[0], timeout, **self.login,
+                             ssl_ca_certs=credentials() / "ca.crt")
+
+    def open(self, path, method="GET", body=None, timeout=90, url=None):
+        """The response of the API. Raises a `Problem`."""
+        request = urllib.request.Request((url or self.url) + path, method=method)
+        if self.token:
+            request.add_header("Authorization", f"Bearer {self.token}")
+        if body is not None:
+            request.data = json.dumps(body).encode()
+            request.add_header("Content-Type", "application/json")
+        try:
+            return self.opener.open(request, timeout=timeout)
+        except urllib.error.HTTPError as error:
+            raise Problem(f"{method} {path}", error.code, error.read().decode()) from None
+
+    def read(self, path):
+        with self.open(path, timeout=10) as response:
+            return response.read()
+
+    def get(self, path):
+        return json.loads(self.read(path))
+
+    def call(self, method, path, body=None, **options):
+        with self.open(path, method, body, **options) as response:
+            return json.loads(response.read() or "null")
+
+    def metric(self, name):
+        return float(re.search(rf"^{name} (\S+)", self.read("/metrics").decode(), re.M)[1])
+
+    @property
+    def shard_id(self):
+        return self.ask("CLUSTER MYSHARDID").decode()

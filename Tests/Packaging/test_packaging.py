@@ -1,0 +1,78 @@
+"""The Debian package, the container image and the Helm chart.
+
+The scenarios beside this file are in bash, because they run the commands of the manual in their own
+shell, with mounts of their own. Each says at its head what it tries.
+"""
+
+import os
+import pathlib
+import shutil
+
+import pytest
+
+from Tests.Harness.tools import (
+    REPOSITORY, attempt, product, require, require_root, run, run_visibly)
+
+HERE = pathlib.Path(__file__).parent
+UNIT = "ember@6379.service"
+KUBERNETES = "helm etcd kubectl kube-apiserver kube-controller-manager kube-scheduler".split()
+
+
+@pytest.fixture(scope="module")
+def package():
+    """DEBIAN_PACKAGE names one that is built already."""
+    return pathlib.Path(os.environ.get("DEBIAN_PACKAGE") or run(
+        REPOSITORY / "deploy/debian/build", "--programs", product("emberctl").parent).strip())
+
+
+@pytest.fixture(scope="module")
+def namespaces():
+    require_root("namespaces")
+    if attempt("unshare", "--mount", "--net", "--pid", "--fork", "true").returncode != 0:
+        pytest.skip("this machine allows no namespaces")
+
+
+@pytest.mark.program("package")
+def test_the_package_is_small_and_has_no_lint(package):
+    assert package.stat().st_size <= 15_000_000
+    run("lintian", "--allow-root", "--fail-on", "error", package)
+
+
+@pytest.mark.program("package")
+def test_the_unit_is_valid_and_exposes_little(package, tmp_path):
+    require("systemd-analyze", "man")
+    # The root has the package, and what the unit needs of a system.
+    run("dpkg-deb", "--extract", package, tmp_path)
+    run("cp", "-r", "/lib/systemd/system", tmp_path / "lib/systemd")
+    run("install", "-D", os.devnull, tmp_path / "bin/sh")
+    result = attempt("systemd-analyze", "verify", f"--root={tmp_path}", UNIT,
+                     MANPATH=str(tmp_path / "usr/share/man"))
+    assert (result.returncode, result.stdout + result.stderr) == (0, "")
+    # The threshold is in tenths.
+    run("systemd-analyze", "security", "--offline=true", "--threshold=30", f"--root={tmp_path}",
+        UNIT)
+
+
+@pytest.mark.program("first-day")
+def test_a_first_day_with_the_package_and_the_manual(namespaces, package):
+    if attempt("findmnt", "--types", "cgroup2").returncode != 0:
+        pytest.skip("systemd needs version 2 of control groups")
+    assert run_visibly(HERE / "first-day", package)
+
+
+@pytest.mark.program("image")
+def test_the_image_and_the_compose_file(namespaces, package):
+    assert run_visibly(HERE / "image", package)
+
+
+@pytest.mark.program("kubernetes")
+def test_the_chart_on_a_real_control_plane(namespaces):
+    """Helm, etcd and Kubernetes come from PATH, or else from conda-forge."""
+    prefix = REPOSITORY / ".build/kubernetes"
+    path = f"{os.environ['PATH']}:{prefix}/bin"
+    if not all(shutil.which(name, path=path) for name in KUBERNETES):
+        if not shutil.which("micromamba"):
+            pytest.skip("it needs micromamba, or helm, etcd and Kubernetes in PATH")
+        run("micromamba", "create", "--quiet", "--yes", "--prefix", prefix, "-c", "conda-forge",
+            "kubernetes-helm", "kubernetes-client=1.34", "kubernetes-server=1.34", "etcd")
+    assert run_visibly(HERE / "kubernetes", product("emberctl").parent, PATH=path)
