@@ -195,9 +195,10 @@ public enum Mutant: String, CaseIterable, Sendable {
     case unsubscribeNotSent = "D22-unsubscribe-not-sent"
     case forwardedPerTopic = "D22-forwarded-per-topic"
 
-    // Scans.
+    // Scans and hot keys.
     case scanKeepsPosition = "D24-scan-keeps-position"
     case scanSkipsTarget = "D24-scan-skips-target"
+    case hotKeysNotSummed = "D24-hot-keys-not-summed"
 
     // Key jobs.
     case unsafeDeletionsReported = "D25-unsafe-deletions-reported"

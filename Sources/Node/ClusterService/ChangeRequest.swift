@@ -44,7 +44,7 @@ extension ClusterService {
             }
         case .replicate(let id, let primary):
             return PlannedChange { view throws(ClusterError) in
-                let memory = await published.memory(of: [id, primary], in: view)
+                let memory = await self.memory(of: [id, primary], in: view)
                 return try Self.planReplication(of: id, from: primary, in: view, memory: memory)
             } commit: { () throws(ClusterError) in
                 try await replicate(id, from: primary)
@@ -109,7 +109,7 @@ extension ClusterService {
         let names = NodeMemory.Limit.parameters
         if change.parameters.keys.contains(where: [names.byteCount, names.policy].contains) {
             let shards = Impact(in: view).shards
-            memory = await published.memory(of: shards.compactMap(\.primary), in: view)
+            memory = await self.memory(of: shards.compactMap(\.primary), in: view)
             let silent = shards.filter { $0.primary.flatMap { memory[$0] } == nil }.map(\.id)
             if !silent.isEmpty { plan.warnings.append(.memoryUnknown(silent)) }
         }

@@ -56,3 +56,18 @@ package final class ChangeSignal: Sendable {
         for waiter in waiters.values { waiter.resume() }
     }
 }
+
+/// The result of the operation; nil if the time is over first, which cancels it.
+package func withTimeout<Value: Sendable>(
+    _ timeout: Duration, _ operation: @escaping @Sendable () async -> Value
+) async -> Value? {
+    await withTaskGroup(of: Value?.self) { group in
+        group.addTask { await operation() }
+        group.addTask {
+            try? await Task.sleep(for: timeout)
+            return nil
+        }
+        defer { group.cancelAll() }
+        return await group.next() ?? nil
+    }
+}

@@ -36,12 +36,10 @@ extension ClusterService {
     /// - Parameters:
     ///   - slots: Nil for all slots of the shard.
     ///   - openRevision: Asks for this shard's half of an open slot.
-    ///   - askPrimary: Gets ``leasedPlace(of:)`` from that node; nil if it gives none.
     /// - Throws: ``ClusterError/notReady(_:)`` if this node cannot vouch for the slots now, and
     ///   what ``linearizableView()`` and `SlotClaim.init` throw.
     package func exportKeys(
-        of id: ShardID, slots: SlotSet?, openRevision: Revision?,
-        askPrimary: (NodeID) async -> ReplicationPlace?
+        of id: ShardID, slots: SlotSet?, openRevision: Revision?
     ) async throws(ClusterError) -> KeyExport {
         try authorize(.admin)
         guard let exports else { throw .unsupported("this node has no keys") }
@@ -56,7 +54,7 @@ extension ClusterService {
         if primary == view.selfID {
             try requireLease(of: id)
         } else {
-            try await catchUp(with: await askPrimary(primary))
+            try await catchUp(with: primary, of: id)
         }
         try await withKeys { exports.source.follow(published.routing.owned, at: now()) }
         guard let export = exports.open(RDBExport(claim, loadCount: loadCount), on: keys) else {
@@ -69,12 +67,12 @@ extension ClusterService {
     /// The end of the shard's stream. It is behind every write that a client has seen succeed.
     ///
     /// - Throws: ``ClusterError/notReady(_:)`` unless this node serves the shard.
-    package func leasedPlace(of id: ShardID) async throws(ClusterError) -> ReplicationPlace {
+    func leasedPosition(of id: ShardID) async throws(ClusterError) -> ReplicationPosition {
         try requireLease(of: id)
-        guard let place = await replicas.place() else { throw .notReady("it has no stream yet") }
-        // The place must be that of a primary, too.
+        guard let end = await replicas.position() else { throw .notReady("it has no stream yet") }
+        // The position must be that of a primary, too.
         try requireLease(of: id)
-        return place
+        return end
     }
 
     private func requireLease(of id: ShardID) throws(ClusterError) {
@@ -84,13 +82,15 @@ extension ClusterService {
         }
     }
 
-    private func catchUp(with goal: ReplicationPlace?) async throws(ClusterError) {
-        guard let goal else { throw .notReady("the primary does not say how far its writes go") }
+    private func catchUp(with primary: NodeID, of shard: ShardID) async throws(ClusterError) {
+        guard case .streamEnd(let goal)? = try? await ask(.streamEnd(shard), of: primary) else {
+            throw .notReady("the primary does not say how far its writes go")
+        }
         let deadline = deadline(Self.catchUpTimeout)
         while now() < deadline, !Task.isCancelled {
-            let place = await replicas.place()
-            if let place, place.historyID == goal.historyID, place.offset >= goal.offset { return }
-            try? await Task.sleep(for: .milliseconds(5))
+            let own = await replicas.position()
+            if let own, own.historyID == goal.historyID, own.offset >= goal.offset { return }
+            await control.sleep(for: .milliseconds(5))
         }
         throw .notReady("this replica is behind its primary")
     }

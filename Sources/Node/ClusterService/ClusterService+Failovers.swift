@@ -64,7 +64,7 @@ extension ClusterService {
         else { return plan }
         // Only a handover can wait for the primary.
         let asked = order.mode == .graceful ? [shard.primary, successor] : [successor]
-        let memory = await published.memory(of: asked, in: view)
+        let memory = await self.memory(of: asked, in: view)
         plan.addHarm(of: .handOver(shard.id, to: successor), in: view, memory: memory)
         return plan
     }

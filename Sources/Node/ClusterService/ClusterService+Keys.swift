@@ -1,19 +1,68 @@
-// The keys of the whole cluster, from any node: a scan, and the hottest keys (DESIGN D24).
+// The keys of the whole cluster, from any node: a scan asks the primaries in turn (DESIGN D24).
 
 import ClusterEngine
 import DataPath
 package import EmberCluster
 package import Keyspace
 
+/// The name of a key, or its beginning.
+package struct KeyName: Hashable, Sendable {
+    package let bytes: [UInt8]
+    package let isTruncated: Bool
+
+    /// Cuts the name after `limit` bytes.
+    package init(_ name: some Collection<UInt8>, limit: Int = .max) {
+        self.init(Array(name.prefix(limit)), isTruncated: name.count > limit)
+    }
+
+    /// Drops the rest of a character that the cut has split, if the name is text then.
+    package init(_ bytes: [UInt8], isTruncated: Bool) {
+        let isText = { (count: Int) in
+            String(validating: bytes.dropLast(count), as: UTF8.self) != nil
+        }
+        // A character has up to four bytes.
+        let split = isTruncated && !bytes.contains(0) ? (0...3).first(where: isText) : nil
+        self.bytes = split.map { Array(bytes.dropLast($0)) } ?? bytes
+        self.isTruncated = isTruncated
+    }
+}
+
+/// A key that a scan has found.
+package struct ListedKey: Sendable {
+    /// A page must fit into a reply of another node, whatever its last key is.
+    private static let nameByteLimit = 4 << 10
+
+    package let name: KeyName
+    package let slot: HashSlot
+    package let value: ValueDescription
+    /// In milliseconds; nil if the key does not expire.
+    package let timeToLive: Int64?
+
+    package init(_ name: KeyName, slot: HashSlot, _ value: ValueDescription, timeToLive: Int64?) {
+        self.name = name
+        self.slot = slot
+        self.value = value
+        self.timeToLive = timeToLive
+    }
+
+    fileprivate init(_ key: ScannedKey) {
+        let value = ValueDescription(
+            type: key.type.name.description, length: key.length, memoryBytes: key.memoryBytes)
+        self.init(
+            KeyName(key.name, limit: Self.nameByteLimit), slot: key.slot, value,
+            timeToLive: key.timeToLive)
+    }
+}
+
 /// Some keys of a scan.
-package struct KeyPage<Key: Sendable>: Sendable {
-    package var keys: [Key]
+package struct KeyPage: Sendable {
+    package var keys: [ListedKey]
     /// The position of the next key; nil when the scan is complete.
     package var cursor: ScanCursor?
     /// The rest of the page's budget.
     package var budget: KeyScan.Budget
 
-    package init(keys: [Key] = [], cursor: ScanCursor?, budget: KeyScan.Budget) {
+    package init(keys: [ListedKey] = [], cursor: ScanCursor?, budget: KeyScan.Budget) {
         self.keys = keys
         self.cursor = cursor
         self.budget = budget
@@ -39,18 +88,14 @@ extension ClusterService {
 
     /// Fills one page from as many primaries as it takes. Slots without an owner are left out.
     ///
-    /// - Parameters:
-    ///   - cursor: Nil for the first page.
-    ///   - ask: Gets ``scanHere(_:from:budget:describe:)`` from a node, which may be this one. It
-    ///     returns nil if the node does not answer.
-    /// - Throws: ``ClusterError/notReady(_:)`` if the scan cannot go on now; what `ask` and
-    ///   ``linearizableView()`` throw.
-    package func scanKeys<Key>(
-        _ filter: KeyFilter, from cursor: ScanCursor?, budget: KeyScan.Budget,
-        ask: (NodeID, ScanCursor, KeyScan.Budget) async throws(ClusterError) -> KeyPage<Key>?
-    ) async throws(ClusterError) -> KeyPage<Key> {
+    /// - Parameter cursor: Nil for the first page.
+    /// - Throws: ``ClusterError/notReady(_:)`` if the scan cannot go on now,
+    ///   ``ClusterError/slowPattern``, and what ``linearizableView()`` throws.
+    package func scanKeys(
+        _ filter: KeyFilter, from cursor: ScanCursor?, budget: KeyScan.Budget
+    ) async throws(ClusterError) -> KeyPage {
         let start = filter.start(at: cursor)
-        var page = KeyPage<Key>(cursor: start, budget: budget)
+        var page = KeyPage(cursor: start, budget: budget)
         let end = deadline(Self.pageTimeout)
         let cluster = view.state.id
         var isViewCurrent = false
@@ -69,8 +114,8 @@ extension ClusterService {
                 }
                 continue
             }
-            let part = try await ask(node, cursor, page.budget)
-            if let part, part.cursor != cursor {
+            let answer = try await ask(.keys(filter, from: cursor, page.budget), of: node)
+            if case .keys(let part) = answer, part.cursor != cursor {
                 page.keys += part.keys
                 (page.cursor, page.budget) = (part.cursor, part.budget)
                 guard now() < end else { break }
@@ -81,7 +126,7 @@ extension ClusterService {
                 await control.sleep(for: .milliseconds(10))
             } else {
                 guard cursor == start else { break }
-                throw Self.obstacle(at: cursor.slot, on: node, isSilent: part == nil)
+                throw Self.obstacle(at: cursor.slot, on: node, isSilent: answer == nil)
             }
         }
         return page
@@ -97,43 +142,21 @@ extension ClusterService {
     }
 
     /// Goes on with a scan as far as this node can. The cursor stays if it cannot go on at all.
-    ///
-    /// - Parameter describe: Runs while a partition is held.
-    /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` if the pattern is too slow.
-    package func scanHere<Key>(
-        _ filter: KeyFilter, from cursor: ScanCursor, budget: KeyScan.Budget,
-        describe: @escaping @Sendable (ScannedKey) -> Key
-    ) async throws(ClusterError) -> KeyPage<Key> {
+    func scanHere(
+        _ filter: KeyFilter, from cursor: ScanCursor, budget: KeyScan.Budget
+    ) async throws(ClusterError) -> KeyPage {
         guard let store else { throw .unsupported("this node has no keys") }
-        let page = try await withKeys { () -> KeyPage<Key>? in
+        let page = try await withKeys { () -> KeyPage? in
             var gate = ServingGate(published.serving)
             gate.refresh(published.serving, clock: { now() }, follow: { store.follow($0, at: $1) })
             var scan = KeyScan(filter, from: cursor, budget: budget, now: wallMilliseconds())
-            var keys: [Key] = []
-            let stop = gate.scan(&scan, in: store) { keys.append(describe($0)) }
+            var keys: [ListedKey] = []
+            let stop = gate.scan(&scan, in: store) { keys.append(ListedKey($0)) }
             guard stop != .patternTooSlow else { return nil }
             return KeyPage(keys: keys, cursor: scan.cursor, budget: scan.budget)
         }
         guard let page else { throw .slowPattern }
         return page
-    }
-
-    /// Samples the commands of this node's clients for a while.
-    ///
-    /// - Returns: Up to `limit` keys, and how long the measurement has taken.
-    /// - Throws: ``ClusterError/notReady(_:)`` if too many measurements run.
-    package func measureHotKeys(
-        for window: Duration, limit: Int
-    ) async throws(ClusterError) -> (hot: HotKeys, duration: Duration) {
-        guard let store else { throw .unsupported("this node has no keys") }
-        let id = control.randomNumber()
-        let (isAdmitted, start) = try await withKeys { (store.beginSampling(id), now()) }
-        if isAdmitted { try? await Task.sleep(for: window) }
-        let hot = await keys.perform { store.endSampling(id, limit: limit) }
-        guard isAdmitted else {
-            throw .notReady("\(HotKeys.samplerLimit) measurements of hot keys run already")
-        }
-        return (hot, start.duration(to: now()))
     }
 }
 

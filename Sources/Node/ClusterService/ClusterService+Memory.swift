@@ -47,7 +47,7 @@ extension ClusterService {
         let targets = Set(migration.moves.map(\.target)).compactMap {
             view.state.shards[$0]?.primary
         }
-        let memory = await published.memory(of: targets, in: view)
+        let memory = await self.memory(of: targets, in: view)
         guard memory.values.contains(where: { $0.diskRoom != nil }),
             let weights = try? await weighSlots(.memory)
         else { return }

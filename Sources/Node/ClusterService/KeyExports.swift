@@ -4,7 +4,7 @@ package import Keyspace
 import Synchronization
 
 /// A place in the replication stream of a shard.
-package struct ReplicationPlace: Hashable, Sendable {
+package struct ReplicationPosition: Hashable, Sendable {
     /// ``ReplicationStatus/historyID``.
     package let historyID: String
     package let offset: UInt64

@@ -23,10 +23,6 @@ package final class PublishedState: Sendable {
         var isClosed = false
     }
 
-    private struct Handler {
-        let answer: ClusterService.ForwardHandler
-    }
-
     /// Checks a parameter of ``ClusterSettings/parameters``, and returns its name and value as
     /// `CONFIG GET` shows them.
     package typealias ParameterParser =
@@ -38,15 +34,7 @@ package final class PublishedState: Sendable {
         let parse: ParameterParser
     }
 
-    /// Asks these members for their memory. Those that do not answer in time are left out.
-    package typealias MemorySurvey = @Sendable ([NodeID], ClusterView) async -> [NodeID: NodeMemory]
-
-    private struct Surveyor {
-        let survey: MemorySurvey
-    }
-
     private let state: Mutex<State>
-    private let surveyor = Mutex<Surveyor?>(nil)
     private let memoryFull = Atomic<Bool>(false)
     private let loopbackOnly = Atomic<Bool>(false)
     private let parameterParser = Mutex<Parser?>(nil)
@@ -55,7 +43,7 @@ package final class PublishedState: Sendable {
     private let localListener = Mutex<LocalListener?>(nil)
     private let views = Atomic<UInt64>(1)
     private let coverageRule = Atomic<Bool>(false)
-    private let forwardHandler = Mutex<Handler?>(nil)
+    private let openResponder = Mutex<Responder?>(nil)
     /// Counts the views with new content; see ``ClusterView/hasSameContent(as:)``.
     package let content = ChangeSignal()
     /// Since when this node sees each finding.
@@ -129,15 +117,18 @@ package final class PublishedState: Sendable {
 
     // MARK: Requests of other nodes
 
-    package func answerForwarded(with handler: @escaping ClusterService.ForwardHandler) {
-        forwardHandler.withLock { $0 = Handler(answer: handler) }
+    func open(_ responder: Responder) { openResponder.withLock { $0 = responder } }
+
+    var responder: Responder {
+        get throws(ClusterError) {
+            if let responder = openResponder.withLock({ $0 }) { return responder }
+            throw .notReady("node \(view.selfID.short) is starting or stopping")
+        }
     }
 
+    /// Answers a question of another node, or the request of its client.
     package func answer(_ request: ForwardedRequest) async -> Result<ForwardedReply, ClusterError> {
-        guard let handler = forwardHandler.withLock({ $0 }) else {
-            return .failure(.notReady("node \(request.node.short) is starting or stopping"))
-        }
-        return .success(await handler.answer(request))
+        do { return .success(try await responder.reply(request)) } catch { return .failure(error) }
     }
 
     // MARK: Memory
@@ -146,14 +137,6 @@ package final class PublishedState: Sendable {
     package var isMemoryFull: Bool {
         get { memoryFull.load(ordering: .relaxed) }
         set { memoryFull.store(newValue, ordering: .relaxed) }
-    }
-
-    package func surveyMemory(with survey: @escaping MemorySurvey) {
-        surveyor.withLock { $0 = Surveyor(survey: survey) }
-    }
-
-    func memory(of nodes: [NodeID], in view: ClusterView) async -> [NodeID: NodeMemory] {
-        await surveyor.withLock { $0 }?.survey(nodes, view) ?? [:]
     }
 
     // MARK: Parameters
@@ -261,8 +244,7 @@ package final class PublishedState: Sendable {
         }
         for waiter in waiters { waiter.continuation.resume(returning: view) }
         content.close()
-        forwardHandler.withLock { $0 = nil }
-        surveyor.withLock { $0 = nil }
+        openResponder.withLock { $0 = nil }
     }
 
     private func resumeWaiters(_ view: ClusterView, at now: Instant) {

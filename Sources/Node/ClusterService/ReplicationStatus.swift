@@ -141,7 +141,7 @@ package protocol ShardReplicas: Sendable {
     /// How far the keys of this node go. Unlike ``status``, it is never out of date.
     ///
     /// - Returns: Nil while the node has no whole copy.
-    func place() async -> ReplicationPlace?
+    func position() async -> ReplicationPosition?
 
     /// Waits until so many replicas have all writes that were executed before the call.
     ///
@@ -165,7 +165,7 @@ package protocol ShardReplicas: Sendable {
 }
 
 extension ShardReplicas {
-    package func place() async -> ReplicationPlace? { nil }
+    package func position() async -> ReplicationPosition? { nil }
     package func transfer(_ transfer: KeyTransfer) async -> KeyTransfer.Outcome { .stopped }
 
     package func waitForFlush(

@@ -95,10 +95,11 @@ package final class ControlAPI: Sendable {
         usage: @escaping NodeUsage.Source = { NodeUsage() }
     ) {
         service.keepEvents()
-        let handlers = Self.handlers(service, settings, metrics, usage)
+        let handlers = Self.handlers(service, settings, metrics)
         let rows = handlers.routes
         let router = handlers.router(of: rows)
-        service.published.answerForwarded(with: handlers.forwarder.answer)
+        service.answerNodes(
+            in: JSONQuestionCodec(), usage: usage, answerClient: handlers.forwarder.answer)
         metrics.http.expect(router.routes)
         metrics.add(sources)
         let policy = AccessPolicy(
@@ -127,17 +128,16 @@ package final class ControlAPI: Sendable {
 
     /// The routes, as the contract test compares them with the OpenAPI document.
     package static func router(_ service: ClusterService, about: Settings.About) -> Router {
-        let handlers = handlers(service, Settings(about: about), MetricsCollector()) { NodeUsage() }
+        let handlers = handlers(service, Settings(about: about), MetricsCollector())
         return handlers.router(of: handlers.routes)
     }
 
     private static func handlers(
-        _ service: ClusterService, _ settings: Settings, _ metrics: MetricsCollector,
-        _ usage: @escaping NodeUsage.Source
+        _ service: ClusterService, _ settings: Settings, _ metrics: MetricsCollector
     ) -> ControlHandlers {
         ControlHandlers(
             service: service, about: settings.about, polls: LongPolls(service),
-            forwarder: Forwarder(service), metrics: metrics, usage: usage, log: settings.log,
+            forwarder: Forwarder(service), metrics: metrics, log: settings.log,
             metricsAccess: settings.hasPublicMetrics ? .none : .viewer)
     }
 }

@@ -14,11 +14,7 @@ import Testing
     private func service(_ draft: ViewDraft, memory: [Int: NodeMemory] = [:]) -> ClusterService {
         let control = ScriptedControl(draft)
         control.published.parseParameters { name, value in (name, value) }
-        control.published.surveyMemory { nodes, _ in
-            let all = Dictionary(uniqueKeysWithValues: memory.map { (node($0), $1) })
-            return all.filter { nodes.contains($0.key) }
-        }
-        return ClusterService(control, keyCount: 1)
+        return ClusterService(control, keyCount: 1, memory: memory)
     }
 
     private func dryRun(
@@ -199,10 +195,10 @@ import Testing
             answers: [.success(.primaries(.rooms(rooms))), .success(.primaries(.weights(weights)))])
         var memory = NodeMemory(byteCount: 0, limit: NodeMemory.Limit())
         memory.diskRoom = room
-        control.published.surveyMemory { [memory] _, _ in [node(2): memory] }
         let move = MigrationRequest(.move(slots(0, 9), from: nil, to: shard(2)))
         try await expectWarning(
-            warns ? "disk space" : nil, ClusterService(control), submit(.migration(move)))
+            warns ? "disk space" : nil, ClusterService(control, memory: [2: memory]),
+            submit(.migration(move)))
     }
 
     // MARK: Settings

@@ -24,8 +24,8 @@ import Testing
         let service = ClusterService(control: cluster, keys: StubKeys())
         let handlers = ControlHandlers(
             service: service, about: RunningAPI.about, polls: LongPolls(service),
-            forwarder: Forwarder(service), metrics: MetricsCollector(), usage: { NodeUsage() },
-            log: ControlAPI.Settings(about: RunningAPI.about).log)
+            forwarder: Forwarder(service), metrics: MetricsCollector(),
+            log: ControlAPI.Settings(about: RunningAPI.about).log, metricsAccess: .viewer)
         func location(isTLS: Bool) async throws -> String? {
             var request = HTTPRequest(
                 method: .get, path: path, parameters: ["id": "\(Exchanges.shard)"],
@@ -68,8 +68,7 @@ import Testing
             control: StubCluster(), keys: StubKeys(), exports: KeyExports(StubStore()))
         func open() async -> KeyExport? {
             try? await service.exportKeys(
-                of: StubCluster.shardIDs[0], slots: nil, openRevision: nil
-            ) { _ in nil }
+                of: StubCluster.shardIDs[0], slots: nil, openRevision: nil)
         }
         var streams: [KeyExport] = []
         for _ in 0..<KeyExports.streamLimit { streams.append(try #require(await open())) }

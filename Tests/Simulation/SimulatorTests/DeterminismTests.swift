@@ -5,7 +5,7 @@ import Testing
 @testable import Simulator
 
 @Suite struct DeterminismTests {
-    @Test(arguments: ["raft-3", "lost-disk"])
+    @Test(arguments: ["raft-3", "lost-disk", "surveys"])
     func `two processes make the same of one seed`(scenario: String) throws {
         let arguments = ["run", "--scenario", scenario, "--seed", "7"]
         let first = try Tool([Tool.built("ember-sim")] + arguments).finish()

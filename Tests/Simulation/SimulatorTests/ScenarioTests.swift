@@ -6,7 +6,7 @@ import Testing
 @Suite struct ScenarioTests {
     @Test(arguments: [
         "raft-1", "raft-storage", "lease-drift", "slots-return", "failovers", "migrations",
-        "damaged-keys", "lease-timing", "last-effects",
+        "damaged-keys", "lease-timing", "last-effects", "scans", "surveys",
     ])
     func `a fixed seed breaks nothing`(name: String) throws {
         let scenario = try #require(Scenario.named(name))

@@ -7,24 +7,8 @@ import ClusterService
 import EmberCluster
 import HTTPServer
 import HostSystem
-import JSONCoding
-
-/// What a primary says to a replica that is about to send its keys.
-private struct PlaceReport: Codable {
-    let history_id: String
-    let offset: UInt64
-}
 
 extension ControlHandlers {
-    /// The name under which nodes offer ``reportPlace(_:)`` to each other.
-    private static let placeReport = "reportPlace"
-
-    func offerPlaceReport() {
-        forwarder.offer(Self.placeReport) { request in
-            .later { () async throws(Problem) in try await reportPlace(request) }
-        }
-    }
-
     func getShardRDB(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let query = try request.query("slots", "open_revision")
         let slots = try query.slots("slots")
@@ -47,14 +31,8 @@ extension ControlHandlers {
             return HTTPResponse(status: 307, headers: [("Location", location)])
         }
         let acting = service.acting(for: try caller(of: request))
-        let export: KeyExport
-        do throws(ClusterError) {
-            export = try await acting.exportKeys(of: id, slots: slots, openRevision: open) {
-                await place(of: id, at: $0)
-            }
-        } catch {
-            throw problem(error)
-        }
+        let export = try await result(
+            of: await acting.exportKeys(of: id, slots: slots, openRevision: open))
         return Self.response(sending: export, of: id, by: service)
     }
 
@@ -72,24 +50,5 @@ extension ControlHandlers {
             ("Cache-Control", "no-store"), ("X-Accel-Buffering", "no"),
         ]
         return .streaming(body, contentType: "application/octet-stream", headers: headers)
-    }
-
-    private func reportPlace(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
-        let id = try shardID(in: request)
-        let place = try await result(of: await service.leasedPlace(of: id))
-        return try reply(
-            PlaceReport(history_id: place.historyID, offset: place.offset), from: localReading)
-    }
-
-    private func place(of shard: ShardID, at primary: NodeID) async -> ReplicationPlace? {
-        guard let id = RequestID(Self.placeReport) else { return nil }
-        let request = HTTPRequest(
-            method: .get, path: "", parameters: ["id": shard.description], requestID: id)
-        let response = try? await forwarder.forward(
-            request, as: Self.placeReport, to: primary, within: .seconds(1))
-        guard response?.status == 200, let body = response?.body?.array,
-            let report = try? JSONReader.read(PlaceReport.self, from: body, unknownFields: .ignored)
-        else { return nil }
-        return ReplicationPlace(historyID: report.history_id, offset: report.offset)
     }
 }

@@ -8,7 +8,6 @@ import HTTPServer
 extension ControlHandlers {
     /// A router with these routes, in their order.
     func router(of rows: [RouteRow]) -> Router {
-        offerReports()
         var router = Router()
         for row in rows { add(row, to: &router) }
         return router

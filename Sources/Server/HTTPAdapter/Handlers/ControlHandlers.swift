@@ -16,7 +16,6 @@ struct ControlHandlers: Sendable {
     let polls: LongPolls
     let forwarder: Forwarder
     let metrics: MetricsCollector
-    let usage: NodeUsage.Source
     let log: RecentLog
     /// Who may read `/metrics`.
     let metricsAccess: AccessRequirement
@@ -24,22 +23,6 @@ struct ControlHandlers: Sendable {
     /// Long polls end before the connection's deadline, and before common proxies time out.
     static let waitLimit = Duration.seconds(60)
     static let waitDeadline = Duration.seconds(75)
-
-    func offerReports() {
-        forwarder.offer(Self.importReport) { request throws(Problem) in
-            .ready(try reportImport(request))
-        }
-        forwarder.offer(Self.usageReport) { request throws(Problem) in
-            .ready(try reportUsage(request))
-        }
-        forwarder.offer(Self.memoryReport) { request throws(Problem) in
-            .ready(try reportMemory(request))
-        }
-        service.published.surveyMemory(with: memory)
-        offerPlaceReport()
-        offerKeyReport()
-        offerHotKeyReport()
-    }
 }
 
 // MARK: What the operations share

@@ -92,12 +92,7 @@ private struct EventReader: Sendable {
     /// - Parameter lifetime: Nil means as long as the client wants.
     func run(into stream: HTTPStream, for lifetime: Duration?) async {
         guard let lifetime else { return await run(into: stream) }
-        await withTaskGroup { group in
-            group.addTask { await run(into: stream) }
-            group.addTask { try? await Task.sleep(for: lifetime) }
-            await group.next()
-            group.cancelAll()
-        }
+        await withTimeout(lifetime) { await run(into: stream) }
     }
 
     private func run(into stream: HTTPStream) async {

@@ -7,7 +7,6 @@ import ClusterService
 import EmberCluster
 import HTTPServer
 import HostSystem
-import JSONCoding
 import Synchronization
 
 /// Both ends of forwarding. The node that the client has called checks the credentials. The other
@@ -25,7 +24,8 @@ final class Forwarder: Sendable {
     }
 
     private let service: ClusterService
-    /// By `operationId`. It is filled while the routes are made.
+    /// By `operationId`, which must stay the same in later releases. It is filled
+    /// while the routes are made.
     private let operations = Mutex<[String: Operation]>([:])
 
     init(_ service: ClusterService) { self.service = service }
@@ -40,7 +40,7 @@ final class Forwarder: Sendable {
         isOptional: Bool = false, _ handler: @escaping Route.Choosing
     ) -> Route.Choosing {
         let id = row.id
-        offer(id, method: row.method, handler)
+        operations.withLock { $0[id] = Operation(method: row.method, handler: handler) }
         return { [self] request throws(Problem) in
             let node = try locate(request)
             guard node != service.view.selfID else { return try handler(request) }
@@ -55,8 +55,7 @@ final class Forwarder: Sendable {
         }
     }
 
-    /// - Parameter id: What the other node has offered.
-    func forward(
+    private func forward(
         _ request: HTTPRequest, as id: String, to node: NodeID, within timeout: Duration
     ) async throws(Problem) -> HTTPResponse {
         guard let bus = service.view.state.nodes[node]?.address.busAuthority else {
@@ -81,38 +80,14 @@ final class Forwarder: Sendable {
         }
     }
 
-    /// Calls what the other node has offered to nodes alone; nil if it does not answer.
-    func ask(
-        _ node: NodeID, _ id: String, _ query: [String: [UInt8]] = [:], within timeout: Duration
-    ) async -> HTTPResponse? {
-        guard let requestID = RequestID(id) else { return nil }
-        let request = HTTPRequest(
-            method: .get, path: "", parameters: [:],
-            queryItems: query.map { HTTPRequest.QueryItem(name: $0.key, value: $0.value) },
-            requestID: requestID)
-        return try? await forward(request, as: id, to: node, within: timeout)
-    }
-
     // MARK: Answering
-
-    /// Lets other nodes call the handler. Its id must stay the same in later releases.
-    func offer(_ id: String, method: HTTPMethod = .get, _ handler: @escaping Route.Choosing) {
-        operations.withLock { $0[id] = Operation(method: method, handler: handler) }
-    }
 
     func answer(_ forwarded: ForwardedRequest) async -> ForwardedReply {
         let operation = operations.withLock { $0[forwarded.operation] }
         let request = HTTPRequest(forwarded, method: operation?.method ?? .get)
         do throws(Problem) {
             guard let operation else { throw Problem(needingNewer: forwarded.node) }
-            let response = try await operation.handler(request).response
-            guard response.body?.count ?? 0 <= ForwardedReply.bodyByteLimit else {
-                throw Problem(
-                    parameter: "page_size",
-                    "must be lower; a reply of another node has at most "
-                        + "\(ForwardedReply.bodyByteLimit) bytes")
-            }
-            return ForwardedReply(response)
+            return try ForwardedReply(limiting: await operation.handler(request).response)
         } catch {
             return ForwardedReply(error.response(request.requestID))
         }
@@ -195,10 +170,9 @@ extension ForwardedRequest {
 }
 
 extension HTTPRequest {
-    fileprivate init(_ request: ForwardedRequest, method: HTTPMethod) {
+    init(_ request: ForwardedRequest, method: HTTPMethod) {
         let headers = Headers(request.headers.map(\.pair))
-        guard let id = headers["X-Request-Id"].flatMap(RequestID.init) ?? RequestID("forwarded")
-        else { preconditionFailure("a word is no request id") }
+        let id = headers["X-Request-Id"].flatMap(RequestID.init) ?? .forwarded
         // Handlers rely on the parameters of their path. Those that are missing are empty.
         let given = request.parameters.map { ($0.name, $0.pair.value) }
         self.init(
@@ -210,8 +184,28 @@ extension HTTPRequest {
     }
 }
 
+extension RequestID {
+    /// For a request of another node that has no id of a client.
+    static var forwarded: RequestID {
+        guard let id = RequestID("forwarded") else {
+            preconditionFailure("a word is no request id")
+        }
+        return id
+    }
+}
+
 extension ForwardedReply {
-    fileprivate init(_ response: HTTPResponse) {
+    /// - Throws: If the body is too large for the bus.
+    init(limiting response: HTTPResponse) throws(Problem) {
+        guard response.body?.count ?? 0 <= Self.bodyByteLimit else {
+            throw Problem(
+                parameter: "page_size",
+                "must be lower; a reply of another node has at most \(Self.bodyByteLimit) bytes")
+        }
+        self.init(response)
+    }
+
+    init(_ response: HTTPResponse) {
         let own = [("Content-Type", response.contentType), ("ETag", response.etag)]
         self.init(
             status: response.status,
@@ -222,13 +216,6 @@ extension ForwardedReply {
 }
 
 extension HTTPResponse {
-    /// The body of another node's reply; nil unless that has succeeded.
-    func document<Document: Decodable>(_ type: Document.Type) -> Document? {
-        guard status == 200, let body = body?.array else { return nil }
-        return try? JSONReader.read(
-            type, from: body, sizeLimit: body.count, unknownFields: .ignored)
-    }
-
     fileprivate init(_ reply: ForwardedReply) {
         self.init(status: reply.status, body: reply.body.isEmpty ? nil : ByteBlock(reply.body))
         for field in reply.headers.map(\.pair) {

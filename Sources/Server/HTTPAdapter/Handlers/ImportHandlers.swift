@@ -177,40 +177,39 @@ extension OperationDocument {
     mutating func add(
         _ progress: ImportProgress?, of job: Job, _ order: ImportOrder, in view: ClusterView
     ) {
-        self.`import` = ImportDocument(job, order, progress, in: view)
-        guard !job.status.isEnded, let trouble = progress?.trouble else { return }
-        blockers.append(
-            BlockerDocument(
-                code: BlockerCode.importStalled.rawValue, subject: subject, message: trouble))
+        add(ImportStatus(of: job, order, progress, in: view.state), of: order, in: view)
+    }
+
+    mutating func add(_ status: ImportStatus, of order: ImportOrder, in view: ClusterView) {
+        self.`import` = ImportDocument(status, of: order, in: view)
+        blockers += status.blockers(of: order)
+    }
+}
+
+extension ImportStatus {
+    func blockers(of order: ImportOrder) -> [BlockerDocument] {
+        guard let trouble else { return [] }
+        let code = BlockerCode.importStalled.rawValue
+        return [BlockerDocument(code: code, subject: order.source.subject, message: trouble)]
     }
 }
 
 extension ImportDocument {
-    fileprivate init(
-        _ job: Job, _ order: ImportOrder, _ progress: ImportProgress?, in view: ClusterView
-    ) {
-        let committed = view.state.jobRecords.migrations[job.id]?.movedKeyCount ?? 0
-        let isRunning = !job.status.isEnded
+    init(_ status: ImportStatus, of order: ImportOrder, in view: ClusterView) {
         self.init(
             node_id: order.node.description, node_url: view.state.nodes[order.node]?.baseURL,
-            keys_copied: isRunning ? progress?.keyCount ?? committed : committed)
-        guard let progress else { return }
-        let elapsed = Double(max(1, progress.copyTime.wholeMilliseconds))
-        let isCopying = isRunning && progress.phase == .copying
-        keys_total = progress.totalKeyCount
-        bytes_copied = progress.byteCount
-        keys_behind = progress.waitingKeyCount
-        left_out = progress.leftOut.map(\.description)
-        if order.upload != nil { keys_expired = progress.expiredKeyCount }
-        if isRunning { next_offset = progress.nextOffset }
-        keys_per_second = Int(Double(progress.copiedKeyCount) * 1_000 / elapsed)
-        guard let total = progress.totalKeyCount, total > 0, progress.copiedKeyCount > 0 else {
-            return
-        }
-        // An upload has only written keys to wait for.
-        let done = progress.copiedKeyCount - (order.upload == nil ? 0 : progress.waitingKeyCount)
-        let share = isCopying ? min(1, Double(max(1, done)) / Double(total)) : 1
-        percent = (share * 1_000).rounded() / 10
-        if isCopying { eta_ms = Int64(min(elapsed * (1 - share) / share, 1e15)) }
+            keys_copied: status.keysCopied, keys_total: status.keysTotal, percent: status.percent,
+            bytes_copied: status.bytesCopied, keys_per_second: status.keysPerSecond,
+            eta_ms: status.millisecondsLeft, keys_behind: status.keysBehind,
+            left_out: status.leftOut)
+        keys_expired = status.keysExpired
+        next_offset = status.nextOffset
     }
+}
+
+extension Job {
+    /// The node that runs the import, or has run it last; nil for other jobs.
+    ///
+    /// The optimizer of Swift 6.3.1 crashes when it inlines this.
+    @inline(never) var importer: NodeID? { importOrder?.node }
 }

@@ -1,6 +1,7 @@
 // The JSON of an analysis of keys.
 
 import APIDocuments
+import ClusterService
 import EmberCluster
 
 extension KeyAnalysisDocument {
@@ -34,7 +35,8 @@ extension KeyUsageDocument {
 extension LargeKeyDocument {
     fileprivate init(_ key: LargeKey) {
         self.init(
-            name: KeyNameDocument(key.name, isTruncated: key.isTruncated), slot: key.slot.index,
+            name: KeyNameDocument(KeyName(key.name, isTruncated: key.isTruncated)),
+            slot: key.slot.index,
             length: Int(clamping: key.length), memory_bytes: Int(clamping: key.memoryBytes))
     }
 }

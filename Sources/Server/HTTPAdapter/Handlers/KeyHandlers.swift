@@ -1,4 +1,4 @@
-// One scan of the whole cluster. The node that the client has called asks the primaries in turn.
+// The keys of the whole cluster: a scan, and the hottest ones.
 
 import APIDocuments
 import ClusterEngine
@@ -9,18 +9,10 @@ import JSONCoding
 import Keyspace
 
 extension ControlHandlers {
-    /// The name under which nodes offer ``reportKeys(_:)`` to each other.
-    private static let keyReport = "reportKeys"
     /// A page visits so many keys at most, which takes a node some tens of milliseconds.
-    private static let visitLimit = 100_000
+    static let visitLimit = 100_000
     /// Bytes of the names in a page. JSON can take six times as many, and must cross the bus.
-    private static let pageByteLimit = 256 << 10
-
-    func offerKeyReport() {
-        forwarder.offer(Self.keyReport) { request in
-            .later { () async throws(Problem) in try await reportKeys(request) }
-        }
-    }
+    static let pageByteLimit = 256 << 10
 
     func listKeys(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let filter = try KeyFilter(request.listQuery("pattern", "type"))
@@ -31,69 +23,33 @@ extension ControlHandlers {
         let cursor = try request.pageStart.map { key throws(Problem) in
             try ScanCursor(key, in: view.state.id)
         }
-        let page: KeyPage<KeyDocument>
-        do throws(ClusterError) {
-            page = try await service.scanKeys(filter, from: cursor, budget: budget) {
-                node, cursor, budget throws(ClusterError) in
-                try await fetchKeys(of: node, filter, from: cursor, budget: budget)
-            }
-        } catch {
-            throw problem(error)
-        }
+        let page = try await result(
+            of: await service.scanKeys(filter, from: cursor, budget: budget))
         let document = KeyListDocument(
-            keys: page.keys, next_slot: page.cursor?.slot.index,
+            keys: page.keys.map(KeyDocument.init), next_slot: page.cursor?.slot.index,
             next_page_token: page.cursor.map { request.pageToken($0.pageKey(in: view.state.id)) })
         return try reply(document, from: localReading)
     }
 
-    // MARK: Between nodes
-
-    private struct KeyReport: Codable {
-        let keys: [KeyDocument]
-        let cursor: String?
-        let visits: Int
-        let bytes: Int
+    func getHotKeys(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        if let refusal = service.view.refusalOfKeys { throw problem(refusal) }
+        let query = try request.query("window", "top_count")
+        let window = try query.window
+        let count = try query.integer("top_count", in: 1...KeyRates.keyLimit) ?? 20
+        let reading = localReading
+        let (rates, unreported) = try await result(
+            of: await service.hotKeys(for: window, count: count, in: reading.view))
+        return try reply(
+            HotKeysDocument(rates, window: window, unreported: unreported), from: reading)
     }
+}
 
-    private func fetchKeys(
-        of node: NodeID, _ filter: KeyFilter, from cursor: ScanCursor, budget: KeyScan.Budget
-    ) async throws(ClusterError) -> KeyPage<KeyDocument>? {
-        guard node != service.view.selfID else {
-            return try await service.scanHere(filter, from: cursor, budget: budget) {
-                KeyDocument($0)
-            }
+extension QueryParameters {
+    /// How long the nodes sample their keys.
+    var window: Duration {
+        get throws(Problem) {
+            try duration("window", in: .milliseconds(10)...ControlHandlers.waitLimit) ?? .seconds(2)
         }
-        var query = [
-            "cursor": Array(cursor.text.utf8), "visits": Array("\(budget.visits)".utf8),
-            "page_size": Array("\(budget.keys)".utf8), "bytes": Array("\(budget.bytes)".utf8),
-        ]
-        query["pattern"] = filter.pattern
-        query["type"] = filter.type.map { Array($0.name.description.utf8) }
-        let response = await forwarder.ask(node, Self.keyReport, query, within: .seconds(2))
-        // This node has checked all other parameters.
-        guard response?.status != 400 else { throw .slowPattern }
-        guard let report = response?.document(KeyReport.self) else { return nil }
-        let next = report.cursor.flatMap { try? ScanCursor(Array($0.utf8), at: "cursor") }
-        guard (next == nil) == (report.cursor == nil) else { return nil }
-        let rest = KeyScan.Budget(
-            visits: report.visits, keys: budget.keys - report.keys.count, bytes: report.bytes)
-        return KeyPage(keys: report.keys, cursor: next, budget: rest)
-    }
-
-    private func reportKeys(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
-        let query = QueryParameters(request.queryItems)
-        let filter = try KeyFilter(query)
-        let cursor = try ScanCursor(query.bytes("cursor") ?? [], at: "cursor")
-        let budget = KeyScan.Budget(
-            visits: try query.integer("visits", in: 1...Self.visitLimit) ?? 1,
-            keys: try request.pageSize,
-            bytes: try query.integer("bytes", in: 1...Self.pageByteLimit) ?? 1)
-        let page: KeyPage<KeyDocument> = try await result(
-            of: await service.scanHere(filter, from: cursor, budget: budget) { KeyDocument($0) })
-        let report = KeyReport(
-            keys: page.keys, cursor: page.cursor?.text, visits: page.budget.visits,
-            bytes: page.budget.bytes)
-        return try reply(report, from: localReading)
     }
 }
 
@@ -101,7 +57,7 @@ extension KeyFilter {
     /// A request to another node must have room for the pattern.
     private static let queryPatternByteLimit = 4 << 10
 
-    fileprivate init(_ query: QueryParameters) throws(Problem) {
+    init(_ query: QueryParameters) throws(Problem) {
         let pattern = query.bytes("pattern")
         guard pattern?.count ?? 0 <= Self.queryPatternByteLimit else {
             throw Problem(
@@ -134,7 +90,7 @@ extension ScanCursor {
         }
     }
 
-    fileprivate init(_ text: [UInt8], at parameter: String) throws(Problem) {
+    init(_ text: [UInt8], at parameter: String) throws(Problem) {
         guard let cursor = text.withUnsafeBytes({ ScanCursor(text: $0) }) else {
             throw Problem(parameter: parameter, "must be a next_page_token of this list")
         }
@@ -143,33 +99,38 @@ extension ScanCursor {
 }
 
 extension KeyDocument {
-    /// A page must fit into a reply of another node, whatever its last key is.
-    private static let nameByteLimit = 4 << 10
-
-    fileprivate init(_ key: ScannedKey) {
+    init(_ key: ListedKey) {
         self.init(
-            name: KeyNameDocument(key.name, limit: Self.nameByteLimit), slot: key.slot.index,
-            type: key.type.name.description, length: key.length, memory_bytes: key.memoryBytes,
-            ttl_ms: key.timeToLive)
+            name: KeyNameDocument(key.name), slot: key.slot.index, type: key.value.type,
+            length: key.value.length, memory_bytes: key.value.memoryBytes, ttl_ms: key.timeToLive)
+    }
+}
+
+extension HotKeysDocument {
+    init(_ rates: KeyRates, window: Duration, unreported: [NodeID]) {
+        let keys = rates.keys.map {
+            HotKeyDocument(
+                name: KeyNameDocument($0.name), slot: $0.slot.index, reads_per_second: $0.reads,
+                writes_per_second: $0.writes)
+        }
+        self.init(
+            window_ms: Int(window.wholeMilliseconds), commands_per_second: rates.commands,
+            keys: keys, unreported_node_ids: unreported.map(\.description))
     }
 }
 
 extension KeyNameDocument {
     /// Cuts the name after `limit` bytes.
     init(_ name: some Collection<UInt8>, limit: Int = .max) {
-        self.init(Array(name.prefix(limit)), isTruncated: name.count > limit)
+        self.init(KeyName(name, limit: limit))
     }
 
-    init(_ bytes: [UInt8], isTruncated: Bool) {
-        // A cut may have split the last character, which has up to four bytes.
-        let texts = (0...(isTruncated ? 3 : 0)).lazy.compactMap {
-            String(validating: bytes.dropLast($0), as: UTF8.self)
-        }
+    init(_ name: KeyName) {
         // NUL is valid UTF-8, but no string of C and few JSON parsers survive it.
-        let text = bytes.contains(0) ? nil : texts.first
+        let text = name.bytes.contains(0) ? nil : String(validating: name.bytes, as: UTF8.self)
         self.init(
-            key: text ?? Base64.string(bytes),
+            key: text ?? Base64.string(name.bytes),
             encoding: (text == nil ? SlotKeyDocument.Encoding.base64 : .text).rawValue,
-            is_truncated: isTruncated)
+            is_truncated: name.isTruncated)
     }
 }

@@ -79,19 +79,12 @@ final class LongPolls: Sendable {
         let (left, polls) = (service.now().duration(to: end), count.load(ordering: .relaxed))
         guard left > .zero else { return false }
         let content = service.published.content
-        return await withTaskGroup(of: Bool.self) { group in
-            group.addTask {
-                try? await Task.sleep(for: .milliseconds(max(5, polls)))
-                return await content.wait(after: generation)
-            }
-            // Keys, files and the clock are not part of the view.
-            group.addTask {
-                try? await Task.sleep(for: min(left, .milliseconds(max(1_000, 10 * polls))))
-                return !Task.isCancelled
-            }
-            defer { group.cancelAll() }
-            return await group.next() == true
+        // Keys, files and the clock are not part of the view.
+        let hasChanged = await withTimeout(min(left, .milliseconds(max(1_000, 10 * polls)))) {
+            try? await Task.sleep(for: .milliseconds(max(5, polls)))
+            return await content.wait(after: generation)
         }
+        return hasChanged ?? !Task.isCancelled
     }
 }
 

@@ -46,8 +46,10 @@ extension ControlHandlers {
             let statuses = await service.moveStatuses(of: job.id, plan)
             document.migration?.add(statuses, observedAt: service.wallMilliseconds())
         }
-        if let node = job.importer, node != view.selfID {
-            await addImportReport(of: job, from: node, to: &document)
+        if let order = job.importOrder, order.node != view.selfID,
+            let status = await service.status(ofImport: job, order, in: view.state)
+        {
+            document.add(status, of: order, in: view)
         }
         return document
     }

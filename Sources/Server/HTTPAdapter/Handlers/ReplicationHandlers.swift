@@ -31,22 +31,24 @@ extension ShardReplicationDocument {
             history_id: shard.replicas.isEmpty ? nil : status.historyID, offset: status.offset,
             backlog_start: status.backlogStart, backlog_bytes: status.backlogByteCount,
             backlog_limit_bytes: status.backlogByteLimit,
-            replicas: shard.replicas.map { LinkedReplicaDocument($0, status) },
+            replicas: shard.replicas.map {
+                LinkedReplicaDocument(LinkedReplica($0, seenBy: status))
+            },
             full_syncs: status.fullSyncs, failed_syncs: status.failedSyncs,
             partial_syncs: status.partialSyncs)
     }
 }
 
 extension LinkedReplicaDocument {
-    init(_ node: NodeID, _ status: ReplicationStatus) {
-        let replica = status.replicas.first { $0.node == node }
+    init(_ linked: LinkedReplica) {
+        let replica = linked.status
         self.init(
-            node_id: node.description,
+            node_id: linked.node.description,
             link: (replica?.link ?? ReplicationStatus.Link.connecting).rawValue,
             offset: replica?.offset, lag_bytes: replica?.lagBytes,
             lag_ms: replica?.lag.wholeMilliseconds,
             last_heard_age_ms: replica?.silence.wholeMilliseconds,
-            last_end: status.ended.last { $0.node == node }?.reason)
+            last_end: linked.lastEnd)
     }
 }
 

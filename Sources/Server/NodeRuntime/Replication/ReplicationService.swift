@@ -188,13 +188,13 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
         return status
     }
 
-    package func place() async -> ReplicationPlace? {
+    package func position() async -> ReplicationPosition? {
         await withCheckedContinuation { continuation in
             onLoop { dataLoop in
                 let place = dataLoop?.driver.store.position
                 continuation.resume(
                     returning: place.map {
-                        ReplicationPlace(historyID: $0.history.replicationID, offset: $0.offset)
+                        ReplicationPosition(historyID: $0.history.replicationID, offset: $0.offset)
                     })
             }
         }

@@ -17,9 +17,9 @@ final class ScanChecker: Checker {
     func began(by client: Int) { listed[client] = [] }
 
     func received(
-        _ page: KeyPage<[UInt8]>, after cursor: ScanCursor?, by client: Int, in world: World
+        _ page: KeyPage, after cursor: ScanCursor?, by client: Int, in world: World
     ) {
-        listed[client]?.formUnion(page.keys)
+        listed[client]?.formUnion(page.keys.map(\.name.bytes))
         if let next = page.cursor {
             guard let cursor, next.slot.index < cursor.slot.index else { return }
             return world.fail("K2", "the cursor \(next.text) follows \(cursor.text)")

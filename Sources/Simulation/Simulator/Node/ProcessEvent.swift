@@ -21,6 +21,8 @@ enum ProcessEvent {
     /// The disk has finished the writes to the Raft log that were under way.
     case disk
     case call(EngineCall, in: ClusterID?, PendingCalls.Answer)
+    /// The service has the answer for another node.
+    case served(Result<ForwardedReply, ClusterError>, for: QueryOrigin)
     /// A long command ends.
     case command(DataRequest)
     /// The I/O thread sends the reply that it has composed.
@@ -55,6 +57,7 @@ extension World {
         case .connected(let stream, let link): finishConnecting(stream, link, of: node)
         case .disk: finishDisk(of: node)
         case .call(let call, let cluster, let answer): begin(call, in: cluster, at: node, answer)
+        case .served(let reply, let origin): input(node) { $0.served(reply, for: origin, at: $1) }
         case .command(let request): execute(request, at: node)
         case .flush(let written): flush(written, of: node)
         case .released(let offset): release(through: offset, at: node)

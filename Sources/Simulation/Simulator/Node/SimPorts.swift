@@ -76,8 +76,9 @@ struct SimPorts: NodePorts {
         ports.send(.query(question, of: slots, for: origin))
     }
 
-    /// Simulated nodes have no API, so they forward nothing.
-    func serve(_ request: ForwardedRequest, for origin: QueryOrigin) {}
+    func serve(_ request: ForwardedRequest, for origin: QueryOrigin) {
+        world.serve(request, for: origin, at: node, process)
+    }
 
     func probe(_ thread: WatchedThread) {
         world.schedule(.thread(.probe(thread)), for: node, at: world.time + 10_000)

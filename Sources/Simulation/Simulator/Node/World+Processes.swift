@@ -56,6 +56,7 @@ extension World {
                 process.messageThread = SimMessageThread(of: node, process, in: self)
             }
             node.process = process
+            openQuestions(at: node)
             observeBacklog(of: node, process)
             observeEvictions(of: node, process)
             schedule(.thread(.expire), for: node, at: time)

@@ -1,5 +1,4 @@
-// Clients list all keys as `GET /v1/keys` does, while keys and slots move and primaries fail. The
-// product's service fills each page. Only its requests to other nodes are simulated.
+// Clients list all keys as `GET /v1/keys` does, while keys and slots move and primaries fail.
 
 import ClusterEngine
 import ClusterService
@@ -51,25 +50,11 @@ final class ScanClient: @unchecked Sendable {
     }
 
     /// Nil if the node does not answer, or answers with an error.
-    private func page(at cursor: ScanCursor?, from node: SimNode) async -> KeyPage<[UInt8]>? {
-        guard let process = node.process, let service = service(of: node) else { return nil }
+    private func page(at cursor: ScanCursor?, from node: SimNode) async -> KeyPage? {
+        guard node.process?.isOpen == true, !node.isPaused else { return nil }
         let budget = KeyScan.Budget(visits: .max, keys: 1 + random.below(6))
-        return try? await service.scanKeys(Self.filter, from: cursor, budget: budget) {
-            id, cursor, budget throws(ClusterError) in
-            await world.sleep(100_000 + random.exponential(mean: 200_000))
-            guard node.process === process else { throw .notReady("the process has ended") }
-            guard let owner = world.nodes.first(where: { $0.identity?.node == id }),
-                !world.network.isBlocked(node.index, owner.index),
-                let primary = self.service(of: owner)
-            else { return nil }
-            return try await primary.scanHere(Self.filter, from: cursor, budget: budget) {
-                Array($0.name)
-            }
-        }
-    }
-
-    private func service(of node: SimNode) -> ClusterService? {
-        node.process?.isOpen == true && !node.isPaused ? world.api(of: node)?.service : nil
+        return try? await world.api(of: node)?.service.scanKeys(
+            Self.filter, from: cursor, budget: budget)
     }
 }
 

@@ -96,6 +96,7 @@ extension World {
         startKeyJobs()
         startMessageClients()
         startScanClients()
+        startSurveyClient()
         for (number, fault) in plan.schedule.faults.enumerated() {
             schedule(.fault(number), at: time + fault.at)
         }

@@ -91,6 +91,7 @@ enum MutantPlan {
             .servedPopNotRecorded, .popForGoneClient, .lastWaiterFirst, .waiterNotWoken:
             ["collections"]
         case .scanKeepsPosition, .scanSkipsTarget: ["scans"]
+        case .hotKeysNotSummed: ["surveys"]
         case .unsafeDeletionsReported, .movedSlotsSkipped: ["key-jobs"]
         case .arrivalsIgnoreMemory, .memoryLimitIgnored: ["full-memory"]
         case .evictionNotPropagated, .evictionIgnoresRouting, .persistentKeyEvicted, .replicaEvicts,

@@ -43,6 +43,11 @@ final class ScriptedControl: ControlPlane {
     func call(
         _ call: EngineCall, in cluster: ClusterID?
     ) async throws(ClusterError) -> EngineAnswer {
+        // See `StubCodec`.
+        if case .forward(let request, _) = call {
+            let body = Array(request.node.description.utf8)
+            return .forwarded(.answered(ForwardedReply(status: 200, body: body)))
+        }
         if let committed = state.withLock({ $0.committed.take() }) { publish { $0 = committed } }
         let scripted: Result<EngineAnswer, ClusterError>? = state.withLock { state in
             if call == .readIndex { return state.reads.isEmpty ? nil : state.reads.removeFirst() }
@@ -120,6 +125,11 @@ func ticking<Value: Sendable>(
 
 struct StubKeys: SlotKeys {
     var totalKeyCount = 0
+    var isStalled = false
+
+    func unlessStalled<Value: Sendable>(_ read: @escaping @Sendable () -> Value) -> Value? {
+        isStalled ? nil : read()
+    }
 
     func describe(_ key: [UInt8]) -> ValueDescription? { nil }
     func load(of slot: HashSlot) -> SlotLoad { SlotLoad() }
@@ -130,6 +140,37 @@ struct StubKeys: SlotKeys {
 extension ClusterService {
     init(_ control: ScriptedControl, keyCount: Int = 0) {
         self.init(control: control, keys: StubKeys(totalKeyCount: keyCount))
+    }
+
+    /// - Parameter memory: What the nodes with these numbers answer. The others are silent.
+    init(_ control: ScriptedControl, keyCount: Int = 0, memory: [Int: NodeMemory]) {
+        let all = Dictionary(uniqueKeysWithValues: memory.map { (node($0), $1) })
+        let own = all[control.published.view.selfID]
+        self.init(control: control, keys: StubKeys(totalKeyCount: keyCount, isStalled: own == nil))
+        var usage = NodeUsage()
+        usage.memory = own ?? usage.memory
+        answerNodes(in: StubCodec(memory: all), usage: { [usage] in usage }) { _ in
+            ForwardedReply(status: 404)
+        }
+    }
+}
+
+/// A reply has only the id of its node, and stands for that node's memory.
+private struct StubCodec: QuestionCodec {
+    let memory: [NodeID: NodeMemory]
+
+    func request(for question: NodeQuestion, to node: NodeID) -> ForwardedRequest {
+        ForwardedRequest(to: node, operation: "")
+    }
+
+    func question(in request: ForwardedRequest) -> NodeQuestion? { nil }
+
+    func reply(
+        _ result: Result<NodeAnswer, ClusterError>, to question: NodeQuestion, in view: ClusterView
+    ) -> ForwardedReply { ForwardedReply(status: 500) }
+
+    func answer(in reply: ForwardedReply, to question: NodeQuestion) -> NodeAnswer? {
+        NodeID(hexDigits: reply.body).flatMap { memory[$0] }.map { .memory($0) }
     }
 }
 

@@ -18,8 +18,8 @@ struct StubReplicas: ShardReplicas {
         return status
     }
 
-    func place() async -> ReplicationPlace? {
-        ReplicationPlace(historyID: String(repeating: "a", count: 40), offset: 1_000)
+    func position() async -> ReplicationPosition? {
+        ReplicationPosition(historyID: String(repeating: "a", count: 40), offset: 1_000)
     }
 
     func wait(for count: Int, until deadline: Instant) async -> Int { min(count, 1) }

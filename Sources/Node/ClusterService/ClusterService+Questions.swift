@@ -1,0 +1,143 @@
+// What only another node knows is fetched over the bus (DESIGN D8): the reply to the request of a
+// client, or the answer to a `NodeQuestion`. Nothing is collected until somebody asks.
+
+package import ClusterEngine
+package import EmberCluster
+import GossipProtocol
+
+/// What a node needs to ask and to answer others, from when its ports are open until it stops.
+struct Responder: Sendable {
+    let codec: any QuestionCodec
+    let usage: NodeUsage.Source
+    let reply: ClusterService.ForwardHandler
+}
+
+extension ClusterService {
+    /// Answers a request that another node has forwarded. The reply must be within the limits of
+    /// ``ForwardedReply``.
+    package typealias ForwardHandler = @Sendable (ForwardedRequest) async -> ForwardedReply
+
+    /// So many nodes are asked at a time. More would crowd Raft and gossip on the control thread.
+    private static let surveyWidth = 64
+
+    // MARK: Asking
+
+    /// Has the node that the request names answer it.
+    ///
+    /// - Throws: ``ClusterError/unknownNode(_:)``; ``ClusterError/overloaded`` or
+    ///   ``ClusterError/notReady(_:)`` of either node.
+    package func forward(
+        _ request: ForwardedRequest, within timeout: Duration
+    ) async throws(ClusterError) -> ForwardOutcome {
+        guard
+            case .forwarded(let outcome) = try await control.call(
+                .forward(request, within: timeout))
+        else { throw .internal("a forwarded request was answered as something else") }
+        return outcome
+    }
+
+    /// Asks a member, which may be this node. Nil if another one gives no answer in time.
+    ///
+    /// - Throws: Why this node cannot answer or ask, and what the codec throws.
+    func ask(_ question: NodeQuestion, of node: NodeID) async throws(ClusterError) -> NodeAnswer? {
+        guard node != view.selfID else { return try await answer(question) }
+        let codec = try published.responder.codec
+        let request = codec.request(for: question, to: node)
+        guard case .answered(let reply)? = try? await forward(request, within: question.timeout)
+        else { return nil }
+        return try codec.answer(in: reply, to: question)
+    }
+
+    /// Asks several members side by side. One that does not answer leaves a hole.
+    ///
+    /// - Parameter width: So many are asked at a time.
+    func survey(
+        _ question: NodeQuestion, of nodes: [NodeID], in view: ClusterView,
+        width: Int = ClusterService.surveyWidth
+    ) async -> [NodeID: NodeAnswer] {
+        guard (try? published.responder) != nil else { return [:] }
+        let present = nodes.filter { $0 == view.selfID || view.health(of: $0).isPresent }
+        return await withTaskGroup(of: (node: NodeID, answer: NodeAnswer?).self) { group in
+            var answers: [NodeID: NodeAnswer] = [:]
+            for (index, node) in present.enumerated() {
+                if index >= width, let done = await group.next() {
+                    answers[done.node] = done.answer
+                }
+                group.addTask { (node, try? await ask(question, of: node)) }
+            }
+            for await done in group { answers[done.node] = done.answer }
+            return answers
+        }
+    }
+
+    /// Leaves out the members that are down, take more than a second, or run a slow script.
+    package func usage(of nodes: [NodeID], in view: ClusterView) async -> [NodeID: NodeUsage] {
+        await survey(.usage, of: nodes, in: view).compactMapValues {
+            if case .usage(let usage) = $0 { usage } else { nil }
+        }
+    }
+
+    /// Leaves out the same members as ``usage(of:in:)``.
+    package func memory(of nodes: [NodeID], in view: ClusterView) async -> [NodeID: NodeMemory] {
+        await survey(.memory, of: nodes, in: view).compactMapValues {
+            if case .memory(let memory) = $0 { memory } else { nil }
+        }
+    }
+
+    // MARK: Answering
+
+    /// From now on this node asks other nodes, and answers them.
+    ///
+    /// - Parameter answerClient: Gets the requests that are no questions.
+    package func answerNodes(
+        in codec: any QuestionCodec, usage: @escaping NodeUsage.Source,
+        answerClient: @escaping ForwardHandler
+    ) {
+        published.open(
+            Responder(codec: codec, usage: usage) { request in
+                guard let question = codec.question(in: request) else {
+                    return await answerClient(request)
+                }
+                let result: Result<NodeAnswer, ClusterError>
+                do throws(ClusterError) { result = .success(try await answer(question)) } catch {
+                    result = .failure(error)
+                }
+                return codec.reply(result, to: question, in: localReading.view)
+            })
+    }
+
+    func answer(_ question: NodeQuestion) async throws(ClusterError) -> NodeAnswer {
+        let source = try published.responder.usage
+        switch question {
+        case .usage: return .usage(try ownUsage(from: source))
+        case .memory:
+            guard let usage = keys.unlessStalled(source) else { throw .slowScript }
+            return .memory(usage.memory)
+        case .hotKeys(let window): return .hotKeys(try await measureHotKeys(for: window))
+        case .keys(let filter, let cursor, let budget):
+            return .keys(try await scanHere(filter, from: cursor, budget: budget))
+        case .streamEnd(let shard): return .streamEnd(try await leasedPosition(of: shard))
+        case .importStatus(let id):
+            let state = localReading.view.state
+            guard let job = state.jobs[id], let order = job.importOrder else {
+                throw .unknownJob(id.description)
+            }
+            return .importStatus(ImportStatus(of: job, order, imports.progress(of: id), in: state))
+        }
+    }
+
+    private func ownUsage(from source: @escaping NodeUsage.Source) throws(ClusterError) -> NodeUsage
+    {
+        let read = keys.unlessStalled { [keys] in
+            var usage = source()
+            usage.keyCount = keys.totalKeyCount
+            return usage
+        }
+        guard var usage = read else { throw .slowScript }
+        let view = localReading.view
+        if let id = view.selfNode?.shard, let (shard, status) = try? replication(of: id, in: view) {
+            usage.replicas = shard.replicas.map { LinkedReplica($0, seenBy: status) }
+        }
+        return usage
+    }
+}

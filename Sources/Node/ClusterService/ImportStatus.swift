@@ -1,0 +1,73 @@
+package import EmberCluster
+package import KeyImport
+import RDBFormat
+
+/// How far an import is, for operators. Only the node that runs it knows more than ``keysCopied``.
+package struct ImportStatus: Sendable {
+    /// Keys that this cluster has taken.
+    package var keysCopied: Int
+    package var keysTotal: Int?
+    /// Keys that were read or have changed, and that this cluster does not have yet.
+    package var keysBehind: Int?
+    /// Keys of an upload that had expired.
+    package var keysExpired: Int?
+    package var keysPerSecond: Int?
+    package var bytesCopied: Int?
+    /// From 0 to 100, in tenths.
+    package var percent: Double?
+    /// An estimate of the time until all keys are copied, in milliseconds.
+    package var millisecondsLeft: Int64?
+    /// The byte of a running upload that the node wants next.
+    package var nextOffset: Int?
+    /// Descriptions of what this cluster does not store.
+    package var leftOut: [String]?
+    /// Why a running import takes no keys at the moment.
+    package var trouble: String?
+
+    package init(keysCopied: Int) { self.keysCopied = keysCopied }
+
+    /// - Parameter progress: Nil for only what the log has.
+    package init(
+        of job: Job, _ order: ImportOrder, _ progress: ImportProgress?, in state: ClusterState
+    ) {
+        let committed = state.jobRecords.migrations[job.id]?.movedKeyCount ?? 0
+        let isRunning = !job.status.isEnded
+        keysCopied = isRunning ? progress?.keyCount ?? committed : committed
+        guard let progress else { return }
+        let elapsed = Double(max(1, progress.copyTime.wholeMilliseconds))
+        let isCopying = isRunning && progress.phase == .copying
+        let isUpload = order.upload != nil
+        keysTotal = progress.totalKeyCount
+        bytesCopied = progress.byteCount
+        keysBehind = progress.waitingKeyCount
+        leftOut = progress.leftOut.map(\.description)
+        if isUpload { keysExpired = progress.expiredKeyCount }
+        if isRunning { nextOffset = progress.nextOffset }
+        if isRunning { trouble = progress.trouble }
+        keysPerSecond = Int(Double(progress.copiedKeyCount) * 1_000 / elapsed)
+        guard let total = progress.totalKeyCount, total > 0, progress.copiedKeyCount > 0 else {
+            return
+        }
+        // An upload has only written keys to wait for.
+        let done = progress.copiedKeyCount - (isUpload ? progress.waitingKeyCount : 0)
+        let share = isCopying ? min(1, Double(max(1, done)) / Double(total)) : 1
+        percent = (share * 1_000).rounded() / 10
+        if isCopying { millisecondsLeft = Int64(min(elapsed * (1 - share) / share, 1e15)) }
+    }
+}
+
+extension ClusterService {
+    /// Asks the node that runs the import, or has run it last. Nil without an answer in time.
+    package func status(
+        ofImport job: Job, _ order: ImportOrder, in state: ClusterState
+    ) async -> ImportStatus? {
+        let answer = try? await ask(.importStatus(job.id), of: order.node)
+        guard case .importStatus(var status) = answer else { return nil }
+        // The other node may not have applied the end yet.
+        if job.status.isEnded {
+            status.keysCopied = ImportStatus(of: job, order, nil, in: state).keysCopied
+            status.trouble = nil
+        }
+        return status
+    }
+}

@@ -1,0 +1,93 @@
+// What the service of one node asks that of another, because only that node knows it (DESIGN D8).
+
+package import ClusterEngine
+package import EmberCluster
+package import Keyspace
+
+/// A question to one node. Its answer is the case of ``NodeAnswer`` with the same name.
+package enum NodeQuestion: Hashable, Sendable {
+    case usage
+    case memory
+    /// Sample the commands of the clients for so long.
+    case hotKeys(window: Duration)
+    /// Go on with a scan as far as the node can.
+    case keys(KeyFilter, from: ScanCursor, KeyScan.Budget)
+    /// Where the stream of the shard ends, to its primary.
+    case streamEnd(ShardID)
+    /// How far the import is, to the node that runs it.
+    case importStatus(JobID)
+
+    /// How long another node may take.
+    var timeout: Duration {
+        switch self {
+        case .usage, .memory, .streamEnd: .seconds(1)
+        case .hotKeys(let window): window + .seconds(3)
+        case .keys: .seconds(2)
+        case .importStatus: .milliseconds(500)
+        }
+    }
+}
+
+/// The answer to a ``NodeQuestion``.
+package enum NodeAnswer: Sendable {
+    case usage(NodeUsage)
+    case memory(NodeMemory)
+    case hotKeys(KeyRates)
+    case keys(KeyPage)
+    case streamEnd(ReplicationPosition)
+    case importStatus(ImportStatus)
+}
+
+/// The form of questions and answers on the bus, where they travel like the requests of clients.
+package protocol QuestionCodec: Sendable {
+    func request(for question: NodeQuestion, to node: NodeID) -> ForwardedRequest
+
+    /// Nil for the request of a client.
+    func question(in request: ForwardedRequest) -> NodeQuestion?
+
+    /// - Parameter view: Of the node that answers.
+    func reply(
+        _ result: Result<NodeAnswer, ClusterError>, to question: NodeQuestion, in view: ClusterView
+    ) -> ForwardedReply
+
+    /// Nil if the node could not answer.
+    ///
+    /// - Throws: If the question is at fault, so that asking again is of no use.
+    func answer(
+        in reply: ForwardedReply, to question: NodeQuestion
+    ) throws(ClusterError) -> NodeAnswer?
+}
+
+/// The keys, the memory and the clients of one node.
+package struct NodeUsage: Sendable {
+    /// Reads the memory, the commands and the clients, which only the host of the service knows.
+    package typealias Source = @Sendable () -> NodeUsage
+
+    /// Of another node, only the bytes in use and the limit are known.
+    package var memory = NodeMemory(byteCount: 0, limit: NodeMemory.Limit())
+    /// Redis commands since the start of the process.
+    package var commandCount: UInt64 = 0
+    package var clientCount = 0
+    /// A replica counts its copies.
+    package var keyCount = 0
+    /// Empty on a replica.
+    package var replicas: [LinkedReplica] = []
+
+    package init() {}
+}
+
+/// A replica of a shard, as its primary sees it.
+package struct LinkedReplica: Sendable {
+    package let node: NodeID
+    /// Nil without a link.
+    package var status: ReplicationStatus.Replica?
+    /// Why its last link has ended; nil if none has.
+    package var lastEnd: String?
+
+    /// - Parameter primary: Nil leaves the other properties nil.
+    package init(_ node: NodeID, seenBy primary: ReplicationStatus? = nil) {
+        self.node = node
+        status = primary?.replicas.first { $0.node == node }
+        lastEnd = primary?.ended.last { $0.node == node }?.reason
+    }
+}

@@ -1,0 +1,63 @@
+// The services of simulated nodes ask each other through their engines and the bus, as in the
+// product. Only the JSON of questions and answers is left out.
+
+import ClusterEngine
+import ClusterService
+import EmberCluster
+
+/// Keeps all questions and answers of a run. A message has only the position of its content.
+///
+/// Confined to the thread that runs the world.
+final class SimQuestionCodec: QuestionCodec, @unchecked Sendable {
+    private var questions: [NodeQuestion] = []
+    private var answers: [NodeAnswer?] = []
+
+    func request(for question: NodeQuestion, to node: NodeID) -> ForwardedRequest {
+        questions.append(question)
+        return ForwardedRequest(to: node, operation: "\(questions.count - 1)")
+    }
+
+    func question(in request: ForwardedRequest) -> NodeQuestion? {
+        Int(request.operation).flatMap { questions.indices.contains($0) ? questions[$0] : nil }
+    }
+
+    func reply(
+        _ result: Result<NodeAnswer, ClusterError>, to question: NodeQuestion, in view: ClusterView
+    ) -> ForwardedReply {
+        answers.append(try? result.get())
+        return ForwardedReply(status: 200, body: Array("\(answers.count - 1)".utf8))
+    }
+
+    func answer(in reply: ForwardedReply, to question: NodeQuestion) -> NodeAnswer? {
+        Int(String(decoding: reply.body, as: UTF8.self))
+            .flatMap { answers.indices.contains($0) ? answers[$0] : nil }
+    }
+}
+
+extension World {
+    /// Lets a new process ask and answer, if the run has clients for that. In place of its memory,
+    /// a node reports its index; in place of its commands, the true time.
+    func openQuestions(at node: SimNode) {
+        guard plan.clients.scans > 0 || plan.clients.hasSurveys else { return }
+        let usage: NodeUsage.Source = { [unowned self, index = node.index] in
+            var usage = NodeUsage()
+            usage.memory.byteCount = index
+            usage.commandCount = UInt64(time)
+            return usage
+        }
+        api(of: node)?.service.answerNodes(in: network.questions, usage: usage) { _ in
+            ForwardedReply(status: 404)
+        }
+    }
+
+    func serve(
+        _ request: ForwardedRequest, for origin: QueryOrigin, at node: SimNode,
+        _ process: SimProcess
+    ) {
+        let (published, id) = (process.published, node.processID)
+        spawn { [self] in
+            let reply = await published.answer(request)
+            if !published.isClosed { schedule(.process(id, .served(reply, for: origin)), at: time) }
+        }
+    }
+}
