@@ -50,7 +50,7 @@ enum TrackingCommands {
             client: sender.id, cachesReads: !options.isBroadcast && !options.isOptIn,
             touchesKeys: client.options.tracker.touchesKeys)
         client.options.isCachingReversed = false
-        client.thread.watchLease(in: server)
+        client.thread.watchLease()
         // The commands on keys of this transaction have run already, without tracking.
         if client.isInExec { sender.invalidate(nil, among: server.registry) }
         reply.ok()

@@ -60,6 +60,7 @@ struct Client {
         nonmutating set { connection.options = newValue }
     }
 
+    var server: ServerContext { connection.server }
     var thread: IOThread { connection.thread }
     var subscriber: Subscriber { Subscriber(connection) }
     /// Whether `EXEC` executes the present command, which cannot wait then.
@@ -71,19 +72,19 @@ struct Client {
     /// Whether the client sends nothing more, or the server stops.
     var isLeaving: Bool { connection.inbound.closesWhenServed }
     /// Whether the buffers of all clients have reached their limit.
-    var isMemoryShort: Bool { connection.server.memory.isUsedUp }
+    var isMemoryShort: Bool { server.memory.isUsedUp }
 
     /// Runs the handler of a command that the keyspace does not execute.
     func execute(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
         // The notifications of earlier commands come before the messages of this one.
-        connection.server.keyEvents.deliver(in: connection.server)
+        server.keyEvents.deliver(in: server)
         // Scripts are frequent, and need neither a request nor a copy of their row.
         if commands.script(of: id) != nil { return runScript(id, frame, into: &reply) }
         ServerCommand.all[id.serverIndex].execute(request(id, frame), for: self, into: &reply)
     }
 
     func request(_ id: CommandID, _ frame: CommandFrame) -> Request {
-        Request(id: id, frame: frame, server: connection.server, sender: connection.info)
+        Request(id: id, frame: frame, server: server, sender: connection.info)
     }
 
     // MARK: Access
@@ -105,7 +106,6 @@ struct Client {
 
     /// Tells the audit what the present command does to this node.
     func recordChange(_ name: String, _ detail: String = "") {
-        let service = connection.service
         service.recordChange(ChangeSummary(name, of: "node:\(service.view.selfID)", detail))
     }
 
@@ -127,27 +127,6 @@ struct Client {
     func block(on pending: PendingReply) {
         if let task = connection.answerLater(pending) { connection.setBlocked(true, on: task) }
     }
-
-    /// See ``RESPConnection/movePushes(_:before:into:)``.
-    func movePushes(
-        _ byteCount: Int? = nil, before boundary: PushBoundary, into reply: inout ReplyWriter
-    ) {
-        connection.movePushes(byteCount, before: boundary, into: &reply)
-    }
-
-    /// See ``RESPConnection/movePushes(beforeExecAt:in:)``.
-    func movePushes(beforeExecAt mark: Int, in reply: inout ReplyWriter) {
-        connection.movePushes(beforeExecAt: mark, in: &reply)
-    }
-
-    /// See ``RESPConnection/renewPublishBudgets()``.
-    func renewPublishBudgets() { connection.renewPublishBudgets() }
-
-    /// See ``RESPConnection/publish(_:)``.
-    func publish(_ message: Message) -> Broker.Receipt { connection.publish(message) }
-
-    /// See ``RESPConnection/slowDown()``.
-    func slowDown() { connection.slowDown() }
 
     /// The connection closes when all replies are written.
     func close() { connection.inbound.close() }
@@ -188,8 +167,8 @@ struct Client {
 
     /// Ends transaction, watches, tracking and `MONITOR`: the client leaves, or sends `RESET`.
     func endSession() {
-        TrackingCommands.endTracking(of: self, connection.info, in: connection.server)
-        connection.server.monitors.set(connection.info, isMonitor: false)
+        TrackingCommands.endTracking(of: self, connection.info, in: server)
+        server.monitors.set(connection.info, isMonitor: false)
         if connection.session != nil { withSession { $0.reset(self) } }
     }
 }
@@ -197,7 +176,7 @@ struct Client {
 extension Client: CommandThread {
     var commands: CommandTable { thread.commands }
     var gate: ServingGate { thread.gate }
-    var keyspace: NodeKeyspace { connection.server.keyspace }
+    var keyspace: NodeKeyspace { server.keyspace }
     var wallMilliseconds: Int64 { thread.wallMilliseconds }
     var asking: Asking? { options.asking }
     var readsCopies: Bool { options.readsCopies }

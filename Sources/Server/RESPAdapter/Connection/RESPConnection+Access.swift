@@ -148,8 +148,7 @@ extension RESPConnection {
             return true
         case .throttled(let delay):
             inbound.postpone()
-            thread.eventLoop.assumeIsolated()
-                .scheduleTask(in: .nanoseconds(delay.wholeNanoseconds)) { self.takeTurn() }
+            takeTurn(after: delay)
             return false
         case .refused:
             // A name that no user has may be a password in the wrong place.
@@ -178,8 +177,7 @@ extension RESPConnection {
 
     private func beginLimits() {
         guard loginDeadline == nil, let channel = context?.channel else { return }
-        let timeout = server.settings.authenticationTimeout.wholeNanoseconds
-        loginDeadline = thread.eventLoop.scheduleTask(in: .nanoseconds(timeout)) {
+        loginDeadline = thread.eventLoop.run(after: server.settings.authenticationTimeout) {
             channel.close(promise: nil)
         }
         parser.limits = .unauthenticated

@@ -74,8 +74,7 @@ extension RESPConnection {
 
     private func checkStallLater() {
         let interval = min(Self.checkInterval, server.settings.stallLimit / 4)
-        let delay = TimeAmount.nanoseconds(interval.wholeNanoseconds)
-        thread.eventLoop.assumeIsolated().scheduleTask(in: delay) { self.checkStall() }
+        thread.eventLoop.run(after: interval, checkStall)
     }
 
     /// Reads the socket again if other clients have made room. Closes the connection if the client

@@ -115,11 +115,10 @@ extension RESPConnection {
         memory.holdWaiter(request.byteCount)
         thread.waits.watchRouting(
             of: self, in: request.slot, readsCopy: options.readsCopies && !request.command.isWrite)
-        let eventLoop = thread.eventLoop.assumeIsolated()
-        if inbound.closesWhenServed { eventLoop.execute { self.resumeWait() } }
+        if inbound.closesWhenServed { thread.eventLoop.assumeIsolated().execute(resumeWait) }
         guard request.deadline != .max, keyWait?.timeout == nil else { return }
         let rest = min(request.deadline - thread.wallMilliseconds, Self.timeoutMax)
-        keyWait?.timeout = eventLoop.scheduleTask(in: .milliseconds(rest)) {
+        keyWait?.timeout = thread.eventLoop.run(after: .milliseconds(rest)) {
             self.keyWait?.timeout = nil
             _ = self.unblock(withError: false)
         }

@@ -118,41 +118,7 @@ extension RESPConnection {
         }
     }
 
-    /// Puts the pushes before the reply of the present command, or before that of its `EXEC`.
-    ///
-    /// - Parameter byteCount: Nil for all that wait.
-    func movePushes(
-        _ byteCount: Int? = nil, before boundary: PushBoundary, into reply: inout ReplyWriter
-    ) {
-        guard !isInExec else {
-            return pushOrder.cross(
-                boundary, behind: byteCount ?? info.pushes.byteCount, version: options.version,
-                isSubscribed: subscriptions.isActive,
-                isTracking: info.details.withLock { $0.tracking != nil })
-        }
-        guard !info.pushes.isEmpty else { return }
-        takePushes(upTo: byteCount ?? .max) { $0.withUnsafeReadableBytes { reply.raw($0) } }
-        keepAsPushes(reply)
-    }
-
-    /// `EXEC` has written its reply from `mark` on.
-    func movePushes(beforeExecAt mark: Int, in reply: inout ReplyWriter) {
-        let (ahead, dropped) = pushOrder.endTransaction()
-        if ahead > 0 {
-            let end = reply.count
-            takePushes(upTo: ahead) { $0.withUnsafeReadableBytes { reply.raw($0) } }
-            reply.bringForward(from: end, to: mark)
-            if options.replyMode != .on { pushOrder.keepPushes(upTo: mark + reply.count - end) }
-        }
-        if dropped > 0 { takePushes(upTo: dropped) { _ in } }
-    }
-
-    /// Keeps what the present command has composed so far from `CLIENT REPLY`.
-    func keepAsPushes(_ reply: borrowing ReplyWriter) {
-        if options.replyMode != .on, !isInExec { pushOrder.keepPushes(upTo: reply.count) }
-    }
-
-    private func takePushes(upTo byteLimit: Int = .max, _ write: (ByteBuffer) -> Void) {
+    fileprivate func takePushes(upTo byteLimit: Int = .max, _ write: (ByteBuffer) -> Void) {
         let batch = info.pushes.take(upTo: byteLimit)
         guard !inbound.isClosing else { return }
         guard !batch.hasOverflowed else { return cutOffReader(unread: batch.byteCount) }
@@ -185,5 +151,48 @@ extension RESPConnection {
             "connection closed: the client does not read its messages", ["unread_bytes": unread])
         // A command of this connection may be running.
         thread.eventLoop.execute { [channel = info.channel] in channel.close(promise: nil) }
+    }
+}
+
+extension Client {
+    /// Puts the pushes before the reply of the present command, or before that of its `EXEC`.
+    ///
+    /// - Parameter byteCount: Nil for all that wait.
+    func movePushes(
+        _ byteCount: Int? = nil, before boundary: PushBoundary, into reply: inout ReplyWriter
+    ) {
+        guard !isInExec else {
+            return connection.pushOrder.cross(
+                boundary, behind: byteCount ?? connection.info.pushes.byteCount,
+                version: options.version,
+                isSubscribed: connection.subscriptions.isActive,
+                isTracking: connection.info.details.withLock { $0.tracking != nil })
+        }
+        guard !connection.info.pushes.isEmpty else { return }
+        connection.takePushes(upTo: byteCount ?? .max) {
+            $0.withUnsafeReadableBytes { reply.raw($0) }
+        }
+        keepAsPushes(reply)
+    }
+
+    /// `EXEC` has written its reply from `mark` on.
+    func movePushes(beforeExecAt mark: Int, in reply: inout ReplyWriter) {
+        let (ahead, dropped) = connection.pushOrder.endTransaction()
+        if ahead > 0 {
+            let end = reply.count
+            connection.takePushes(upTo: ahead) { $0.withUnsafeReadableBytes { reply.raw($0) } }
+            reply.bringForward(from: end, to: mark)
+            if options.replyMode != .on {
+                connection.pushOrder.keepPushes(upTo: mark + reply.count - end)
+            }
+        }
+        if dropped > 0 { connection.takePushes(upTo: dropped) { _ in } }
+    }
+
+    /// Keeps what the present command has composed so far from `CLIENT REPLY`.
+    func keepAsPushes(_ reply: borrowing ReplyWriter) {
+        if options.replyMode != .on, !isInExec {
+            connection.pushOrder.keepPushes(upTo: reply.count)
+        }
     }
 }

@@ -184,6 +184,20 @@ extension RESPConnection {
         if !isInTransaction { options.asking = nil }
     }
 
+    /// `CLIENT CACHING` counts for one command or one transaction. Other subcommands of `CLIENT`,
+    /// and `ASKING`, may come in between.
+    ///
+    /// - Parameter id: Of the command that has ended; nil for an unknown one.
+    @inline(never)
+    func endReversedCaching(after id: CommandID?) {
+        guard options.isCachingReversed, !isInTransaction else { return }
+        if let id, id == .asking || ServerCommand.table[id].container?.description == "client" {
+            return
+        }
+        options.isCachingReversed = false
+        options.tracker.cachesReads.toggle()
+    }
+
     private func executeInTransaction(
         _ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter
     ) {
@@ -205,8 +219,7 @@ extension RESPConnection {
         }
         // The usual case of `gate.admit`. A short `RESTORE` can have a large value.
         guard thread.gate.isClear, thread.gate.routing.isOwnedHere(slot),
-            !id.isKeyspaceWrite
-                || frame.byteCount < thread.gate.writeByteLimit && !id.mayTakeLong
+            !id.isKeyspaceWrite || frame.byteCount < thread.gate.writeByteLimit && !id.mayTakeLong
         else { return admitAndExecute(id, frame, at: .slot(slot), into: &reply) }
         executeInKeyspace(makeCall(id, frame, slot, thread.gate.writeByteLimit), into: &reply)
         // `APPEND` sometimes copies the whole value, even for a few new bytes.

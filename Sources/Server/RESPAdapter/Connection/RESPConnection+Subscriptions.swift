@@ -5,20 +5,14 @@ import EmberCluster
 import HostSystem
 import Keyspace
 import Logging
-import NIOCore
 import RESPCodec
 
 extension RESPConnection {
-    /// The pause of a publisher whose messages pile up.
-    private static let congestionPause = TimeAmount.milliseconds(1)
-
     /// In RESP2 a client could not distinguish the replies of most commands from messages.
     ///
     /// - Returns: Whether the error is written.
     func refusesAsSubscriber(_ id: CommandID, into reply: inout ReplyWriter) -> Bool {
-        guard options.version == .two, !CommandID.ofSubscribers.contains(id) else {
-            return false
-        }
+        guard options.version == .two, !CommandID.ofSubscribers.contains(id) else { return false }
         reply.error(
             text: """
                 ERR Can't execute '\(ServerCommand.table[id].fullName)': only (P|S)SUBSCRIBE / \
@@ -47,29 +41,31 @@ extension RESPConnection {
         endTurn()
         if hasYielded { takeTurn() }
     }
+}
 
+extension Client {
     /// A request that may publish begins. The commands of a transaction are one request.
     func renewPublishBudgets() {
         guard !isInExec else { return }
-        publishBudgets = PublishBudgets(steps: server.settings.patternStepLimit)
+        connection.publishBudgets = PublishBudgets(steps: server.settings.patternStepLimit)
     }
 
     /// Publishes a message of the present request.
     func publish(_ message: Message) -> Broker.Receipt {
-        let hadSkipped = publishBudgets.hasSkippedPatterns
-        let receipt = server.broker.publish(message, within: &publishBudgets)
-        if publishBudgets.hasSkippedPatterns, !hadSkipped {
+        let hadSkipped = connection.publishBudgets.hasSkippedPatterns
+        let receipt = server.broker.publish(message, within: &connection.publishBudgets)
+        if connection.publishBudgets.hasSkippedPatterns, !hadSkipped {
             server.logger.warning(
                 "messages dropped: the patterns take too long",
-                metadata: ["client": "\(info.address)"])
+                metadata: ["client": "\(connection.info.address)"])
         }
         return receipt
     }
 
-    /// The present command is answered, and the next one waits a moment.
+    /// The present command is answered, and the next one waits a moment: its messages pile up.
     func slowDown() {
-        guard inbound.isServing, !isInExec else { return }
-        inbound.yield()
-        thread.eventLoop.assumeIsolated().scheduleTask(in: Self.congestionPause) { self.takeTurn() }
+        guard connection.inbound.isServing, !isInExec else { return }
+        connection.inbound.yield()
+        connection.takeTurn(after: .milliseconds(1))
     }
 }

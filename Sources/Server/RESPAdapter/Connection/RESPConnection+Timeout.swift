@@ -18,14 +18,11 @@ extension ServerContext {
                 // A request may have arrived meanwhile.
                 guard client.idleTime(at: now) > limit,
                     let connection = try? channel.pipeline.syncOperations.handler(
-                        type: RESPConnection.self), !connection.owesReply
+                        type: RESPConnection.self),
+                    connection.inbound.acceptsRequests, !connection.outbound.hasHeldReplies
                 else { return }
                 channel.close(promise: nil)
             }
         }
     }
-}
-
-extension RESPConnection {
-    fileprivate var owesReply: Bool { !inbound.acceptsRequests || outbound.hasHeldReplies }
 }

@@ -163,8 +163,7 @@ extension RESPConnection {
     private func closeIfStillWaiting(_ context: ChannelHandlerContext) {
         guard context.channel.isActive else { return }
         let unexecuted = backlog.readableBytes
-        let timeout = TimeAmount.nanoseconds(server.settings.halfClosedTimeout.wholeNanoseconds)
-        context.eventLoop.assumeIsolated().scheduleTask(in: timeout) { [weak self] in
+        thread.eventLoop.run(after: server.settings.halfClosedTimeout) { [weak self] in
             guard let self, let context = self.context else { return }
             // Otherwise this node waits for the client to read.
             let isWaiting = inbound.isSuspended || outbound.hasHeldReplies

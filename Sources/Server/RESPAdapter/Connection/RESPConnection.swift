@@ -122,9 +122,7 @@ final class RESPConnection: ChannelInboundHandler {
         }
     }
 
-    func channelReadComplete(context: ChannelHandlerContext) {
-        thread.flushLater(self)
-    }
+    func channelReadComplete(context: ChannelHandlerContext) { thread.flushLater(self) }
 
     /// The loop has executed everything that was ready.
     func endTurn() {
@@ -204,6 +202,8 @@ final class RESPConnection: ChannelInboundHandler {
     func takeTurn() {
         if let context, inbound.takeTurn() { serveWaiting(context) }
     }
+
+    func takeTurn(after delay: Duration) { thread.eventLoop.run(after: delay, takeTurn) }
 
     /// Executes the complete requests in the buffer for as long as the client takes the replies.
     @inline(__always)

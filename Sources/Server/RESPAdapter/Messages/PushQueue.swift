@@ -82,13 +82,13 @@ final class PushQueue: @unchecked Sendable {
         }
         guard !moved.isEmpty else { return }
         // A task that is due at once would run before the sockets are read.
-        eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(1)) { self.dropSomeChannels() }
+        eventLoop.run(after: .milliseconds(1)) { self.dropSomeChannels() }
     }
 
     private func writeWhenDue() {
-        let delay = NodeClock.now().duration(to: nextRound).wholeNanoseconds
-        guard delay > 0 else { return writeAll() }
-        eventLoop.assumeIsolated().scheduleTask(in: .nanoseconds(delay)) { self.writeAll() }
+        let delay = NodeClock.now().duration(to: nextRound)
+        guard delay > .zero else { return writeAll() }
+        eventLoop.run(after: delay) { self.writeAll() }
     }
 
     private func writeAll() {

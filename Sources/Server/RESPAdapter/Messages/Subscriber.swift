@@ -73,9 +73,10 @@ struct Subscriber {
     )
 
     private let connection: RESPConnection
+    private var client: Client { Client(connection) }
     private var subscribed: TopicTable<Void> { connection.subscriptions.topics }
     private var isSubscribed: Bool { connection.subscriptions.isActive }
-    private var broker: Broker { connection.server.broker }
+    private var broker: Broker { client.server.broker }
     private var pushes: PushBuffer { connection.info.pushes }
 
     init(_ connection: RESPConnection) { self.connection = connection }
@@ -91,7 +92,7 @@ struct Subscriber {
     ) throws(CommandError) {
         let positions = connection.subscriptions.takeNames(ofRequestWith: request.count)
         let isLast = positions.upperBound == request.count
-        guard isLast || !connection.isInExec else { throw Self.transactionError }
+        guard isLast || !client.isInExec else { throw Self.transactionError }
         if try step(positions) {
             guard !isLast else { return }
             connection.subscriptions.resumeNames(after: positions.upperBound - 1)
@@ -107,7 +108,7 @@ struct Subscriber {
             throw Self.limitError
         }
         // Messages for the new topics come after their confirmations, and older ones before.
-        connection.movePushes(before: .subscribe, into: &reply)
+        client.movePushes(before: .subscribe, into: &reply)
         setSubscribed(true)
         defer { publishCounts() }
         try broker.subscribe(pushes, to: new)
@@ -116,7 +117,7 @@ struct Subscriber {
             connection.subscriptions.add(topic)
             confirm(topic.name, topic.kind, isSubscription: true, into: &reply)
         }
-        connection.keepAsPushes(reply)
+        client.keepAsPushes(reply)
     }
 
     func unsubscribe(from topics: [Topic], into reply: inout ReplyWriter) {
@@ -124,16 +125,16 @@ struct Subscriber {
             remove(topic)
             // Redirected invalidations end with the last subscription.
             publishCounts()
-            connection.movePushes(before: .unsubscribe, into: &reply)
+            client.movePushes(before: .unsubscribe, into: &reply)
             confirm(topic.name, topic.kind, isSubscription: false, into: &reply)
         }
-        connection.keepAsPushes(reply)
+        client.keepAsPushes(reply)
     }
 
     func unsubscribe(fromAll kind: Topic.Kind, into reply: inout ReplyWriter) throws(CommandError) {
-        guard !connection.isInExec || subscribed.count(of: kind) <= Self.namesPerTurn
+        guard !client.isInExec || subscribed.count(of: kind) <= Self.namesPerTurn
         else { throw Self.transactionError }
-        let topics = connection.isInExec ? topics(of: kind) : topicsOfTurn(kind)
+        let topics = client.isInExec ? topics(of: kind) : topicsOfTurn(kind)
         if topics.isEmpty { confirm(nil, kind, isSubscription: false, into: &reply) }
         unsubscribe(from: topics, into: &reply)
         if subscribed.count(of: kind) > 0, !reply.hasOverflowed { connection.continueInNextTurn() }
@@ -153,7 +154,7 @@ struct Subscriber {
         removeSome()
         guard isSubscribed else { return }
         // A task that is due at once would run before the sockets are read.
-        connection.thread.eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(1)) { close() }
+        client.thread.eventLoop.run(after: .milliseconds(1)) { close() }
     }
 
     // MARK: Changes of the cluster
@@ -165,7 +166,7 @@ struct Subscriber {
 
     /// Ends such subscriptions, and notifies the client. Call it only between two batches.
     func drop(_ moved: some Sequence<Topic>) {
-        var notices = ReplyWriter(version: connection.options.version)
+        var notices = ReplyWriter(version: client.options.version)
         for topic in moved where subscribed[topic] != nil {
             remove(topic)
             confirm(topic.name, .shardChannel, isSubscription: false, into: &notices)
@@ -200,7 +201,7 @@ struct Subscriber {
 
     /// The subscriptions that end in one turn. Their confirmations fit into one batch of replies.
     private func topicsOfTurn(_ kind: Topic.Kind) -> [Topic] {
-        var room = connection.server.settings.outputPauseBytes
+        var room = client.server.settings.outputPauseBytes
         let entries = subscribed.entries(of: kind).prefix(Self.removalsPerTurn).prefix {
             let fits = room > 0
             room -= $0.topic.cost

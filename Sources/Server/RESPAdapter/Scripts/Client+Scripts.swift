@@ -11,8 +11,6 @@ import LuaSandbox
 import RESPCodec
 
 extension Client: ScriptThread {
-    private var server: ServerContext { connection.server }
-
     var scriptRunner: ScriptRunner { thread.scripts }
     var userName: String { connection.access.login?.principal.name ?? "" }
     var pausesWrites: Bool { thread.pause != nil }

@@ -1,5 +1,14 @@
+import EmberCluster
 import NIOCore
 import Synchronization
+
+extension EventLoop {
+    /// Sets a timer. Call it only on this loop.
+    @discardableResult
+    func run(after delay: Duration, _ task: @escaping () -> Void) -> Scheduled<Void> {
+        assumeIsolated().scheduleTask(in: .nanoseconds(delay.wholeNanoseconds), task)
+    }
+}
 
 /// Runs asynchronous work on an event loop, so that a command which waits for the cluster does not
 /// pay for two more threads to be woken.

@@ -28,7 +28,7 @@ final class HeldOutput: @unchecked Sendable {
     }
 
     /// How often the replies are checked when nothing is released, to notice a lost lease.
-    private static let checkInterval = TimeAmount.milliseconds(100)
+    private static let checkInterval = Duration.milliseconds(100)
 
     private let server: ServerContext
     private let eventLoop: any EventLoop
@@ -77,7 +77,7 @@ final class HeldOutput: @unchecked Sendable {
         } while effects.safeOffset != marks.safe
         guard !isCheckDue else { return }
         isCheckDue = true
-        eventLoop.assumeIsolated().scheduleTask(in: Self.checkInterval) {
+        eventLoop.run(after: Self.checkInterval) {
             self.isCheckDue = false
             self.writeReleased(on: thread)
         }

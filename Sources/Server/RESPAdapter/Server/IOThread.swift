@@ -66,6 +66,9 @@ struct OutputPool {
 /// Touched on its event loop only (hence unchecked). ``BusyResponder`` may run wherever the thread
 /// waits for a partition, so nothing that it uses may be changed in place across such a wait.
 final class IOThread: @unchecked Sendable {
+    /// How soon a lease that is given back before its end is noticed.
+    private static let leaseCheckInterval = Duration.milliseconds(100)
+
     private static let own = ThreadSpecificVariable<IOThread>()
     /// Nil on a thread that serves no clients.
     static var current: IOThread? { own.currentValue }
@@ -106,8 +109,8 @@ final class IOThread: @unchecked Sendable {
     /// The timer of the next expiry cycle, while no key has an expiry time.
     private(set) var idleExpiry: Scheduled<Void>?
     private var isEvictionDue = false
-    /// Set while ``watchLease(in:)`` has a timer.
-    var isLeaseCheckDue = false
+    /// Set while ``watchLease()`` has a timer.
+    private var isLeaseCheckDue = false
 
     init(_ server: ServerContext, on eventLoop: any EventLoop) {
         self.server = server
@@ -209,9 +212,22 @@ final class IOThread: @unchecked Sendable {
         server.latency.add(.evictionCycle, nanoseconds: timer.lap())
         server.serving.effects.sendAll()
         isEvictionDue = hasMore
-        guard hasMore else { return }
-        let pause = ActiveExpiry.pause.wholeNanoseconds
-        eventLoop.scheduleTask(in: .nanoseconds(pause)) { self.evict() }
+        if hasMore { eventLoop.run(after: ActiveExpiry.pause, evict) }
+    }
+
+    /// Checks the lease from now on, for as long as clients of this node cache keys. Each thread
+    /// with such clients does that, because another thread may be stuck.
+    func watchLease() {
+        server.keyEvents.noteLease(isHeld: gate.holdsLease, in: server)
+        guard !isLeaseCheckDue else { return }
+        isLeaseCheckDue = true
+        let rest = gate.replyLease.map { gate.refreshedAt.duration(to: $0.until) }
+        let delay = min(rest ?? Self.leaseCheckInterval, Self.leaseCheckInterval)
+        eventLoop.run(after: delay) { [self] in
+            isLeaseCheckDue = false
+            refresh()
+            if server.keyEvents.readTable({ $0.clientCount }) > 0 { watchLease() }
+        }
     }
 
     /// Answers the watchdog and the barriers of migrations. Call it only between two batches.

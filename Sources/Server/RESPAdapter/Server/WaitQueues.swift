@@ -10,11 +10,11 @@ import Synchronization
 /// Owner: the event loop. A timer runs only while its queue has a connection.
 final class WaitQueues {
     /// Long enough to lie in the future when NIO checks for further tasks.
-    private static let turnPause = TimeAmount.microseconds(100)
+    private static let turnPause = Duration.microseconds(100)
     /// How often the gate is refreshed while requests wait. A handover takes milliseconds.
-    private static let waitInterval = TimeAmount.milliseconds(1)
+    private static let waitInterval = Duration.milliseconds(1)
     /// The same during `CLIENT PAUSE`, which lasts for seconds.
-    private static let pauseInterval = TimeAmount.milliseconds(10)
+    private static let pauseInterval = Duration.milliseconds(10)
 
     private let server: ServerContext
     private let eventLoop: any EventLoop
@@ -61,7 +61,7 @@ final class WaitQueues {
     }
 
     private func scheduleTurn() {
-        eventLoop.assumeIsolated().scheduleTask(in: Self.turnPause) {
+        eventLoop.run(after: Self.turnPause) {
             // The connection stays in the list meanwhile, so that no second timer is set.
             let connection = self.yielding[0]
             connection.takeTurn()
@@ -84,7 +84,7 @@ final class WaitQueues {
     }
 
     private func pollForService(on thread: IOThread) {
-        eventLoop.assumeIsolated().scheduleTask(in: Self.waitInterval) {
+        eventLoop.run(after: Self.waitInterval) {
             thread.refresh()
             self.dropClosed(from: &self.waiting)
             guard self.waiting.isEmpty || !self.waitGoesOn(at: thread.gate) else {
@@ -106,7 +106,7 @@ final class WaitQueues {
 
     private func pollPause(on thread: IOThread) {
         let (scope, routing) = (thread.pause, thread.gate.routing)
-        eventLoop.assumeIsolated().scheduleTask(in: Self.pauseInterval) {
+        eventLoop.run(after: Self.pauseInterval) {
             thread.refresh()
             let isSame = thread.pause == scope && thread.gate.routing === routing
             // Clients that have left must not pile up during a long pause.
@@ -146,8 +146,7 @@ final class WaitQueues {
     private func pollBlocked(on thread: IOThread) {
         guard !isBlockedCheckDue, !blocked.isEmpty else { return }
         isBlockedCheckDue = true
-        let interval = BlockedClients<RESPConnection>.checkInterval.wholeNanoseconds
-        eventLoop.assumeIsolated().scheduleTask(in: .nanoseconds(interval)) {
+        eventLoop.run(after: BlockedClients<RESPConnection>.checkInterval) {
             self.isBlockedCheckDue = false
             self.checkBlocked(on: thread)
             self.pollBlocked(on: thread)
@@ -162,7 +161,7 @@ final class WaitQueues {
 
     /// A connection that uses the room up goes to the end of the list, so that all get their turn.
     private func pollThrottle(on thread: IOThread) {
-        eventLoop.assumeIsolated().scheduleTask(in: Self.waitInterval) {
+        eventLoop.run(after: Self.waitInterval) {
             // They stay in the list meanwhile, so that no second timer is set.
             var count = 0
             for connection in self.throttled {
