@@ -223,7 +223,7 @@ import Testing
         }
     }
 
-    @Test func `anonymous clients cannot take the last positions`() async throws {
+    @Test func `anonymous clients cannot take the last connections`() async throws {
         try await withPassword(configure: { $0.connectionLimit = 20 }) { cluster, admin in
             var anonymousClients: [RESPClient] = []
             for _ in 0..<40 {
@@ -236,7 +236,7 @@ import Testing
         }
     }
 
-    @Test func `an anonymous client makes room when users have most positions`() async throws {
+    @Test func `an anonymous client makes room when users have most connections`() async throws {
         try await withPassword(configure: { $0.connectionLimit = 6 }) { cluster, _ in
             var clients: [RESPClient] = []
             for _ in 0..<3 { clients.append(try await cluster.client(of: "default")) }
