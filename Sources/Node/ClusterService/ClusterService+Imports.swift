@@ -305,3 +305,18 @@ extension ImportError {
         }
     }
 }
+
+extension ImportOrder: ServedJob {
+    var stoppingPhase: String? { Self.cancelPhase }
+
+    /// An import needs its credentials again to begin.
+    func resume(_ job: Job, for request: Request, by service: ClusterService) throws {
+        if case .keyImport(let repeated) = try request() {
+            service.begin(job, repeated.credentials)
+        }
+    }
+
+    func stop(_ id: JobID, by service: ClusterService) async throws(ClusterError) {
+        try await service.stopImport(id)
+    }
+}

@@ -108,10 +108,9 @@ extension ClusterService {
         let job = try job(text)
         guard !job.status.isEnded else { return .unchanged(try await cancelled(job.id)) }
         var end: ClusterCommand { .endJob(job.id, .cancelled, at: wallMilliseconds()) }
-        let isImport = job.importOrder != nil
-        let first = isImport ? .advanceJob(job.id, phase: ImportOrder.cancelPhase) : end
+        let first = job.kind.served?.stoppingPhase.map { .advanceJob(job.id, phase: $0) } ?? end
         return PlannedChange(plan: entry(first).plan) { () throws(ClusterError) in
-            if isImport { try await stopImport(job.id) }
+            try await job.kind.served?.stop(job.id, by: self)
             if try !self.job(text).status.isEnded { try await commit(end) }
             return try await cancelled(job.id)
         }

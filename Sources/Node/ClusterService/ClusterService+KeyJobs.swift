@@ -4,16 +4,20 @@ import ClusterEngine
 package import EmberCluster
 
 extension ClusterService {
-    /// - Throws: ``ClusterError/conflictingJob(_:)`` if too many key jobs run.
-    func startKeyJob(
-        _ order: KeyJobOrder, createdBy: String, idempotencyKey: String?
-    ) async throws(ClusterError) -> Job {
-        if let refusal = try await planningView().refusalOfKeys { throw refusal }
-        return try await start(.keyJob(order), createdBy: createdBy, idempotencyKey: idempotencyKey)
+    /// The commit throws ``ClusterError/conflictingJob(_:)`` if too many key jobs run.
+    func visitKeys(
+        _ order: KeyJobOrder, createdBy author: String, idempotencyKey key: String?
+    ) -> PlannedChange<Job> {
+        PlannedChange { view throws(ClusterError) in
+            try await planKeyJob(order, idempotencyKey: key, in: view)
+        } commit: { () throws(ClusterError) in
+            if let refusal = try await planningView().refusalOfKeys { throw refusal }
+            return try await start(.keyJob(order), createdBy: author, idempotencyKey: key)
+        }
     }
 
     /// The plan of a key job. The primaries count the keys that match, for two seconds at most.
-    func planKeyJob(
+    private func planKeyJob(
         _ order: KeyJobOrder, idempotencyKey: String?, in view: ClusterView
     ) async throws(ClusterError) -> ChangePlan {
         try authorize(.admin)
@@ -39,6 +43,48 @@ extension ClusterService {
             throw .unknownJob(id.description)
         }
         return entry(.steerKeyJob(id, .limit(keysPerSecond: rate)), about: id)
+    }
+}
+
+extension KeyJobOrder: ServedJob {
+    func obstacles(of job: Job, in view: ClusterView) -> [JobObstacle] {
+        view.obstacles(of: self, in: view.state.remainingSlots(ofKeyJob: job.id))
+    }
+
+    func update(for change: MigrationOptionsChange) -> Job.Update? {
+        change.isPaused.map { .keyJob(.pause($0)) }
+    }
+}
+
+extension ClusterView {
+    /// A key job waits for shards without a working primary or a required replica, and for open
+    /// slots.
+    fileprivate func obstacles(of order: KeyJobOrder, in slots: SlotSet) -> [JobObstacle] {
+        let shards = state.shards.compactMap { shard -> JobObstacle? in
+            let writes = order.changesKeys ? missingReplica(in: shard) : nil
+            guard let found = obstacle(in: shard, to: "operation") ?? writes else { return nil }
+            return state.slots.slots(of: shard.id).intersection(slots).isEmpty ? nil : found
+        }
+        let open = state.openSlots.filter { slots.contains($0.slot) }.map { open in
+            let blocker = Blocker(
+                code: .servesSlots, subject: "shard:\(open.source)",
+                message:
+                    "slot \(open.slot) is open; the keys are visited when operation \(open.job) "
+                    + "has finished its move, or is cancelled")
+            return JobObstacle(
+                address: state.primary(of: open.slot)?.address.resp ?? "",
+                reason: .blocked([blocker]))
+        }
+        return Array((shards + open).prefix(JobObstacle.countLimit))
+    }
+
+    private func missingReplica(in shard: Shard) -> JobObstacle? {
+        guard state.settings.requiresReplicas, !shard.hasOtherInSync else { return nil }
+        let blocker = Blocker(
+            code: .noCandidate, subject: "shard:\(shard.id)",
+            message: "shard \(shard.id.short) has no replica in sync, so it refuses writes")
+        return JobObstacle(
+            address: state.nodes[shard.primary]?.address.resp ?? "", reason: .blocked([blocker]))
     }
 }
 

@@ -311,3 +311,41 @@ extension ClusterView {
         Set(state.shards.filter { !health(of: $0.primary).isPresent }.map(\.id))
     }
 }
+
+extension MigrationPlan: ServedJob {
+    /// Shards that cannot take part in the moves come first, because they cause the rest.
+    func obstacles(of job: Job, in view: ClusterView) -> [JobObstacle] {
+        let all = view.obstacles(of: self) + job.obstacles + view.cutOvers(before: job.id, self)
+        return Array(all.prefix(JobObstacle.countLimit))
+    }
+
+    func update(for change: MigrationOptionsChange) -> Job.Update? { .migration(change) }
+}
+
+extension ClusterView {
+    /// One for each shard that has slots to give or to get, and no primary that does its work.
+    fileprivate func obstacles(of plan: MigrationPlan) -> [JobObstacle] {
+        let open = plan.moves.filter { !state.remaining(of: $0).isEmpty }
+        return Set(open.flatMap { [$0.source, $0.target] }).sorted()
+            .compactMap { state.shards[$0].flatMap { obstacle(in: $0, to: "migration") } }
+    }
+
+    /// Migrations that keep a source of this one busy until their cut-over, which may be far away.
+    fileprivate func cutOvers(before id: JobID, _ plan: MigrationPlan) -> [JobObstacle] {
+        let queue = state.migrationQueue
+        guard let position = queue.firstIndex(where: { $0.job == id }) else { return [] }
+        return queue[..<position].compactMap { job, other in
+            guard !state.options(of: job, other).allowsCutOver,
+                let source = other.moves.first.flatMap({ state.shards[$0.source] }),
+                plan.moves.contains(where: {
+                    $0.source == source.id && !state.remaining(of: $0).isEmpty
+                })
+            else { return nil }
+            return JobObstacle(
+                address: state.nodes[source.primary]?.address.resp ?? "",
+                reason: .notReady(
+                    "migration \(job) goes first and waits for its cut-over; cut it over, pause "
+                        + "it, or give this one a higher priority"))
+        }
+    }
+}

@@ -16,6 +16,43 @@ package enum JobRequest: Sendable {
     case keyJob(KeyJobOrder)
 }
 
+/// What the service does differently for the jobs of one kind.
+protocol ServedJob {
+    typealias Request = () throws -> JobRequest
+
+    /// The phase in which a cancelled job waits for ``stop(_:by:)``; by default nil, for none.
+    var stoppingPhase: String? { get }
+
+    /// Why a running job does not go on. By default what its record says.
+    func obstacles(of job: Job, in view: ClusterView) -> [JobObstacle]
+    /// The entry for an operator's change of options; by default nil, because none applies.
+    func update(for change: MigrationOptionsChange) -> Job.Update?
+    /// Called for a repeated request. The first one may not have heard that the log has the job.
+    func resume(_ job: Job, for request: Request, by service: ClusterService) throws
+    /// Called before a cancelled job is ended.
+    func stop(_ id: JobID, by service: ClusterService) async throws(ClusterError)
+}
+
+extension ServedJob {
+    var stoppingPhase: String? { nil }
+    func obstacles(of job: Job, in view: ClusterView) -> [JobObstacle] { job.obstacles }
+    func update(for change: MigrationOptionsChange) -> Job.Update? { nil }
+    func resume(_ job: Job, for request: Request, by service: ClusterService) throws {}
+    func stop(_ id: JobID, by service: ClusterService) async throws(ClusterError) {}
+}
+
+extension Job.Kind {
+    /// Nil for the kinds that need nothing of the service once they have started.
+    var served: (any ServedJob)? {
+        switch self {
+        case .bootstrap, .join, .failover: nil
+        case .migration(let plan): plan
+        case .keyImport(let order): order
+        case .keyJob(let order): order
+        }
+    }
+}
+
 extension ClusterService {
     /// The change that starts the job, or finds the one that the same request has started before.
     ///
@@ -30,11 +67,7 @@ extension ClusterService {
     ) async throws -> PlannedChange<Job> {
         if case .job(let id)? = receipt?.outcome {
             let job = try job(id.description)
-            // The first request may not have heard that the log has taken it. An import needs its
-            // credentials again to begin.
-            if case .keyImport = job.kind, case .keyImport(let order) = try request() {
-                begin(job, order.credentials)
-            }
+            try job.kind.served?.resume(job, for: request, by: self)
             return .unchanged(try await unconditional.follow(job, for: timeout))
         }
         // The job keeps the key too. It needs it if it goes on in another cluster.
@@ -91,12 +124,7 @@ extension ClusterService {
             } commit: { () throws(ClusterError) in
                 try await startImport(order, createdBy: author, idempotencyKey: key)
             }
-        case .keyJob(let order):
-            PlannedChange { view throws(ClusterError) in
-                try await planKeyJob(order, idempotencyKey: key, in: view)
-            } commit: { () throws(ClusterError) in
-                try await startKeyJob(order, createdBy: author, idempotencyKey: key)
-            }
+        case .keyJob(let order): visitKeys(order, createdBy: author, idempotencyKey: key)
         }
     }
 }

@@ -58,13 +58,10 @@ extension ClusterService {
         guard let found = try await stableState().operation(id) else {
             throw .unknownJob(id.description)
         }
-        if case .keyJob = found.kind, let isPaused = change.isPaused {
-            return entry(.steerKeyJob(id, .pause(isPaused)), about: id)
-        }
-        guard case .migration = found.kind else {
+        guard let update = found.kind.served?.update(for: change) else {
             throw .unsupported("operation \(id) moves no slots, so this does not apply to it")
         }
-        return entry(.steerMigration(id, change), about: id)
+        return entry(.updateJob(id, update), about: id)
     }
 
     /// Reviewed moves need the revision of their dry run.

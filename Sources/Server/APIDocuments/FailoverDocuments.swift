@@ -158,3 +158,5 @@ public struct PreviewedCandidateDocument: Codable, Hashable, Sendable {
         self.zone = zone
     }
 }
+
+extension FailoverDocument: OperationDetails {}

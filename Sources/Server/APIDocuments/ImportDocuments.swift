@@ -127,3 +127,13 @@ public struct ImportDocument: Codable, Hashable, Sendable {
         self.left_out = left_out
     }
 }
+
+extension ImportDocument: OperationDetails {
+    package var picture: [String] {
+        var lines = percent.map { [Self.bar($0)] } ?? []
+        lines.append(
+            "\(keys_copied) keys" + (keys_per_second.map { ", \($0) keys/s" } ?? "")
+                + (keys_behind.map { ", \($0) behind the source" } ?? ""))
+        return lines + (left_out ?? []).map { "left out: \($0)" }
+    }
+}

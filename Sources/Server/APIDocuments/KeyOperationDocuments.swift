@@ -133,3 +133,12 @@ public struct KeyOperationResultDocument: Codable, Hashable, Sendable {
         self.analysis = analysis
     }
 }
+
+extension KeyOperationDocument: OperationDetails {
+    package var picture: [String] {
+        [
+            Self.bar(percent),
+            "\(keys_visited) keys visited, \(keys_matched) matched, \(keys_changed) changed",
+        ]
+    }
+}

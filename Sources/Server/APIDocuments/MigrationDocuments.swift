@@ -286,3 +286,34 @@ public struct DrainRequestDocument: Codable, Hashable, Sendable {
         self.node_id = node_id
     }
 }
+
+extension MigrationDocument: OperationDetails {
+    package var picture: [String] {
+        var lines = [
+            Self.bar(percent),
+            "\(slots_moved) of \(slots_total) slots, \(keys_moved) keys"
+                + (keys_per_second.map { ", \($0) keys/s" } ?? ""),
+        ]
+        lines += moves.compactMap(\.picture)
+        if let queue_position, queue_position > 0 {
+            lines.append("migrations that go first: \(queue_position)")
+        }
+        return lines
+    }
+}
+
+extension SlotMoveDocument {
+    /// One line for people; nil without an answer of the source.
+    fileprivate var picture: String? {
+        guard let progress else { return nil }
+        let phase = String(progress.state.map { $0 == "_" ? " " : $0 })
+        let rate = progress.bytes_per_second.map { ", \(megabytes($0))/s" } ?? ""
+        let rest = progress.bytes_left > 0 ? ", \(megabytes(progress.bytes_left)) left" : ""
+        return "\(source_shard_id.prefix(8)) to \(target_shard_id.prefix(8)): \(phase), "
+            + "\(megabytes(progress.bytes_copied)) copied\(rate)\(rest)"
+    }
+
+    private func megabytes(_ count: Int64) -> String {
+        "\((Double(count) / 100_000).rounded() / 10) MB"
+    }
+}

@@ -61,8 +61,7 @@ public struct OperationDocument: Codable, Hashable, Sendable {
         request: OperationRequestDocument?, created_by: String, created_at: String,
         ended_at: String?,
         revision: UInt64, error: OperationErrorDocument?, blockers: [BlockerDocument],
-        is_cancellable: Bool, migration: MigrationDocument? = nil, keyImport: ImportDocument? = nil,
-        failover: FailoverDocument? = nil
+        is_cancellable: Bool
     ) {
         self.id = id
         self.kind = kind
@@ -77,9 +76,39 @@ public struct OperationDocument: Codable, Hashable, Sendable {
         self.error = error
         self.blockers = blockers
         self.is_cancellable = is_cancellable
-        self.migration = migration
-        self.`import` = keyImport
-        self.failover = failover
+    }
+
+    /// The member of its kind; nil if it has none.
+    package var details: (any OperationDetails)? {
+        let members: [(any OperationDetails)?] = [migration, `import`, key_operation, failover]
+        return members.lazy.compactMap(\.self).first
+    }
+
+    package var isRunning: Bool { state == OperationState.running.rawValue }
+    package var isPaused: Bool { isRunning && details?.is_paused == true }
+}
+
+/// The member of an operation that only one kind has.
+package protocol OperationDetails {
+    /// By default false.
+    var is_paused: Bool { get }
+    /// Estimated time until the end; by default nil.
+    var eta_ms: Int64? { get }
+    /// Its lines in a reply of `text/plain`; by default none.
+    var picture: [String] { get }
+}
+
+extension OperationDetails {
+    package var is_paused: Bool { false }
+    package var eta_ms: Int64? { nil }
+    package var picture: [String] { [] }
+
+    /// A bar for people, as in `[####....] 50.0 %`.
+    static func bar(_ percent: Double) -> String {
+        let width = 40
+        let filled = Int(percent / 100 * Double(width))
+        return "[" + String(repeating: "#", count: filled)
+            + String(repeating: ".", count: width - filled) + "] \(percent) %"
     }
 }
 
@@ -104,23 +133,7 @@ public struct OperationRequestDocument: Codable, Hashable, Sendable {
     /// The body of `POST /v1/key_operations`.
     public var key_operation: KeyOperationRequestDocument?
 
-    package init(
-        bootstrap: ClusterManifestDocument? = nil, restore: ClusterManifestDocument? = nil,
-        join: NodeAdditionDocument? = nil, failover: FailoverRequestDocument? = nil,
-        migration: MigrationRequestDocument? = nil, keyImport: ImportRequestDocument? = nil,
-        rebalance: RebalanceRequestDocument? = nil, drain: DrainRequestDocument? = nil,
-        keyOperation: KeyOperationRequestDocument? = nil
-    ) {
-        self.bootstrap = bootstrap
-        self.restore = restore
-        self.join = join
-        self.failover = failover
-        self.migration = migration
-        self.`import` = keyImport
-        self.rebalance = rebalance
-        self.drain = drain
-        key_operation = keyOperation
-    }
+    package init() {}
 }
 
 /// Why an operation failed: the members of a problem that belong to no request.

@@ -131,3 +131,18 @@ extension NodeCountsDocument {
             dead: summary.nodeCount(.dead), left: summary.nodeCount(.left))
     }
 }
+
+extension BootstrapManifest: DocumentedJob {
+    func kindName(of job: Job) -> OperationKind { layout.isEmpty ? .bootstrap : .restore }
+
+    func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
+        let body = ClusterManifestDocument(
+            nodes: nodes.map(NodeTargetDocument.init),
+            replicas_per_shard: replicasPerShard > 0 ? replicasPerShard : nil)
+        if layout.isEmpty {
+            document.request?.bootstrap = body
+        } else {
+            document.request?.restore = body
+        }
+    }
+}

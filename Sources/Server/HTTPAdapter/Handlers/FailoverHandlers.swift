@@ -189,3 +189,13 @@ extension FailoverCandidate.Verdict {
         }
     }
 }
+
+extension FailoverOrder: DocumentedJob {
+    func kindName(of job: Job) -> OperationKind { .failover }
+
+    func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
+        document.subject = "shard:\(shard)"
+        document.request?.failover = FailoverRequestDocument(self)
+        document.failover = FailoverDocument(of: job.id, in: reader.view.state)
+    }
+}

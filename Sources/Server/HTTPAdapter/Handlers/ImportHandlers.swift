@@ -173,14 +173,9 @@ extension ImportOrder.Source {
 }
 
 extension OperationDocument {
-    /// - Parameter progress: Nil if the node that runs the import has not reported any.
-    mutating func add(
-        _ progress: ImportProgress?, of job: Job, _ order: ImportOrder, in view: ClusterView
+    fileprivate mutating func add(
+        _ status: ImportStatus, of order: ImportOrder, in view: ClusterView
     ) {
-        add(ImportStatus(of: job, order, progress, in: view.state), of: order, in: view)
-    }
-
-    mutating func add(_ status: ImportStatus, of order: ImportOrder, in view: ClusterView) {
         self.`import` = ImportDocument(status, of: order, in: view)
         blockers += status.blockers(of: order)
     }
@@ -212,4 +207,26 @@ extension Job {
     ///
     /// The optimizer of Swift 6.3.1 crashes when it inlines this.
     @inline(never) var importer: NodeID? { importOrder?.node }
+}
+
+extension ImportOrder: DocumentedJob {
+    func kindName(of job: Job) -> OperationKind { .keyImport }
+
+    func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
+        document.subject = source.subject
+        document.request?.import = ImportRequestDocument(self)
+        let progress = reader.isListed ? nil : reader.service.imports.progress(of: job.id)
+        let status = ImportStatus(of: job, self, progress, in: reader.view.state)
+        document.add(status, of: self, in: reader.view)
+    }
+
+    func hasRemoteProgress(_ job: Job, in view: ClusterView) -> Bool { node != view.selfID }
+
+    func addRemoteProgress(
+        of job: Job, to document: inout OperationDocument, for reader: OperationReader
+    ) async {
+        guard let status = await reader.service.status(ofImport: job, self, in: reader.view.state)
+        else { return }
+        document.add(status, of: self, in: reader.view)
+    }
 }

@@ -185,3 +185,16 @@ extension KeyOperationResultDocument {
             }, analysis: result.analysis.map { KeyAnalysisDocument($0) })
     }
 }
+
+extension KeyJobOrder: DocumentedJob {
+    func kindName(of job: Job) -> OperationKind { .keyOperation }
+
+    func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
+        let state = reader.view.state
+        document.request?.key_operation = KeyOperationRequestDocument(self)
+        if reader.role != .admin { document.request?.key_operation?.redactPattern() }
+        document.key_operation = state.jobRecords.keyJobs[job.id].map {
+            KeyOperationDocument($0, of: job, in: state)
+        }
+    }
+}

@@ -161,3 +161,57 @@ extension MigrationDocument {
             })
     }
 }
+
+extension MigrationPlan: DocumentedJob {
+    func kindName(of job: Job) -> OperationKind {
+        switch job.purpose {
+        case .migration(.balance), .migration(.reviewed): .rebalance
+        case .migration(.move), .drain, nil: .migration
+        }
+    }
+
+    func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
+        document.migration = MigrationDocument(
+            job, self, in: reader.view, at: reader.service.wallMilliseconds())
+        let options = MigrationOptionsDocument(options)
+        switch goal(of: job) {
+        case .move(let slots, let source, let target):
+            document.subject = "shard:\(target)"
+            document.request?.migration = MigrationRequestDocument(
+                slots: slots.ranges.map { SlotRangeInput($0) }, target_shard_id: target.description,
+                source_shard_id: source?.description, options: options)
+        case .balance(let weights, let measure, let excluded, let tolerance):
+            document.request?.rebalance = RebalanceRequestDocument(
+                strategy: RebalanceStrategy.allCases.first { $0.measure == measure }?.rawValue,
+                excluded_shard_ids: excluded.sorted().map(\.description),
+                weights: weights.sorted { $0.key < $1.key }.map {
+                    ShardWeightDocument(shard_id: $0.key.description, weight: $0.value)
+                }, threshold_percent: tolerance, options: options)
+        case .reviewed(let slots, let revision):
+            let steps = slots.sorted { $0.key < $1.key }.map {
+                PlanStepDocument(
+                    action: PlanStepDocument.Action.moveSlots.rawValue, subject: "shard:\($0.key)",
+                    slots: $0.value.ranges.map(SlotRangeDocument.init))
+            }
+            document.request?.rebalance = RebalanceRequestDocument(
+                plan: steps, based_on_revision: revision, options: options)
+        case nil: document.request = nil
+        }
+    }
+
+    func hasRemoteProgress(_ job: Job, in view: ClusterView) -> Bool { !job.status.isEnded }
+
+    func addRemoteProgress(
+        of job: Job, to document: inout OperationDocument, for reader: OperationReader
+    ) async {
+        let statuses = await reader.service.moveStatuses(of: job.id, self)
+        document.migration?.add(statuses, observedAt: reader.service.wallMilliseconds())
+    }
+
+    /// A job without a goal on record has an evident one if all its slots go to one shard.
+    private func goal(of job: Job) -> MigrationGoal? {
+        if case .migration(let goal) = job.purpose { return goal }
+        guard Set(moves.map(\.target)).count == 1 else { return nil }
+        return .move(slots, from: nil, to: moves[0].target)
+    }
+}

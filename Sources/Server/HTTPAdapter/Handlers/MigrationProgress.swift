@@ -58,28 +58,13 @@ extension MoveProgressDocument {
     }
 }
 
-extension SlotMoveDocument {
-    /// One line for people; nil without an answer of the source.
-    var picture: String? {
-        guard let progress else { return nil }
-        let phase = String(progress.state.map { $0 == "_" ? " " : $0 })
-        let rate = progress.bytes_per_second.map { ", \(megabytes($0))/s" } ?? ""
-        let rest = progress.bytes_left > 0 ? ", \(megabytes(progress.bytes_left)) left" : ""
-        return "\(source_shard_id.prefix(8)) to \(target_shard_id.prefix(8)): \(phase), "
-            + "\(megabytes(progress.bytes_copied)) copied\(rate)\(rest)"
-    }
-
-    private func megabytes(_ count: Int64) -> String {
-        "\((Double(count) / 100_000).rounded() / 10) MB"
-    }
-}
-
 extension MigrationSlotsDocument {
     /// The slots of the job, in no order. None, unless it moves slots.
     static func all(of job: Job, in state: ClusterState) -> [MigrationSlotsDocument] {
         let paused = state.pausedSlots.filter { $0.job == job.id }
             .reduce(SlotSet()) { $0.union($1.move.slots) }
-        return (job.kind.plan?.moves ?? []).flatMap { move in
+        guard case .migration(let plan) = job.kind else { return [] }
+        return plan.moves.flatMap { move in
             let rest = state.remaining(of: move)
             let parts: [(MigrationSlotsDocument.State, SlotSet)] = [
                 (.at_source, rest.subtracting(paused)), (.handing_over, rest.intersection(paused)),

@@ -168,3 +168,13 @@ extension MemberHealth {
         }
     }
 }
+
+extension JoinTarget: DocumentedJob {
+    func kindName(of job: Job) -> OperationKind { .join }
+
+    func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
+        document.subject = "address:\(respAuthority)"
+        document.request?.join = NodeAdditionDocument(
+            address: respAuthority, bus_port: Int(busPort), take_over_address: takesOverAddress)
+    }
+}

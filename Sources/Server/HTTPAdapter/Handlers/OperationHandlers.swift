@@ -65,8 +65,8 @@ extension ControlHandlers {
                 document, status: status, from: reading, taggedBy: job.revision,
                 headers: [("Location", job.location)])
         }
-        let isRemote = job.importer.map { $0 != reading.view.selfID } ?? false
-        guard isRemote || !job.status.isEnded && (wait > .zero || job.kind.plan != nil) else {
+        let isRemote = job.kind.documented.hasRemoteProgress(job, in: reading.view)
+        guard isRemote || !job.status.isEnded && wait > .zero else {
             let known = document(of: job, in: reading.view, for: request)
             return .ready(try answer(job, known, reading))
         }

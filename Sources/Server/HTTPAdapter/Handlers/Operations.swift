@@ -6,166 +6,107 @@ import ClusterService
 import EmberCluster
 import HTTPServer
 import HostSystem
-import KeyImport
+
+/// What one kind of job puts into the document of its operation. It stands beside the handlers of
+/// that kind.
+protocol DocumentedJob {
+    /// Its kind in the API, unless the job is a drain.
+    func kindName(of job: Job) -> OperationKind
+    /// Sets its members of the document and of `request`, and `subject` unless that is the cluster.
+    func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader)
+    /// Whether other nodes know more about its progress. By default they do not.
+    func hasRemoteProgress(_ job: Job, in view: ClusterView) -> Bool
+    /// Asks those nodes. Without an answer in time, the document stays as it is.
+    func addRemoteProgress(
+        of job: Job, to document: inout OperationDocument, for reader: OperationReader) async
+}
+
+extension DocumentedJob {
+    func hasRemoteProgress(_ job: Job, in view: ClusterView) -> Bool { false }
+
+    func addRemoteProgress(
+        of job: Job, to document: inout OperationDocument, for reader: OperationReader
+    ) async {}
+}
+
+extension Job.Kind {
+    var documented: any DocumentedJob {
+        switch self {
+        case .bootstrap(let order): order
+        case .join(let order): order
+        case .failover(let order): order
+        case .migration(let order): order
+        case .keyImport(let order): order
+        case .keyJob(let order): order
+        }
+    }
+}
+
+/// For whom the document of an operation is made, and from what.
+struct OperationReader {
+    let service: ClusterService
+    let view: ClusterView
+    /// Nil if the client is not known.
+    let role: AccessRole?
+    /// Only what the log has, so that a list is the same at every node.
+    let isListed: Bool
+}
 
 extension ControlHandlers {
     /// What this node knows of the job without asking others.
     ///
-    /// - Parameters:
-    ///   - reader: The request of a read. A change knows its caller.
-    ///   - isListed: Only what the log has, so that a list is the same at every node.
+    /// - Parameter request: That of a read. A change knows its caller.
     func document(
-        of job: Job, in view: ClusterView, for reader: HTTPRequest? = nil, isListed: Bool = false
+        of job: Job, in view: ClusterView, for request: HTTPRequest? = nil, isListed: Bool = false
     ) -> OperationDocument {
+        let reader = reader(request, of: view, isListed: isListed)
         var document = OperationDocument(job, in: view)
-        switch job.kind {
-        case .bootstrap, .join: break
-        case .failover: document.failover = FailoverDocument(of: job.id, in: view.state)
-        case .migration(let plan):
-            document.migration = MigrationDocument(
-                job, plan, in: view, at: service.wallMilliseconds())
-        case .keyImport(let order):
-            let progress = isListed ? nil : service.imports.progress(of: job.id)
-            document.add(progress, of: job, order, in: view)
-        case .keyJob:
-            document.key_operation = view.state.jobRecords.keyJobs[job.id].map {
-                KeyOperationDocument($0, of: job, in: view.state)
-            }
-            let client = service.caller.isNode ? reader?.login?.principal : service.caller.principal
-            if client?.role != .admin { document.request?.key_operation?.redactPattern() }
+        job.kind.documented.describe(job, in: &document, for: reader)
+        // A drain is done by a failover or a migration, but it was not asked for as one.
+        if case .drain(let node) = job.purpose {
+            document.subject = "node:\(node)"
+            document.request = OperationRequestDocument()
+            document.request?.drain = DrainRequestDocument(node_id: node.description)
         }
         return document
     }
 
-    /// The same, with the progress that the sources of a migration or the importing node report.
+    /// The same, with the progress that other nodes report.
     func liveDocument(
-        of job: Job, in view: ClusterView, for reader: HTTPRequest
+        of job: Job, in view: ClusterView, for request: HTTPRequest
     ) async -> OperationDocument {
-        var document = document(of: job, in: view, for: reader)
-        if let plan = job.kind.plan, !job.status.isEnded {
-            let statuses = await service.moveStatuses(of: job.id, plan)
-            document.migration?.add(statuses, observedAt: service.wallMilliseconds())
-        }
-        if let order = job.importOrder, order.node != view.selfID,
-            let status = await service.status(ofImport: job, order, in: view.state)
-        {
-            document.add(status, of: order, in: view)
+        var document = document(of: job, in: view, for: request)
+        let kind = job.kind.documented
+        if kind.hasRemoteProgress(job, in: view) {
+            await kind.addRemoteProgress(of: job, to: &document, for: reader(request, of: view))
         }
         return document
+    }
+
+    private func reader(
+        _ request: HTTPRequest?, of view: ClusterView, isListed: Bool = false
+    ) -> OperationReader {
+        let client = service.caller.isNode ? request?.login?.principal : service.caller.principal
+        return OperationReader(service: service, view: view, role: client?.role, isListed: isListed)
     }
 }
 
 extension Job {
     var kindName: OperationKind {
-        switch purpose {
-        case .drain: return .drain
-        case .migration(.balance), .migration(.reviewed): return .rebalance
-        case .migration(.move), nil: break
-        }
-        return switch kind {
-        case .bootstrap(let manifest): manifest.layout.isEmpty ? .bootstrap : .restore
-        case .join: .join
-        case .failover: .failover
-        case .migration: .migration
-        case .keyImport: .keyImport
-        case .keyJob: .keyOperation
-        }
+        if case .drain = purpose { .drain } else { kind.documented.kindName(of: self) }
     }
 
     /// Its path in the collection of its kind, if there is one.
     var location: String {
         switch kindName {
         case .bootstrap, .restore, .join: "/v1/operations/\(id)"
-        case .failover, .migration, .rebalance, .drain, .keyImport, .keyOperation:
-            "/v1/\(kindName.rawValue)s/\(id)"
+        default: "/v1/\(kindName.rawValue)s/\(id)"
         }
     }
 
     /// A phase of the log as the API writes it: `cutting over` is `cutting_over`.
     static func name(ofPhase phase: String) -> String {
         String(phase.map { $0 == " " || $0 == "-" ? "_" : $0 })
-    }
-
-    fileprivate func subject(in state: ClusterState) -> String {
-        if case .drain(let node) = purpose { return "node:\(node)" }
-        if case .migration(.move(_, _, let target)) = purpose { return "shard:\(target)" }
-        if kindName == .rebalance { return "cluster:\(state.id)" }
-        return switch kind {
-        case .bootstrap, .keyJob: "cluster:\(state.id)"
-        case .join(let target): "address:\(target.respAuthority)"
-        case .failover(let order): "shard:\(order.shard)"
-        case .migration(let plan): plan.onlyTarget.map { "shard:\($0)" } ?? "cluster:\(state.id)"
-        case .keyImport(let order): order.source.subject
-        }
-    }
-
-    fileprivate var request: OperationRequestDocument? {
-        if case .drain(let node) = purpose {
-            return .init(drain: DrainRequestDocument(node_id: node.description))
-        }
-        switch kind {
-        case .bootstrap(let manifest):
-            let body = ClusterManifestDocument(
-                nodes: manifest.nodes.map(NodeTargetDocument.init),
-                replicas_per_shard: manifest.replicasPerShard > 0 ? manifest.replicasPerShard : nil)
-            return kindName == .restore ? .init(restore: body) : .init(bootstrap: body)
-        case .join(let target):
-            return .init(
-                join: NodeAdditionDocument(
-                    address: target.respAuthority, bus_port: Int(target.busPort),
-                    take_over_address: target.takesOverAddress))
-        case .failover(let order): return .init(failover: FailoverRequestDocument(order))
-        case .migration(let plan):
-            if case .migration(let goal) = purpose { return .init(goal, plan.options) }
-            guard let target = plan.onlyTarget else { return nil }
-            return .init(.move(plan.slots, from: nil, to: target), plan.options)
-        case .keyImport(let order): return .init(keyImport: ImportRequestDocument(order))
-        case .keyJob(let order): return .init(keyOperation: KeyOperationRequestDocument(order))
-        }
-    }
-}
-
-extension OperationRequestDocument {
-    fileprivate init(_ goal: MigrationGoal, _ options: MigrationOptions) {
-        let options = MigrationOptionsDocument(options)
-        switch goal {
-        case .move(let slots, let source, let target):
-            self.init(
-                migration: MigrationRequestDocument(
-                    slots: slots.ranges.map { SlotRangeInput($0) },
-                    target_shard_id: target.description, source_shard_id: source?.description,
-                    options: options))
-        case .balance(let weights, let measure, let excluded, let tolerance):
-            self.init(
-                rebalance: RebalanceRequestDocument(
-                    strategy: RebalanceStrategy.allCases.first { $0.measure == measure }?.rawValue,
-                    excluded_shard_ids: excluded.sorted().map(\.description),
-                    weights: weights.sorted { $0.key < $1.key }.map {
-                        ShardWeightDocument(shard_id: $0.key.description, weight: $0.value)
-                    }, threshold_percent: tolerance, options: options))
-        case .reviewed(let slots, let revision):
-            let steps = slots.sorted { $0.key < $1.key }.map {
-                PlanStepDocument(
-                    action: PlanStepDocument.Action.moveSlots.rawValue, subject: "shard:\($0.key)",
-                    slots: $0.value.ranges.map(SlotRangeDocument.init))
-            }
-            self.init(
-                rebalance: RebalanceRequestDocument(
-                    plan: steps, based_on_revision: revision, options: options))
-        }
-    }
-}
-
-extension Job.Kind {
-    /// Nil unless the job moves slots.
-    var plan: MigrationPlan? {
-        if case .migration(let plan) = self { plan } else { nil }
-    }
-}
-
-extension MigrationPlan {
-    fileprivate var onlyTarget: ShardID? {
-        Set(moves.map(\.target)).count == 1 ? moves[0].target : nil
     }
 }
 
@@ -186,9 +127,10 @@ extension OperationDocument {
         if case .failed(let error) = job.status { problem = Problem(error) }
         self.init(
             id: job.id.description, kind: job.kindName.rawValue, state: job.status.name.rawValue,
-            phase: Job.name(ofPhase: job.phase), subject: job.subject(in: view.state),
+            phase: Job.name(ofPhase: job.phase), subject: "cluster:\(view.state.id)",
             // A failover that is only on record has no request in the log.
-            request: view.state.jobs[job.id] == nil ? nil : job.request, created_by: job.createdBy,
+            request: view.state.jobs[job.id] == nil ? nil : OperationRequestDocument(),
+            created_by: job.createdBy,
             created_at: RFC3339.string(milliseconds: job.createdAt),
             ended_at: job.endedAt.map(RFC3339.string(milliseconds:)), revision: job.revision,
             error: problem.map(OperationErrorDocument.init),

@@ -19,10 +19,8 @@ extension ControlHandlers {
 
 extension OperationDocument {
     var picture: String {
-        let isRunning = state == OperationState.running.rawValue
-        let isPaused = isRunning && (migration?.is_paused ?? key_operation?.is_paused) == true
         var lines = ["\(kind) \(id): \(isPaused ? "paused" : state), \(phase)"]
-        lines += migration?.lines ?? self.`import`?.lines ?? key_operation?.lines ?? []
+        lines += details?.picture ?? []
         if let error { lines.append("error: \(error.detail)") }
         guard isRunning else { return lines.map { $0 + "\n" }.joined() }
         lines += blockers.map { "blocked: \($0.message)" }
@@ -30,54 +28,9 @@ extension OperationDocument {
         if phase == "following" {
             lines.append("POST /v1/operations/\(id)/cutover takes the last changes and ends it")
         }
-        if let time = migration?.eta_ms ?? self.`import`?.eta_ms {
+        if let time = details?.eta_ms {
             lines.append("about \((time + 999) / 1_000) s left")
         }
         return lines.map { $0 + "\n" }.joined()
-    }
-}
-
-extension MigrationDocument {
-    fileprivate var lines: [String] {
-        var lines = [
-            ProgressBar.text(percent),
-            "\(slots_moved) of \(slots_total) slots, \(keys_moved) keys"
-                + (keys_per_second.map { ", \($0) keys/s" } ?? ""),
-        ]
-        lines += moves.compactMap(\.picture)
-        if let queue_position, queue_position > 0 {
-            lines.append("migrations that go first: \(queue_position)")
-        }
-        return lines
-    }
-}
-
-extension ImportDocument {
-    fileprivate var lines: [String] {
-        var lines = percent.map { [ProgressBar.text($0)] } ?? []
-        lines.append(
-            "\(keys_copied) keys" + (keys_per_second.map { ", \($0) keys/s" } ?? "")
-                + (keys_behind.map { ", \($0) behind the source" } ?? ""))
-        return lines + (left_out ?? []).map { "left out: \($0)" }
-    }
-}
-
-extension KeyOperationDocument {
-    fileprivate var lines: [String] {
-        [
-            ProgressBar.text(percent),
-            "\(keys_visited) keys visited, \(keys_matched) matched, \(keys_changed) changed",
-        ]
-    }
-}
-
-/// A bar for people, as in `[####....] 50.0 %`.
-private enum ProgressBar {
-    private static let width = 40
-
-    static func text(_ percent: Double) -> String {
-        let filled = Int(percent / 100 * Double(width))
-        return "[" + String(repeating: "#", count: filled)
-            + String(repeating: ".", count: width - filled) + "] \(percent) %"
     }
 }

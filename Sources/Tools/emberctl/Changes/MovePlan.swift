@@ -60,3 +60,67 @@ final class MovePlan {
         SlotSet(ranges.compactMap { SlotRange(start: $0.start, end: $0.end) })
     }
 }
+
+extension MigrationOptionsDocument {
+    var summary: String {
+        let rate = bytes_per_second.map {
+            $0 == 0 ? "no limit of its rate" : "at most \(Format.bytes($0))/s"
+        }
+        return [rate, priority.map { "priority \($0)" }, cutover.map { "\($0) cut-over" }]
+            .compactMap { $0 }.joined(separator: ", ")
+    }
+}
+
+extension MigrationDocument: OperationText {
+    /// It is estimated from bytes, which change when a move begins or ends.
+    var isProgressEstimated: Bool { true }
+
+    func result(of operation: OperationDocument, in topology: TopologyDocument?) -> String? {
+        "moved \(Format.count(slots_moved, "slot")) with \(Format.count(keys_moved, "key"))"
+    }
+
+    func describe(_ operation: OperationDocument, in progress: inout OperationProgress) {
+        // Slots change hands in batches, so their number stands still while a batch is copied.
+        let reports = moves.compactMap(\.progress)
+        let copied = reports.reduce(0.0) { $0 + Double($1.bytes_copied) }
+        let left = reports.reduce(0.0) { $0 + Double($1.bytes_left) }
+        let isKnown =
+            left > 0 && moves.allSatisfy { $0.progress != nil || $0.remaining_slots.isEmpty }
+        progress.fraction = max(percent / 100, isKnown ? copied / (copied + left) : 0)
+        progress.details = ["\(Format.count(slots_moved))/\(Format.count(slots_total)) slots"]
+        let rate = moves.reduce(0) { $0 + ($1.progress?.bytes_per_second ?? 0) }
+        if rate > 0 { progress.details.append(Format.bytes(rate) + "/s") }
+        progress.add(eta: eta_ms)
+    }
+
+    func awaitsCutOver(_ operation: OperationDocument) -> Bool {
+        let states = moves.compactMap(\.progress?.state)
+        return options.cutover == CutOver.manual.rawValue && operation.phase == "ready"
+            && !states.contains { $0 == "copying" || $0 == "securing" }
+    }
+
+    func fields(of operation: OperationDocument, in topology: TopologyDocument) -> [Field] {
+        [("Options", "\(options.summary)")]
+    }
+
+    func table(of operation: OperationDocument, in topology: TopologyDocument) -> Table? {
+        guard operation.isRunning else { return nil }
+        var table = Table(
+            ["FROM", "TO", "REMAINING", "STATE", "COPIED", "LEFT"],
+            rightAligned: ["COPIED", "LEFT"])
+        func name(_ shard: String) -> String {
+            topology.name(ofNode: topology.shard(withID: shard)?.primary_id ?? shard)
+        }
+        for move in moves {
+            let state = move.remaining_slots.isEmpty ? "done" : move.progress?.state ?? "-"
+            let cells = [
+                name(move.source_shard_id), name(move.target_shard_id),
+                Format.slots(move.remaining_slots), Format.words(state),
+                move.progress.map { Format.bytes($0.bytes_copied) } ?? "-",
+                move.progress.map { Format.bytes($0.bytes_left) } ?? "-",
+            ]
+            table.add(cells.map { StyledText($0) })
+        }
+        return table
+    }
+}

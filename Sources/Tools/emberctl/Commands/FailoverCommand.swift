@@ -59,3 +59,46 @@ struct FailoverCommand: ParsableCommand {
         return try client.get(path, as: FailoverPreviewDocument.self).target_node_id
     }
 }
+
+extension FailoverDocument: OperationText {
+    func result(of operation: OperationDocument, in topology: TopologyDocument?) -> String? {
+        primary_id.map { "\(topology?.name(ofNode: $0) ?? Format.id($0)) took over; \(loss)" }
+    }
+
+    private var loss: String {
+        let amount = Format.bytes(lost_bytes)
+        return switch LossAccuracy(rawValue: lost_bytes_accuracy) {
+        case .exact?: lost_bytes == 0 ? "no write was lost" : "\(amount) of writes were lost"
+        case .estimate?: "about \(amount) of writes were lost"
+        default: lost_bytes == 0 ? "no loss is known" : "at least \(amount) of writes were lost"
+        }
+    }
+
+    func fields(of operation: OperationDocument, in topology: TopologyDocument) -> [Field] {
+        let steps = [
+            ("detection", detection_ms), ("fencing", fencing_ms), ("choice", collecting_ms),
+        ]
+        .compactMap { (name: String, time: UInt64?) in
+            time.map { "\(name) \(Format.duration(.milliseconds($0)))" }
+        }
+        var fields: [Field] = [
+            ("Replaced", "\(topology.name(ofNode: former_primary_id))"),
+            ("Cause", "\(Format.words(cause)), \(cause == "requested" ? mode : "automatic")"),
+            ("Steps", "\(steps.joined(separator: ", "))"),
+        ]
+        if let skip_reason { fields.append(("Skipped", "\(Format.words(skip_reason))")) }
+        return fields
+    }
+
+    func table(of operation: OperationDocument, in topology: TopologyDocument) -> Table? {
+        var table = Table(["CANDIDATE", "VERDICT", "OFFSET"], rightAligned: ["OFFSET"])
+        for candidate in candidates {
+            table.add([
+                StyledText(topology.name(ofNode: candidate.node_id)),
+                StyledText(Format.words(candidate.verdict)),
+                StyledText(candidate.offset.map { Format.count($0) } ?? "-"),
+            ])
+        }
+        return table
+    }
+}

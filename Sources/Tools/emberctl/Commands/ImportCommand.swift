@@ -87,3 +87,35 @@ struct ImportCommand: ParsableCommand {
         return try Terminal.ask("Cut over now?")
     }
 }
+
+extension ImportDocument: OperationText {
+    /// The keys of a restore come by an import of uploaded files.
+    func title(of operation: OperationDocument) -> String? {
+        operation.request?.import?.upload == nil ? nil : "import (restore)"
+    }
+
+    func result(of operation: OperationDocument, in topology: TopologyDocument?) -> String? {
+        "copied \(Format.count(keys_copied, "key"))"
+    }
+
+    func describe(_ operation: OperationDocument, in progress: inout OperationProgress) {
+        progress.fraction = percent.map { $0 / 100 }
+        progress.details = [Format.count(keys_copied, "key")]
+        if let rate = keys_per_second { progress.details.append("\(Format.count(rate)) keys/s") }
+        progress.add(eta: eta_ms)
+    }
+
+    func awaitsCutOver(_ operation: OperationDocument) -> Bool {
+        operation.phase == "following" && operation.request?.import?.file == nil
+    }
+
+    func fields(of operation: OperationDocument, in topology: TopologyDocument) -> [Field] {
+        (left_out ?? []).map { ("Left out", "\($0)") }
+    }
+
+    func advice(after operation: OperationDocument) -> [StyledText] {
+        let lines: [StyledText] = (left_out ?? []).map { "  Left out: \($0)" }
+        guard operation.request?.import?.source != nil else { return lines }
+        return lines + ["Send the clients to this cluster within ten minutes, and stop the source."]
+    }
+}

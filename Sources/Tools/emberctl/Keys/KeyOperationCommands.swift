@@ -174,7 +174,30 @@ extension KeyOperationResultDocument {
     }
 }
 
-extension KeyOperationDocument {
+extension KeyOperationDocument: OperationText {
+    func prefix(of operation: OperationDocument) -> String {
+        operation.request?.key_operation?.pattern.map { "'\($0)': " } ?? ""
+    }
+
+    func result(of operation: OperationDocument, in topology: TopologyDocument?) -> String? {
+        result(of: operation.request?.key_operation)
+    }
+
+    func describe(_ operation: OperationDocument, in progress: inout OperationProgress) {
+        progress.fraction = percent / 100
+        progress.details = [result(of: operation.request?.key_operation)]
+    }
+
+    func fields(of operation: OperationDocument, in topology: TopologyDocument) -> [Field] {
+        operation.request?.key_operation.map { [("Order", "\($0.summary)")] } ?? []
+    }
+
+    func advice(after operation: OperationDocument) -> [StyledText] {
+        let action = operation.request?.key_operation?.action
+        guard action == "count" || action == "analyze" else { return [] }
+        return ["  Show it:  emberctl keys result \(operation.id)"]
+    }
+
     /// The work so far, as a clause.
     func result(of request: KeyOperationRequestDocument?) -> String {
         let changed = Format.count(keys_changed, "key")
