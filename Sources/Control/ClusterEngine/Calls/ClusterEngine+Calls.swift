@@ -168,7 +168,8 @@ extension ClusterEngine {
         // The first entry sets the level.
         var level = knownLevel
         if case .found(_, _, let first, _) = command.action { level = first }
-        let entry = command.dated(level >= .seventh ? clock.wallTime(at: now) : nil)
+        let dated = command.dated(clock.wallTime(at: now))
+        let entry = dated.level <= level ? dated : command.dated(nil)
         do {
             let position = try raft.propose(entry, byteCount: entry.wireBytes.count)
             calls.proposed(id, at: position)
