@@ -31,66 +31,40 @@ extension ClusterCommand {
     func encodeRecord(into writer: inout WireWriter) {
         switch self {
         case .found, .raiseLevel: encodeLevelRecord(into: &writer)
-        case .expireLeases(let revision):
-            writer.uint8(48)
-            writer.record { $0.varint(revision) }
+        case .expireLeases(let revision): writer.record(kind: 48) { $0.varint(revision) }
         case .admitNode(let admission):
-            writer.uint8(34)
-            writer.record { writer in
+            writer.record(kind: 34) { writer in
                 writer.value(admission)
                 writer.varint(UInt64(admission.level))
             }
         case .replicate(let node, let shard, let epoch):
-            writer.uint8(35)
-            writer.record { writer in
+            writer.record(kind: 35) { writer in
                 writer.value(node)
                 writer.value(shard)
                 writer.optionalCounter(epoch?.rawValue)
             }
         case .setInSync(let shard, let since, let members):
-            writer.uint8(36)
-            writer.record { writer in
+            writer.record(kind: 36) { writer in
                 writer.value(shard)
                 writer.varint(since)
                 writer.list(members)
             }
-        case .failOver(let failover):
-            writer.uint8(37)
-            writer.record { $0.value(failover) }
-        case .configure(let change):
-            writer.uint8(38)
-            writer.record { $0.value(change) }
+        case .failOver(let failover): writer.record(kind: 37) { $0.value(failover) }
+        case .configure(let change): writer.record(kind: 38) { $0.value(change) }
         case .describeNode(let node, let description):
-            writer.uint8(39)
-            writer.record { writer in
+            writer.record(kind: 39) { writer in
                 writer.value(node)
                 writer.value(description)
             }
-        case .automate(let change):
-            writer.uint8(40)
-            writer.record { $0.value(change) }
-        case .pauseSlots(let pause):
-            writer.uint8(41)
-            writer.record { $0.value(pause) }
-        case .moveSlots(let pause):
-            writer.uint8(42)
-            writer.record { $0.varint(pause) }
-        case .resumeSlots(let pause):
-            writer.uint8(43)
-            writer.record { $0.varint(pause) }
-        case .formation(let step):
-            writer.uint8(68)
-            writer.record { $0.value(step) }
+        case .automate(let change): writer.record(kind: 40) { $0.value(change) }
+        case .pauseSlots(let pause): writer.record(kind: 41) { $0.value(pause) }
+        case .moveSlots(let pause): writer.record(kind: 42) { $0.varint(pause) }
+        case .resumeSlots(let pause): writer.record(kind: 43) { $0.varint(pause) }
+        case .formation(let step): writer.record(kind: 68) { $0.value(step) }
         case .requested, .audit: encodeAuditRecord(into: &writer)
-        case .createJob(let job):
-            writer.uint8(59)
-            writer.record { $0.value(JobRecord(job)) }
-        case .openSlot(let job):
-            writer.uint8(46)
-            writer.record { $0.value(job) }
-        case .closeSlot(let closing):
-            writer.uint8(47)
-            writer.record { $0.value(closing) }
+        case .createJob(let job): writer.record(kind: 59) { $0.value(JobRecord(job)) }
+        case .openSlot(let job): writer.record(kind: 46) { $0.value(job) }
+        case .closeSlot(let closing): writer.record(kind: 47) { $0.value(closing) }
         default: preconditionFailure("\(name) has no record")
         }
     }
@@ -99,16 +73,14 @@ extension ClusterCommand {
     private func encodeLevelRecord(into writer: inout WireWriter) {
         switch self {
         case .found(let founder, let address, let level, let lease):
-            writer.uint8(32)
-            writer.record { writer in
+            writer.record(kind: 32) { writer in
                 writer.value(founder)
                 writer.value(address)
                 writer.value(level)
                 if let lease { writer.leaseLength(lease) }
             }
         case .raiseLevel(let level, let seen, let lease):
-            writer.uint8(33)
-            writer.record { writer in
+            writer.record(kind: 33) { writer in
                 writer.value(level)
                 writer.varint(seen)
                 if let lease { writer.leaseLength(lease) }
@@ -121,14 +93,11 @@ extension ClusterCommand {
     private func encodeAuditRecord(into writer: inout WireWriter) {
         switch self {
         case .requested(let origin, let change):
-            writer.uint8(56)
-            writer.record { writer in
+            writer.record(kind: 56) { writer in
                 writer.value(origin)
                 writer.value(change)
             }
-        case .audit(let records):
-            writer.uint8(57)
-            writer.record { $0.records(records) }
+        case .audit(let records): writer.record(kind: 57) { $0.records(records) }
         default: preconditionFailure("\(name) has no audit record")
         }
     }

@@ -79,8 +79,7 @@ extension ClusterCommand: WireCodable {
     private func encodeOfMember(into writer: inout WireWriter) {
         switch self {
         case .announceTLS(let node, let ports):
-            writer.uint8(61)
-            writer.record { writer in
+            writer.record(kind: 61) { writer in
                 writer.value(node)
                 writer.optional(ports)
             }

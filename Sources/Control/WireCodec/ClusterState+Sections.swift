@@ -69,16 +69,18 @@ struct OptionalSections {
 
     func encode(into writer: inout WireWriter) {
         writer.varint(UInt64(sections.count))
-        for (tag, body) in sections.sorted(by: { $0.tag < $1.tag }) { writer.section(tag, body) }
+        for (tag, body) in sections.sorted(by: { $0.tag < $1.tag }) {
+            writer.record(kind: tag, body)
+        }
     }
 }
 
 extension ClusterState {
     func encodeSections(into writer: inout WireWriter) {
         encodeDecisions(into: &writer)
-        writer.section(Section.processes) { $0.records(processes) }
-        writer.section(Section.sessions) { $0.records(proposals.sessions) }
-        writer.section(Section.inSync) { writer in
+        writer.record(kind: Section.processes) { $0.records(processes) }
+        writer.record(kind: Section.sessions) { $0.records(proposals.sessions) }
+        writer.record(kind: Section.inSync) { writer in
             for shard in shards {
                 writer.record { writer in
                     writer.varint(shard.primarySince)
@@ -86,7 +88,7 @@ extension ClusterState {
                 }
             }
         }
-        writer.section(Section.failovers) { $0.records(failovers) }
+        writer.record(kind: Section.failovers) { $0.records(failovers) }
         optionalSections.encode(into: &writer)
     }
 
@@ -136,20 +138,20 @@ extension ClusterState {
         writer.uint8(Self.format)
         writer.value(featureLevel)
         encodeTopologySection(into: &writer)
-        writer.section(Section.quarantine) { $0.records(quarantine) }
-        writer.section(Section.jobs) { writer in
+        writer.record(kind: Section.quarantine) { $0.records(quarantine) }
+        writer.record(kind: Section.jobs) { writer in
             writer.records(jobs.map { JobRecord($0) })
             writer.obstacles(of: jobs)
         }
-        writer.section(Section.seal) { $0.optional(seal) }
-        writer.section(Section.joining) { writer in
+        writer.record(kind: Section.seal) { $0.optional(seal) }
+        writer.record(kind: Section.joining) { writer in
             writer.records(arrivals)
             writer.nonces(spentJoins)
         }
     }
 
     func encodeTopologySection(into writer: inout WireWriter) {
-        writer.section(Section.topology) { writer in
+        writer.record(kind: Section.topology) { writer in
             writer.value(id)
             writer.varint(revision)
             writer.records(nodes)
@@ -229,13 +231,6 @@ private struct TopologySection {
     }
 }
 
-extension WireWriter {
-    fileprivate mutating func section(_ tag: UInt8, _ body: (inout WireWriter) -> Void) {
-        uint8(tag)
-        record(body)
-    }
-}
-
 extension WireReader {
     fileprivate mutating func section<Value>(
         _ tag: UInt8, _ decode: (inout WireReader) throws(WireError) -> Value
@@ -291,13 +286,9 @@ extension WireReader {
             case Section.receipts:
                 state.receipts = try tableSection("receipts", limit: ClusterState.receiptLimit)
             case Section.functions:
-                state.functions = try record("functions") { (reader) throws(WireError) in
-                    try reader.value(as: FunctionTable.self)
-                }
+                state.functions = try record("functions")
             case Section.formation:
-                state.formation = try record("formation") { (reader) throws(WireError) in
-                    try reader.value(as: Formation.self)
-                }
+                state.formation = try record("formation")
             default:
                 if try state.jobRecords.read(section: tag, from: &self) { continue }
                 let bytes = try record("section") { (reader) throws(WireError) in

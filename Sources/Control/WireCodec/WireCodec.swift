@@ -74,6 +74,12 @@ extension WireWriter {
         overwrite(UInt32(count - start - 4), at: start)
     }
 
+    /// One case of an enum, or a section: the byte that names it, then a record.
+    mutating func record(kind: UInt8, _ body: (inout WireWriter) -> Void) {
+        uint8(kind)
+        record(body)
+    }
+
     /// A count and a record for each value.
     package mutating func records(_ values: some Collection<some WireCodable>) {
         varint(UInt64(values.count))
@@ -98,6 +104,11 @@ extension WireReader {
         try Value(from: &self)
     }
 
+    /// A record that is one value.
+    mutating func record<Value: WireCodable>(_ field: StaticString) throws(WireError) -> Value {
+        try record(field) { (reader) throws(WireError) in try Value(from: &reader) }
+    }
+
     /// The values that ``WireWriter/records(_:)`` wrote.
     package mutating func records<Value: WireCodable>(
         _ field: StaticString, limit: Int, of type: Value.Type = Value.self
@@ -105,10 +116,7 @@ extension WireReader {
         let count = try count(field, limit: limit, elementByteCountMin: 4)
         var values: [Value] = []
         values.reserveCapacity(count)
-        for _ in 0..<count {
-            values.append(
-                try record(field) { (reader) throws(WireError) in try Value(from: &reader) })
-        }
+        for _ in 0..<count { values.append(try record(field)) }
         return values
     }
 

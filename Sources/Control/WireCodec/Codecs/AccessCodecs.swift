@@ -78,27 +78,20 @@ extension AccessChange {
     /// Writes the kind of the entry, and its record.
     func encode(into writer: inout WireWriter) {
         switch self {
-        case .putUsers(let users):
-            writer.uint8(51)
-            writer.record { $0.records(users) }
+        case .putUsers(let users): writer.record(kind: 51) { $0.records(users) }
         case .removeUsers(let names):
-            writer.uint8(52)
-            writer.record { writer in
+            writer.record(kind: 52) { writer in
                 writer.varint(UInt64(names.count))
                 for name in names { writer.text(name) }
             }
-        case .addToken(let token):
-            writer.uint8(53)
-            writer.record { $0.value(token) }
+        case .addToken(let token): writer.record(kind: 53) { $0.value(token) }
         case .removeToken(let name, let revision):
-            writer.uint8(54)
-            writer.record { writer in
+            writer.record(kind: 54) { writer in
                 writer.text(name)
                 writer.varint(revision)
             }
         case .restore(let users, let tokens):
-            writer.uint8(55)
-            writer.record { writer in
+            writer.record(kind: 55) { writer in
                 writer.records(users)
                 writer.records(tokens)
             }

@@ -53,9 +53,7 @@ extension ChangeOrigin: WireCodable {
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
-        let record: AuditRecord = try reader.record("origin") { (reader) throws(WireError) in
-            try reader.value()
-        }
+        let record: AuditRecord = try reader.record("origin")
         self.init(
             record, key: try reader.optional("key"), condition: try reader.optional("condition"))
     }

@@ -86,14 +86,11 @@ extension FunctionChange {
     func encode(into writer: inout WireWriter) {
         switch self {
         case .load(let libraries, let policy):
-            writer.uint8(80)
-            writer.record { writer in
+            writer.record(kind: 80) { writer in
                 writer.uint8(policy.rawValue)
                 writer.records(libraries)
             }
-        case .delete(let name):
-            writer.uint8(81)
-            writer.record { $0.text(name) }
+        case .delete(let name): writer.record(kind: 81) { $0.text(name) }
         }
     }
 

@@ -89,12 +89,8 @@ extension Job.Kind: WireCodable {
             writer.uint8(plan.drained.isEmpty ? 4 : 6)
             writer.value(plan)
             if !plan.drained.isEmpty { writer.list(plan.drained) }
-        case .keyImport(let order):
-            writer.uint8(5)
-            writer.record { $0.value(order) }
-        case .keyJob(let order):
-            writer.uint8(11)
-            writer.record { $0.value(order) }
+        case .keyImport(let order): writer.record(kind: 5) { $0.value(order) }
+        case .keyJob(let order): writer.record(kind: 11) { $0.value(order) }
         }
     }
 
@@ -112,9 +108,7 @@ extension Job.Kind: WireCodable {
         case 2: self = .join(try reader.value(as: JoinTarget.self).takingOverAddress)
         case 3: self = .failover(try reader.value())
         case 4: self = .migration(try reader.value())
-        case 5:
-            self = .keyImport(
-                try reader.record("import") { (reader) throws(WireError) in try reader.value() })
+        case 5: self = .keyImport(try reader.record("import"))
         case 6:
             var plan: MigrationPlan = try reader.value()
             plan.drained = try reader.list("drained shards", limit: ClusterState.nodeLimit)
@@ -124,9 +118,7 @@ extension Job.Kind: WireCodable {
             var order: FailoverOrder = try reader.value()
             order.expectedPrimary = try reader.value(as: NodeID.self)
             self = .failover(order)
-        case 11:
-            self = .keyJob(
-                try reader.record("key job") { (reader) throws(WireError) in try reader.value() })
+        case 11: self = .keyJob(try reader.record("key job"))
         case 63:
             let nodes: [JoinTarget] = try reader.list("nodes", limit: BootstrapManifest.nodeLimit)
             let replicas = try reader.number("replicas", limit: Shard.replicaLimit)
@@ -177,8 +169,7 @@ extension Job.Update {
     /// Writes the whole of a ``ClusterCommand/updateJob(_:_:)``.
     func encode(of job: JobID, into writer: inout WireWriter) {
         func command(_ kind: UInt8, _ body: (inout WireWriter) -> Void) {
-            writer.uint8(kind)
-            writer.record { writer in
+            writer.record(kind: kind) { writer in
                 writer.value(job)
                 body(&writer)
             }
