@@ -135,7 +135,7 @@ package struct BusFrame: Hashable, Sendable {
 
 /// Cuts a connection's bytes into frames.
 ///
-/// An error is final: the stream has no position to start afresh, and the connection must be
+/// An error is final: the stream has no point at which to start afresh, and the connection must be
 /// closed. Holds at most one frame and what arrived behind it.
 package struct BusFrameDecoder: Sendable {
     private var buffer: [UInt8] = []

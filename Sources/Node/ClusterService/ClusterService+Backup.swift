@@ -1,4 +1,4 @@
-// The keys of a shard as an RDB stream. `SlotClaim` has the rule by which a node vouches for them;
+// The keys of a shard as an RDB stream. `SlotClaim` has the rule by which a node confirms them;
 // this file waits for what its steps need.
 
 import BackupExport
@@ -36,7 +36,7 @@ extension ClusterService {
     /// - Parameters:
     ///   - slots: Nil for all slots of the shard.
     ///   - openRevision: Asks for this shard's half of an open slot.
-    /// - Throws: ``ClusterError/notReady(_:)`` if this node cannot vouch for the slots now, and
+    /// - Throws: ``ClusterError/notReady(_:)`` if this node cannot confirm the slots now, and
     ///   what ``linearizableView()`` and `SlotClaim.init` throw.
     package func exportKeys(
         of id: ShardID, slots: SlotSet?, openRevision: Revision?

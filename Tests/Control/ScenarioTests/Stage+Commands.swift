@@ -3,7 +3,7 @@ import EmberCluster
 @testable import RaftConsensus
 
 // The language of the transcripts: one command a line, `name=value` where a word alone would not
-// say what it is. .github/CONTRIBUTING.md lists it for writers.
+// say what it is. The DESIGN.md of RaftConsensus lists it for writers.
 
 /// One line, taken apart.
 struct StageCommand {

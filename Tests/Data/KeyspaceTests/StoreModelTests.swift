@@ -289,7 +289,7 @@ private struct Script {
         for index in 0..<3_000 {
             #expect(store.send("DEL", "{t}\(index)") == ":1\r\n")
         }
-        // The queue of expiries keeps a few positions.
+        // The queue of expiries keeps some capacity.
         #expect(store.keyspace.bytesUsed() <= emptyBytes + 1_024)
         #expect(store.send("DBSIZE") == ":0\r\n")
         #expect(store.send("RANDOMKEY") == "$-1\r\n")

@@ -1,7 +1,7 @@
 import Foundation
 import TestKit
 
-/// The position for a cluster of `emberctl dev`: a folder and ports of its own.
+/// The home of a cluster of `emberctl dev`: a folder and ports of its own.
 struct LocalCluster {
     let base: Int
     /// For `XDG_STATE_HOME`.

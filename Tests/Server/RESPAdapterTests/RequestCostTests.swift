@@ -355,7 +355,7 @@ import Testing
     }
 
     @Test(arguments: Wait.allCases, [0, 12_000])
-    func `a client that closes while it waits gives its position up`(
+    func `a client that closes while it waits frees its connection`(
         wait: Wait, pingsBehind: Int
     ) async throws {
         try await withNode(

@@ -3,7 +3,7 @@ import EmberCluster
 /// The primaries of a source and their slots, as its nodes report them in rounds.
 ///
 /// A stand-alone source has one primary with all slots. It is followed to the replica that takes
-/// its position.
+/// its place.
 package struct SourceTopology: Sendable {
     struct Primary: Sendable {
         let address: ImportAddress

@@ -42,7 +42,7 @@ struct SlotTraffic {
 
     /// Does nothing if the last sample is younger than ``interval``.
     ///
-    /// - Parameter total: All bytes of the table at a table index. Less than before: it is a new
+    /// - Parameter total: All bytes of the table at an index. Less than before: it is a new
     ///   table.
     mutating func sample(at now: Instant, _ total: (Int) -> UInt64) {
         let elapsed = sampledAt?.duration(to: now)

@@ -12,7 +12,8 @@ import Keyspace
 
 struct JSONQuestionCodec: QuestionCodec {
     private enum Name: String {
-        case reportUsage, reportMemory, reportHotKeys, reportKeys, reportPlace, reportImport
+        case reportUsage, reportMemory, reportHotKeys, reportKeys, reportImport
+        case reportStreamEnd = "reportPlace"
     }
 
     private struct KeyReport: Codable {
@@ -55,7 +56,7 @@ struct JSONQuestionCodec: QuestionCodec {
             case .memory: (.reportMemory, [])
             case .hotKeys: (.reportHotKeys, [])
             case .keys: (.reportKeys, [])
-            case .streamEnd(let shard): (.reportPlace, [field("id", shard.description)])
+            case .streamEnd(let shard): (.reportStreamEnd, [field("id", shard.description)])
             case .importStatus(let job): (.reportImport, [field("id", job.description)])
             }
         return ForwardedRequest(
@@ -71,7 +72,7 @@ struct JSONQuestionCodec: QuestionCodec {
         case .reportMemory: .memory
         case .reportHotKeys: try? .hotKeys(window: QueryParameters(request.queryItems).window)
         case .reportKeys: try? scan(in: request)
-        case .reportPlace: ShardID(request.parameter("id")).map { .streamEnd($0) }
+        case .reportStreamEnd: ShardID(request.parameter("id")).map { .streamEnd($0) }
         case .reportImport: JobID(request.parameter("id")).map { .importStatus($0) }
         }
     }

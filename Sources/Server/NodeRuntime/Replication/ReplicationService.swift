@@ -191,9 +191,9 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
     package func position() async -> ReplicationPosition? {
         await withCheckedContinuation { continuation in
             onLoop { dataLoop in
-                let place = dataLoop?.driver.store.position
+                let position = dataLoop?.driver.store.position
                 continuation.resume(
-                    returning: place.map {
+                    returning: position.map {
                         ReplicationPosition(historyID: $0.history.replicationID, offset: $0.offset)
                     })
             }

@@ -116,7 +116,7 @@ final class BusyResponder {
     }
 }
 
-/// The positions where a server takes new connections. Both lists are empty after it has stopped.
+/// Where a server takes new connections. Both lists are empty after it has stopped.
 struct Acceptors: Sendable {
     var listeners: [(socket: RawSocket, channel: any Channel, tls: TLSContext?)] = []
     var loops: [any EventLoop] = []

@@ -229,7 +229,7 @@ package final class RESPServer: Sendable {
         if let tls { try pipeline.addHandler(TLSHandler(accepting: channel, tls)) }
         let (registry, now) = (context.registry, NodeClock.now())
         var info = registry.admit(channel, isTLS: tls != nil, at: now)
-        // Nobody is refused while an anonymous client has a position.
+        // Nobody is refused while an anonymous client holds a connection.
         if info == nil, let unauthenticated = context.access.removeOldestUnauthenticated() {
             info = registry.admit(channel, isTLS: tls != nil, at: now, isReplacing: true)
             unauthenticated.close(promise: nil)

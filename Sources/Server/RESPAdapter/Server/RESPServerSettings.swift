@@ -43,7 +43,7 @@ package struct RESPServerSettings: Sendable {
     package var stallLimit = Duration.seconds(30)
     /// How long a client that has closed its side of the connection may wait for the cluster. It is
     /// usually gone. Lower: tools such as `nc` miss slow replies. Higher: clients that give up keep
-    /// their positions among ``connectionLimit`` for longer.
+    /// counting towards ``connectionLimit`` for longer.
     package var halfClosedTimeout = Duration.seconds(2)
     /// How long a connection may stay without a login, if it needs one. Lower: people cannot type
     /// `AUTH` in time. Higher: anonymous clients keep their memory and their descriptors for
