@@ -3,6 +3,7 @@
 // The targets stand in layers, each a directory of `Sources` with its tests in the same directory
 // of `Tests`. Imports point only to earlier layers. `.github/ARCHITECTURE.md` has the picture.
 
+import Foundation
 import PackageDescription
 
 /// The compiler as reviewer: language mode 6, every warning an error, imports spelled out.
@@ -35,6 +36,14 @@ let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
 let argumentParser = Target.Dependency.product(
     name: "ArgumentParser", package: "swift-argument-parser")
 
+/// A module's `DESIGN.md` is for readers. SwiftPM warns of it unless it is excluded, and of an
+/// exclusion that names no file.
+func documents(in path: String) -> [String] {
+    ["DESIGN.md"].filter {
+        FileManager.default.fileExists(atPath: "\(Context.packageDirectory)/\(path)/\($0)")
+    }
+}
+
 enum Layer: String {
     case platform = "Platform"
     case control = "Control"
@@ -48,6 +57,7 @@ enum Layer: String {
         let isOptimized = !isQuickBuild || !unoptimizedWhenQuick.contains(name)
         return .target(
             name: name, dependencies: dependencies, path: path(name),
+            exclude: documents(in: path(name)),
             swiftSettings: strict + (isOptimized ? [] : [unoptimized]))
     }
 
@@ -67,7 +77,7 @@ enum Layer: String {
     ) -> Target {
         .executableTarget(
             name: name, dependencies: dependencies, path: path(name),
-            swiftSettings: strict + settings)
+            exclude: documents(in: path(name)), swiftSettings: strict + settings)
     }
 
     func tests(
@@ -83,7 +93,9 @@ enum Layer: String {
 
 /// The vocabulary of all layers: slots, topology, errors, and the replicated state.
 let core: [Target] = [
-    .target(name: "EmberCluster", swiftSettings: strict),
+    .target(
+        name: "EmberCluster", exclude: documents(in: "Sources/EmberCluster"),
+        swiftSettings: strict),
     .testTarget(
         name: "EmberClusterTests", dependencies: ["EmberCluster", "TestKit"],
         swiftSettings: strict),

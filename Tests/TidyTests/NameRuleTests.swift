@@ -22,4 +22,38 @@ import Testing
     @Test func `longer words, comments and strings are no finding`() {
         #expect(findings("let lookup = discard(controlPlane, \"tell\")  // Look.\n").isEmpty)
     }
+
+    private func lines(
+        _ rule: (SourceFile) -> [Finding], _ text: String, in path: String = "A.swift"
+    ) -> [Int] {
+        rule(SourceFile(path: path, text: text)).map(\.line).sorted()
+    }
+
+    @Test func `some words are found in comments, strings and Markdown too`() {
+        let text = "// It vouches.\nlog(\"Mend it\")\nlet isStranger = true\n// We recommend it."
+        #expect(lines(NameRules.privateWordsInProse, text) == [1, 2, 3])
+        #expect(lines(NameRules.privateWordsInProse, "A guest.", in: "Doors.md") == [0, 1])
+        #expect(lines(NameRules.privateWordsInProse, "A guest.", in: "a.txt") == [])
+    }
+
+    @Test func `a place is declared only beside BootPlace`() {
+        let others =
+            "let place = 1\nstruct StreamPlace {}\nfunc f(at place: Int) {}\nvar places = 1"
+        #expect(lines(NameRules.overloadedTerm, others) == [1, 2, 3, 4])
+        #expect(lines(NameRules.overloadedTerm, "let place: BootPlace\nuse(place)") == [])
+        let allowed = "f(place: local.place)\nreplace(placement, isInPlace)  // A place."
+        #expect(lines(NameRules.overloadedTerm, allowed) == [])
+    }
+
+    @Test func `an assignment in a return is found`() {
+        let hidden = "guard a else { return b = 1 }\nreturn c[0] += 1\nreturn _ = f()"
+        #expect(lines(NameRules.assignmentsInReturns, hidden) == [1, 2, 3])
+        let plain = """
+            return a == b || c >= d
+            return change { $0.zone = zone }
+            if a { return } else { b = 1 }
+            return if case .form = action { true } else { false }
+            """
+        #expect(lines(NameRules.assignmentsInReturns, plain) == [])
+    }
 }

@@ -12,7 +12,6 @@ enum NameRules {
         ("lane lanes", "I/O thread"),
         ("card cards", "client info"),
         ("lineage lineages", "history"),
-        ("door doors", "port, client or API"),
         ("patience patient", "timeout or delay"),
         ("keeper keepers", "writer or thread"),
         ("glance glances", "summary"),
@@ -23,6 +22,19 @@ enum NameRules {
         ("twin twins", "clone"),
         ("rival rivals", "second leader"),
         ("obituary obituaries", "death notice"),
+    ]
+
+    /// Private words that are no common English either, so prose does without them too. Each
+    /// stands for all words that begin with it.
+    private static let privateStems: [(stem: String, terms: String)] = [
+        ("vouch", "confirm or certify"),
+        ("stranger", "anonymous client, non-member or outsider"),
+        ("guest", "client or connection"),
+        ("abroad", "in another cluster"),
+        ("dissent", "veto"),
+        ("equip", "configure"),
+        ("mend", "fix or repair"),
+        ("door", "port, client or API"),
     ]
 
     private static let terms = Dictionary(
@@ -40,6 +52,69 @@ enum NameRules {
                 line: line, "`\(String(decoding: word, as: UTF8.self))` is a private word",
                 "use \(terms[word, default: ""])")
         }
+    }
+
+    /// Checks all text of a Swift or Markdown file, and its name.
+    static func privateWordsInProse(_ file: SourceFile) -> [Finding] {
+        guard file.isSwift || file.path.hasSuffix(".md"),
+            !file.path.hasPrefix("Tests/TidyTests/NameRule")
+        else { return [] }
+        return privateStems.flatMap { stem, terms in
+            let lines =
+                starts(of: stem, in: Array(file.name.utf8)).map { _ in 0 }
+                + starts(of: stem, in: file.bytes).map(file.line(at:))
+            return lines.map {
+                file.finding(line: $0, "`\(stem)` is a private word", "use \(terms)")
+            }
+        }
+    }
+
+    /// A *place* is a `BootPlace`. A file that does not name that type may only pass one on: as a
+    /// member, or behind an argument label.
+    static func overloadedTerm(_ file: SourceFile) -> [Finding] {
+        guard file.isSwift, file.code(has: "BootPlace").isEmpty else { return [] }
+        let code = file.code
+        return starts(of: "place", in: code).compactMap { start in
+            let before = String(decoding: code[..<start].suffix(4), as: UTF8.self)
+            let after = String(decoding: code[(start + 5)...].prefix(3), as: UTF8.self)
+            let isOtherWord = after.prefixMatch(of: /[a-rt-z]/) != nil
+            let isIdiom = before.lowercased().hasSuffix("in") || before == "six_"
+            let isMember = before.hasSuffix(".") && after.first?.isLetter != true
+            let isLabel = after.prefixMatch(of: /: [^A-Z\[(]/) != nil
+            guard !isOtherWord, !isIdiom, !isMember, !isLabel else { return nil }
+            return file.finding(
+                at: start, "a place is a node's kernel and directory",
+                "use index, position, offset or location")
+        }
+    }
+
+    /// `return x = y` looks like a result, and is an assignment.
+    static func assignmentsInReturns(_ file: SourceFile) -> [Finding] {
+        guard file.isSwift else { return [] }
+        return file.code(has: "return").compactMap { start in
+            let rest = file.code[start...].prefix { $0 != newline && $0 != UInt8(ascii: "{") }
+            guard rest.contains(UInt8(ascii: "=")) else { return nil }
+            let statement = String(decoding: rest, as: UTF8.self).prefix { $0 != "}" }
+            let words = statement.split(separator: " ")
+            guard words.contains(where: assignments.contains), !words.contains("if") else {
+                return nil
+            }
+            return file.finding(
+                at: start, "an assignment in a `return`", "give it a line of its own")
+        }
+    }
+
+    private static let assignments = Set(
+        "= += -= *= /= %= &+= &-= |= &= ^= <<= >>=".split(separator: " "))
+
+    /// Where a word begins with `stem`: behind no letter, or with a capital within a name.
+    private static func starts(of stem: String, in text: [UInt8]) -> [Int] {
+        let small = Array(stem.utf8)
+        let capital = [small[0] - 0x20] + small.dropFirst()
+        let alone = Search.all(small, in: text).filter {
+            $0 == 0 || !(0x61...0x7A).contains(text[$0 - 1] | 0x20)
+        }
+        return (alone + Search.all(capital, in: text)).sorted()
     }
 
     /// A word is a run of small letters, with the capital before it.

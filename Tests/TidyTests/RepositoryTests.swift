@@ -41,6 +41,21 @@ import Testing
 
     @Test func `names are the terms of the field`() {
         expectNone(of: NameRules.privateWords)
+        expectNone(of: NameRules.privateWordsInProse)
+    }
+
+    @Test func `a place has one meaning`() {
+        expectNone(of: NameRules.overloadedTerm)
+    }
+
+    @Test func `no assignment hides in a return`() {
+        expectNone(of: NameRules.assignmentsInReturns)
+    }
+
+    @Test func `the documents for contributors are short, and name what exists`() {
+        expectNone(of: DocumentRules.sizes)
+        expectNone(of: DocumentRules.decisions)
+        expectNone(DocumentRules.references(in: repository.files))
     }
 
     @Test func `targets import in one direction`() {
