@@ -45,36 +45,44 @@ extension ClusterEngine {
         case .gossipSync(let sync): gossip.receive(sync, at: now)
         case .request(let id, let request):
             requested(request, as: id, by: peer, at: now)
-        case .reply(let id, .leased(let standing, let length)):
-            leaseGranted(request: id, for: length, at: now)
-            standingHeard(standing, from: peer, at: now)
-        case .reply(let id, .standing(let standing)):
-            gathered(.level(peer), to: id, from: peer.node, at: now)
-            standingHeard(standing, from: peer, at: now)
-        case .reply(let id, .topology(let reply)):
-            topologyCame(reply, to: id, from: peer, at: now)
-        case .reply(let id, .clone(let answer)):
-            cloneAnswered(answer, to: id, from: peer, at: now)
-        case .reply(let id, .quiesced(let member)):
-            memberQuiesced(member, to: id, of: peer.node, peer.boot, at: now)
-        case .reply(let id, .queried(let answer)):
-            gathered(.primary(answer), to: id, from: peer.node, at: now)
-        case .reply(let id, .introduced(let introduction)):
-            introduced(introduction.withLevel(by: peer), answering: id, at: now)
-        case .reply(let id, .caughtUp): gathered(.confirmation, to: id, from: peer.node, at: now)
-        case .reply(let id, .forwarded(let reply)):
-            endForward(id, of: peer, with: .success(.forwarded(.answered(reply))))
-        case .reply(let id, .refused(let error)):
-            endForward(id, of: peer, with: .failure(error))
-            answered(id, with: .refused(error), at: now)
-        case .reply(let id, .report(let report)): reportCame(report, to: id, from: peer, at: now)
-        case .reply(_, .superseded(let later)):
-            if local.boot.isOutdated(by: later) { superseded(by: later, at: now) }
-        case .reply(let id, let reply): answered(id, with: reply, at: now)
+        case .reply(let id, let reply): replied(reply, to: id, by: peer, at: now)
         case .streamPing(let sequence): outbox.send(.streamPong(sequence), to: peer.address)
         case .streamPong(let sequence):
             gossip.streamPingAnswered(by: peer.node, sequence: sequence, at: now)
         case .removed(let revision): removalHeard(at: revision)
+        }
+    }
+
+    private mutating func replied(
+        _ reply: BusReply, to id: UInt64, by peer: PeerIdentity, at now: Instant
+    ) {
+        switch reply {
+        case .leased(let standing, let length):
+            leaseGranted(request: id, for: length, at: now)
+            standingHeard(standing, from: peer, at: now)
+        case .standing(let standing):
+            gathered(.level(peer), to: id, from: peer.node, at: now)
+            standingHeard(standing, from: peer, at: now)
+        case .topology(let reply):
+            topologyCame(reply, to: id, from: peer, at: now)
+        case .clone(let answer):
+            cloneAnswered(answer, to: id, from: peer, at: now)
+        case .quiesced(let member):
+            memberQuiesced(member, to: id, of: peer.node, peer.boot, at: now)
+        case .queried(let answer):
+            gathered(.primary(answer), to: id, from: peer.node, at: now)
+        case .introduced(let introduction):
+            introduced(introduction.withLevel(by: peer), answering: id, at: now)
+        case .caughtUp: gathered(.confirmation, to: id, from: peer.node, at: now)
+        case .forwarded(let reply):
+            endForward(id, of: peer, with: .success(.forwarded(.answered(reply))))
+        case .refused(let error):
+            endForward(id, of: peer, with: .failure(error))
+            answered(id, with: .refused(error), at: now)
+        case .report(let report): reportCame(report, to: id, from: peer, at: now)
+        case .superseded(let later):
+            if local.boot.isOutdated(by: later) { superseded(by: later, at: now) }
+        default: answered(id, with: reply, at: now)
         }
     }
 
