@@ -3,7 +3,6 @@
 import json
 import os
 import re
-import subprocess
 import time
 
 import pytest
@@ -13,7 +12,7 @@ from Tests.Browser.browser import Browser
 from Tests.Browser.cluster import BusyCluster, until
 from Tests.Harness.processes import end
 from Tests.Harness.resp import slot_of
-from Tests.Harness.tools import product, require
+from Tests.Harness.tools import product, require, run
 
 pytestmark = [pytest.mark.ci, pytest.mark.sequential, pytest.mark.timeout(600)]
 WIDE, NARROW = (1440, 1000), (390, 844)
@@ -60,7 +59,7 @@ class Console(Browser):
         self.see(plan, ".steps")
         emberctl, curl = self.run("$$('dialog pre').map((one) => one.textContent)")
         assert self.token not in emberctl + curl
-        steps = self.shell(f"{curl} -f --url-query dry_run=true")["plan"]
+        steps = self.shell(f"{curl} --fail-with-body --url-query dry_run=true")["plan"]
         assert len(steps) == self.run("$$('.steps li').length"), curl
         assert self.shell(f"{emberctl} --dry-run -o json")["plan"] == steps, emberctl
         self.screenshot("dialog-" + label.lower().replace(" ", "-"))
@@ -68,9 +67,8 @@ class Console(Browser):
         self.wait("!$('dialog')")
 
     def shell(self, command):
-        variables = {"EMBER_TOKEN": self.token, "no_proxy": "*",
-                     "PATH": f"{product('emberctl').parent}:{os.environ['PATH']}"}
-        return json.loads(subprocess.check_output(["bash", "-c", command], env=variables))
+        path = f"{product('emberctl').parent}:{os.environ['PATH']}"
+        return json.loads(run("bash", "-c", command, EMBER_TOKEN=self.token, PATH=path))
 
     def painted(self, slot, paths=".fill"):
         """The classes of the paths of the picture that cover the slot."""
@@ -321,6 +319,8 @@ def test_move(page, cluster):
 
     page.open("/", "to move")
     until(lambda: page.painted(1000) == after)
+    # It must still run when a slow browser pauses it.
+    cluster.call("PATCH", f"/v1{operation}", {"bytes_per_second": 10_000})
     assert page.painted(3999) == before and page.painted(3999, ".moving > .shade")
     assert page.run("document.getAnimations().some((one) => one.animationName === 'march')")
     page.open(operation, "Moves")
@@ -349,6 +349,8 @@ def test_rebalance_and_cancel(page, cluster):
     page.wait("!$('dialog')")
 
     page.act("Rebalance", "Move", rate="100kB")
+    page.see("running", ".title")
+    cluster.call("PATCH", "/v1" + page.run("location.hash")[1:], {"bytes_per_second": 10_000})
     page.act("Cancel operation", "Cancel operation")
     page.see("cancelled", ".title")
     page.open("/shards")

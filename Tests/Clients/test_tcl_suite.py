@@ -7,20 +7,23 @@ each unit stays in .build/tcl-suite. SUITE_OPTIONS go to the suite, such as "--o
 
 import collections
 import concurrent.futures
+import functools
 import os
 import pathlib
 import re
 import shlex
 import shutil
+import tempfile
 import warnings
 
 import pytest
 
 from Tests.Harness.processes import HOST, free_ports
-from Tests.Harness.servers import LONG_TIMEOUTS, Node, with_secret
+from Tests.Harness.servers import LONG_TIMEOUTS, Node, credentials, with_secret
 from Tests.Harness.tools import REPOSITORY, attempt, report, require, run
 
 VERSION = "redis-7.0.15"
+SOURCE = pathlib.Path(os.environ.get("REDIS_SOURCE") or REPOSITORY / ".build" / VERSION)
 LOGS = REPOSITORY / ".build" / "tcl-suite"
 # The suite's own options for a server that is not Redis, or that it has not started.
 OPTIONS = ["--cluster-mode", "--singledb", "--ignore-encoding", "--ignore-digest", "--durable",
@@ -36,27 +39,21 @@ REPETITIONS = 2
 OUTSIDE = "(outside of a test)"
 
 
-@pytest.fixture
-def source(tmp_path):
+def fetch_source(scratch):
     """Apt gets lists of its own, so that it needs no root and changes no setting of the machine."""
-    require("tclsh", "redis-cli")
-    tree = pathlib.Path(os.environ.get("REDIS_SOURCE") or REPOSITORY / ".build" / VERSION)
-    if (tree / "tests").exists():
-        return tree
     require("dpkg-source")
     for name in ("lists/partial", "none", "cache"):
-        (tmp_path / name).mkdir(parents=True)
+        (scratch / name).mkdir(parents=True)
     targets = run("apt-get", "indextargets", "--no-release-info", "--format",
                   "deb-src $(REPO_URI) $(RELEASE) main").splitlines(keepends=True)
-    (tmp_path / "sources.list").write_text("".join({line for line in targets if "/debian" in line}))
+    (scratch / "sources.list").write_text("".join({line for line in targets if "/debian" in line}))
     paths = {"Etc::SourceList": "sources.list", "Etc::SourceParts": "none", "State::Lists": "lists",
              "Cache": "cache"}
-    apt = ["apt-get", "-qq", *(f"-oDir::{name}={tmp_path / path}" for name, path in paths.items())]
+    apt = ["apt-get", "-qq", *(f"-oDir::{name}={scratch / path}" for name, path in paths.items())]
     run(*apt, "update")
-    run(*apt, "source", "redis", cwd=tmp_path)
-    assert (tmp_path / VERSION).exists(), f"Debian has no {VERSION}; set REDIS_SOURCE"
-    shutil.move(tmp_path / VERSION, tree)
-    return tree
+    run(*apt, "source", "redis", cwd=scratch)
+    assert (scratch / VERSION).exists(), f"Debian has no {VERSION}; set REDIS_SOURCE"
+    shutil.move(scratch / VERSION, SOURCE)
 
 
 def read_exceptions():
@@ -84,7 +81,7 @@ def failures(log):
     return found
 
 
-def run_unit(source, unit):
+def run_unit(unit):
     """Returns the log. Each unit gets a new node, so that none suffers from the one before."""
     # The suite listens below its base port.
     port, *_, base_port = free_ports(40)
@@ -95,7 +92,7 @@ def run_unit(source, unit):
             node.ask("ACL SETUSER", "bob", "role=admin")
         # The suite empties its tests/tmp, and looks for the tools in src.
         home = node.directory
-        shutil.copytree(source / "tests", home / "tests")
+        shutil.copytree(SOURCE / "tests", home / "tests")
         for made in (home / "tests/tmp", home / "src", LOGS):
             made.mkdir(parents=True, exist_ok=True)
         for tool in ("redis-cli", "redis-benchmark"):
@@ -117,23 +114,36 @@ def judge(log, patterns):
                if not any(matches(pattern, name) for name, _ in failed)})
 
 
-@pytest.mark.ci
-def test_only_the_listed_tests_fail(source, pytestconfig):
-    exceptions, option = read_exceptions(), pytestconfig.option
-    listed = run("tclsh", "tests/test_helper.tcl", "--list-tests", cwd=source).split()
-    units = option.only or (["unit/type/incr"] if option.small
-                            else [unit for unit in listed if exceptions[unit] != ["*"]])
-    with concurrent.futures.ThreadPoolExecutor(WORKERS) as pool:
-        logs = dict(zip(units, pool.map(lambda unit: run_unit(source, unit), units)))
+@functools.cache
+def begin(config):
+    """Starts the first run of all units. Returns the future of each log."""
+    require("tclsh", "redis-cli")
+    if not SOURCE.exists():
+        with tempfile.TemporaryDirectory() as scratch:
+            fetch_source(pathlib.Path(scratch))
+    listed = run("tclsh", "tests/test_helper.tcl", "--list-tests", cwd=SOURCE).split()
+    units = config.option.only or (
+        ["unit/type/incr"] if config.option.small
+        else [unit for unit in listed if read_exceptions()[unit] != ["*"]])
+    credentials()  # The threads must not each make their own.
+    pool = concurrent.futures.ThreadPoolExecutor(WORKERS)
+    config.add_cleanup(lambda: pool.shutdown(cancel_futures=True))
+    return {unit: pool.submit(run_unit, unit) for unit in units}
+
+
+@pytest.mark.ci(begin=begin)
+def test_only_the_listed_tests_fail(pytestconfig):
+    exceptions = read_exceptions()
+    logs = {unit: future.result() for unit, future in begin(pytestconfig).items()}
     lasting = []
-    for unit in units:
+    for unit in logs:
         faults = judge(logs[unit], exceptions[unit])
         for _ in range(REPETITIONS):
             if faults:
                 warnings.warn(f"{unit} runs again, because of {faults}")
-                logs[unit] = run_unit(source, unit)
+                logs[unit] = run_unit(unit)
                 faults = judge(logs[unit], exceptions[unit])
         lasting += [f"{unit}: {name}: {message}" for name, message in faults.items()]
     passed = sum(len(re.findall(r"^\[ok\]", log, re.M)) for log in logs.values())
-    report(f"{passed:,} tests of {len(units)} units have passed")
+    report(f"{passed:,} tests of {len(logs)} units have passed")
     assert passed and not lasting, "\n".join(lasting)

@@ -134,7 +134,7 @@ class Cluster(Group):
         return None
 
     def member(self, shard_id, role="primary"):
-        return next(self.at(node["address"]) for node in self.get("/v1/topology")["nodes"]
+        return next(self.at(node["address"]) for node in self.list("/v1/nodes", "nodes")
                     if (node["shard_id"], node["role"]) == (shard_id, role))
 
     # Requests go to the first node.
