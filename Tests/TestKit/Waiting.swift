@@ -1,19 +1,19 @@
 /// Limits are for a debug build on a loaded machine, not for what is expected.
 package let testTimeout = Duration.seconds(60)
 
-/// Polls until there is an answer. It retries after an error, and reports the last one at the
-/// limit.
+/// Polls until there is an answer other than nil or false. It retries after an error, and reports
+/// the last one at the limit.
 @discardableResult
 package func eventually<T>(
-    _ what: @autoclosure () -> String, within limit: Duration = testTimeout,
+    _ what: @autoclosure () -> String = "a condition", within limit: Duration = testTimeout,
     isolation: isolated (any Actor)? = #isolation,
-    _ probe: () async throws -> T?
+    holds probe: () async throws -> T?
 ) async throws -> T {
     let deadline = ContinuousClock.now + limit
     var lastError: (any Error)?
     while true {
         do {
-            if let answer = try await probe() { return answer }
+            if let answer = try await probe(), answer as? Bool != false { return answer }
             lastError = nil
         } catch {
             lastError = error
@@ -25,15 +25,6 @@ package func eventually<T>(
         // This is the polling interval, not a wait for the condition.
         try await Task.sleep(for: .milliseconds(20))
     }
-}
-
-/// Asks until the answer is yes.
-package func eventually(
-    _ what: @autoclosure () -> String = "a condition", within limit: Duration = testTimeout,
-    isolation: isolated (any Actor)? = #isolation,
-    holds condition: () async throws -> Bool
-) async throws {
-    try await eventually(what(), within: limit) { try await condition() ? true : nil }
 }
 
 /// How long something took.
