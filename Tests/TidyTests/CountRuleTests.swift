@@ -2,7 +2,7 @@ import Testing
 
 @Suite struct CountRuleTests {
     private func file(_ text: String) -> SourceFile {
-        SourceFile(path: "Sources/Data/Keyspace/Sample.swift", text: text)
+        SourceFile(path: "Sources/Server/HTTPAdapter/Sample.swift", text: text)
     }
 
     private func type(_ head: String, properties count: Int, more: String = "") -> SourceFile {
@@ -35,6 +35,18 @@ import Testing
         let behaviour = file("extension Machine {\n    mutating func step() {}\n}\n")
         #expect(CountRules.storedProperties(in: [large]).isEmpty)
         #expect(CountRules.storedProperties(in: [large, behaviour]).map(\.line) == [1])
+    }
+
+    @Test func `ten conditions on levels pass, and eleven do not`() {
+        let ten = Array(repeating: file("if level >= .seventh {}\nlevel = .seventh\n"), count: 10)
+        #expect(CountRules.levelConditions(in: ten).isEmpty)
+        #expect(CountRules.levelConditions(in: ten + [file("a < FeatureLevel.eighth")]).count == 11)
+    }
+
+    @Test func `three files may name a setting`() {
+        let three = Array(repeating: file("settings.lag + settings.lag"), count: 3)
+        #expect(CountRules.filesOfSetting("lag", in: three + [file("// lag")]).isEmpty)
+        #expect(CountRules.filesOfSetting("lag", in: three + [file("lag")]).count == 4)
     }
 
     @Test func `a branch on an operation is found, and another use of its name is not`() {

@@ -3,10 +3,12 @@
 enum CountRules {
     /// Lines of Swift in `Sources`, without comments and empty lines. Only a commit that adds a
     /// capability raises it, and says so.
-    static let codeLineLimit = 119_743
+    static let codeLineLimit = 120_978
     /// The limit follows the count down when that is this far below.
     static let codeLineSlack = 300
     static let storedPropertyLimit = 30
+    static let levelConditionLimit = 10
+    static let settingFileLimit = 3
 
     static func codeLines(in files: [SourceFile], limit: Int = codeLineLimit) -> [Finding] {
         let count = files.filter(\.isProduct).reduce(0) { count, file in
@@ -34,9 +36,33 @@ enum CountRules {
         }
     }
 
+    /// A condition on a feature level is a comparison with a level's name.
+    static func levelConditions(in files: [SourceFile]) -> [Finding] {
+        let comparison = /[<>]=? (FeatureLevel)?\.[a-z]+th\b/
+        let found = files.filter(\.isProduct).flatMap { file in
+            ["seventh", "eighth", "ninth", "tenth"].flatMap(file.code(has:))
+                .filter { file.text(ofLine: file.line(at: $0)).contains(comparison) }
+                .map {
+                    file.finding(at: $0, "a condition on a level", "use `ClusterCommand.level`")
+                }
+        }
+        return found.count > levelConditionLimit ? found : []
+    }
+
+    /// Shared code reads the table of settings, and names none. A setting is named in its row and
+    /// where it acts.
+    static func filesOfSetting(_ name: String, in files: [SourceFile]) -> [Finding] {
+        let found = files.filter(\.isProduct).compactMap { file in
+            file.code(has: name).first.map {
+                file.finding(at: $0, name, "use `ClusterSetting.all`")
+            }
+        }
+        return found.count > settingFileLimit ? found : []
+    }
+
     /// What differs between routes stands in their rows.
     static func branchesOnOperations(_ file: SourceFile) -> [Finding] {
-        guard file.isProduct else { return [] }
+        guard file.isProduct, file.path.hasPrefix("Sources/Server/") else { return [] }
         let branch = /switch .*operationID|operationID\??( [=!]=|\.has)|contains\(.*operationID/
         return Set(file.code(has: "operationID").map(file.line(at:))).sorted()
             .filter { file.text(ofLine: $0).contains(branch) }

@@ -115,6 +115,16 @@ import Testing
         expectNone(CountRules.storedProperties(in: repository.files))
     }
 
+    @Test func `few conditions name a feature level`() {
+        expectNone(CountRules.levelConditions(in: repository.files))
+    }
+
+    @Test func `few files name a setting of the cluster`() {
+        let name = "replicaMigrationBarrier"
+        #expect(repository.files.contains { $0.sourceTarget != nil && !$0.code(has: name).isEmpty })
+        expectNone(CountRules.filesOfSetting(name, in: repository.files))
+    }
+
     @Test func `nothing branches on an operation`() {
         expectNone(of: CountRules.branchesOnOperations)
     }
