@@ -108,7 +108,7 @@ extension ClusterEngine {
             let event = isReplayed ? EngineEvent.replayed : EngineEvent.applied
             outbox.log(event(command.change, outcome, entry.index))
         }
-        if case .requested = command.change, !isReplayed, let record = state.auditedChanges.last,
+        if case .requested = command.change, !isReplayed, let record = state.audit.changes.last,
             record.revision == entry.index.rawValue
         {
             outbox.log(.audited(record))

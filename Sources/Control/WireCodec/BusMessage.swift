@@ -152,7 +152,7 @@ package struct Introduction: Hashable, Sendable {
     package let isInviting: Bool
     /// Some other members, in case the sender stops.
     package let others: [NodeAddress]
-    /// ``ClusterState/credentialDigest``; 0 without users.
+    /// ``AccessState/credentialDigest``; 0 without users.
     package var credentials: UInt64 = 0
     /// Whether the sender has a bootstrap token file, and lets no anonymous client begin a meeting.
     package var isClosedByFile = false

@@ -110,19 +110,8 @@ extension ClusterState {
         sections.add(Section.outages, table: outages)
         sections.add(Section.estimates, table: failoverEstimates)
         sections.add(Section.openSlots, table: openSlots)
-        if accessRevision > 0 {
-            sections.add(Section.access) { writer in
-                writer.varint(accessRevision)
-                writer.records(users)
-                writer.records(tokens)
-            }
-        }
-        if !auditedChanges.isEmpty || !auditedRefusals.isEmpty {
-            sections.add(Section.audit) { writer in
-                writer.records(auditedChanges)
-                writer.records(auditedRefusals)
-            }
-        }
+        if access.revision > 0 { sections.add(Section.access) { $0.value(access) } }
+        if !audit.isEmpty { sections.add(Section.audit) { $0.value(audit) } }
         sections.add(Section.receipts, table: receipts)
         var hasFunctions = functions.revision > 0
         if Mutant.snapshotLacksFunctions.isPlanted { hasFunctions = false }
@@ -280,9 +269,9 @@ extension WireReader {
             case Section.openSlots:
                 state.openSlots = try tableSection("open slots", limit: HashSlot.count)
             case Section.access:
-                try record("access") { (reader) throws(WireError) in try reader.access(of: &state) }
+                state.access = try record("access")
             case Section.audit:
-                try record("audit") { (reader) throws(WireError) in try reader.audit(of: &state) }
+                state.audit = try record("audit")
             case Section.receipts:
                 state.receipts = try tableSection("receipts", limit: ClusterState.receiptLimit)
             case Section.functions:

@@ -19,32 +19,49 @@ extension ClusterError {
         pointer: "name", message: "The 'default' user cannot be removed")
 }
 
-extension ClusterState {
+/// The users and tokens that the log has decided. Each token belongs to one of the users.
+public struct AccessState: Hashable, Sendable {
+    /// By name. `default` is missing until the log says something about it.
+    public package(set) var users = OrderedTable<User>()
+    /// By name, expired ones included.
+    public package(set) var tokens = OrderedTable<Token>()
+    /// Index of the last entry that changed ``users`` or ``tokens``; 0 before the first.
+    public package(set) var revision: Revision = 0
+
+    /// Without users and tokens.
+    package init() {}
+
     /// Whether the log has anything that somebody could log in with. A join would discard it.
     package var hasCredentials: Bool {
         !tokens.isEmpty
             || users.contains { $0.name != User.defaultName || !$0.passwordHashes.isEmpty }
     }
 
-    mutating func changeAccess(_ change: AccessChange, _ index: Revision) -> ApplyOutcome {
+    /// Makes all of the change, or none of it.
+    mutating func apply(_ change: AccessChange, _ index: Revision, level: FeatureLevel)
+        -> ApplyOutcome
+    {
         var next = self
         do throws(ClusterError) {
             switch change {
-            case .putUsers(let users): for user in users { try next.put(user, index) }
+            case .putUsers(let users): for user in users { try next.put(user, index, level) }
             case .removeUsers(let names): try next.removeUsers(Set(names))
             case .addToken(let token): try next.add(token, index)
             case .removeToken(let name, let revision): try next.removeToken(name, revision)
-            case .restore(let users, let tokens): try next.restore(users, tokens, index)
+            case .restore(let users, let tokens): try next.restore(users, tokens, index, level)
             }
         } catch {
             return .refused(error)
         }
         guard next.users != users || next.tokens != tokens else { return .unchanged }
-        (users, tokens, accessRevision) = (next.users, next.tokens, index)
+        self = next
+        revision = index
         return .changed
     }
 
-    private mutating func put(_ user: User, _ index: Revision) throws(ClusterError) {
+    private mutating func put(_ user: User, _ index: Revision, _ level: FeatureLevel)
+        throws(ClusterError)
+    {
         if let refusal = user.refusal { throw refusal }
         let known = users[user.name]
         var new = user
@@ -52,7 +69,7 @@ extension ClusterState {
         // Tools send the same change to every node at once.
         var compared = new
         // Level 6 takes equivalent texts for the same rules.
-        if featureLevel < .seventh, let known, known.rules == new.rules {
+        if level < .seventh, let known, known.rules == new.rules {
             compared.rules = known.rules
         }
         if compared == known { return }
@@ -96,11 +113,11 @@ extension ClusterState {
     }
 
     private mutating func restore(
-        _ kept: [User], _ keptTokens: [Token], _ index: Revision
+        _ kept: [User], _ keptTokens: [Token], _ index: Revision, _ level: FeatureLevel
     ) throws(ClusterError) {
         for var user in kept {
             user.revision = users[user.name]?.revision ?? 0
-            try put(user, index)
+            try put(user, index, level)
         }
         for token in keptTokens {
             if tokens[token.name]?.hash != token.hash { tokens[token.name] = nil }

@@ -14,7 +14,7 @@ public struct AuditRecord: Identifiable, Hashable, Sendable {
     public package(set) var id: UInt64 = 0
     /// Index of the entry that brought the record; 0 until then.
     public package(set) var revision: Revision = 0
-    /// Changes and refusals are kept apart; see ``ClusterState/auditedChanges``.
+    /// Changes and refusals are kept apart; see ``AuditLog``.
     public let kind: Kind
     /// Wall-clock milliseconds since 1970, as ``node`` read them.
     public let time: Int64
@@ -70,36 +70,50 @@ public struct AuditRecord: Identifiable, Hashable, Sendable {
     }
 }
 
-extension ClusterState {
+/// The latest records of the audit. Changes and refusals share one sequence of ids.
+public struct AuditLog: Hashable, Sendable {
+    /// The latest changes that clients have made; see ``changeLimit``.
+    public package(set) var changes = OrderedTable<AuditRecord>()
+    /// The latest refusals of access; see ``refusalLimit``.
+    public package(set) var refusals = OrderedTable<AuditRecord>()
+
     /// Changes kept in the audit. Every snapshot carries them.
-    public static let auditedChangeLimit = 2_000
+    public static let changeLimit = 2_000
     /// Refusals kept in the audit. They have a limit of their own, because anybody can cause them.
-    public static let auditedRefusalLimit = 500
+    public static let refusalLimit = 500
+
+    /// Without records.
+    package init() {}
+
+    /// Whether there is no record of either kind.
+    package var isEmpty: Bool { changes.isEmpty && refusals.isEmpty }
 
     /// Adds records that a node has collected. A node may send a batch again when it has not heard
     /// what became of it.
-    mutating func audit(_ batch: [AuditRecord], _ index: Revision) -> ApplyOutcome {
+    mutating func apply(_ batch: [AuditRecord], _ index: Revision, level: FeatureLevel)
+        -> ApplyOutcome
+    {
         guard var last = batch.last else { return .unchanged }
-        for known in last.kind == .change ? auditedChanges : auditedRefusals {
+        for known in last.kind == .change ? changes : refusals {
             (last.id, last.revision) = (known.id, known.revision)
             if known == last { return .unchanged }
         }
-        append(batch, index)
+        append(batch, index, level: level)
         return .changed
     }
 
-    mutating func append(_ records: [AuditRecord], _ index: Revision) {
+    mutating func append(_ records: [AuditRecord], _ index: Revision, level: FeatureLevel) {
         for var record in records {
-            record.id = max(auditedChanges.last?.id ?? 0, auditedRefusals.last?.id ?? 0) + 1
+            record.id = max(changes.last?.id ?? 0, refusals.last?.id ?? 0) + 1
             record.revision = index
             switch record.kind {
-            case .change: auditedChanges[record.id] = record
-            case .refusal: auditedRefusals[record.id] = record
+            case .change: changes[record.id] = record
+            case .refusal: refusals[record.id] = record
             }
         }
-        let isFair = featureLevel >= .seventh
-        auditedChanges.trim(to: Self.auditedChangeLimit, fairly: isFair)
-        auditedRefusals.trim(to: Self.auditedRefusalLimit, fairly: isFair)
+        let isFair = level >= .seventh
+        changes.trim(to: Self.changeLimit, fairly: isFair)
+        refusals.trim(to: Self.refusalLimit, fairly: isFair)
     }
 }
 

@@ -73,9 +73,12 @@ extension ClusterState {
         switch outcome {
         case .refused: return
         case .unchanged: break
-        case .changed: append([origin.record], index)
+        case .changed: audit.append([origin.record], index, level: featureLevel)
         // An entry that finds an older job changes nothing.
-        case .job(let id): if jobs[id]?.revision == index { append([origin.record], index) }
+        case .job(let id):
+            if jobs[id]?.revision == index {
+                audit.append([origin.record], index, level: featureLevel)
+            }
         }
         guard let key = origin.key else { return }
         let receipt = Receipt(id: index, key: key, outcome: outcome, subject: origin.record.subject)

@@ -57,7 +57,7 @@ extension ClusterState {
             let outcome = make(change, at: index)
             note(origin, outcome, index)
             return outcome
-        case .audit(let records): return audit(records, index)
+        case .audit(let records): return audit.apply(records, index, level: featureLevel)
         case .admitNode(let admission): return admit(admission, index)
         case .withdrawNode(let id, let nonce): return withdraw(id, nonce, index)
         case .arriveNode(let id, let nonce): return arrive(id, nonce)
@@ -87,7 +87,7 @@ extension ClusterState {
         case .changeFunctions(let change): return changeFunctions(change, index)
         case .openSlot(let job): return openSlot(by: job, index)
         case .closeSlot(let closing): return closeSlot(closing, index)
-        case .changeAccess(let change): return changeAccess(change, index)
+        case .changeAccess(let change): return access.apply(change, index, level: featureLevel)
         }
     }
 

@@ -70,8 +70,8 @@ extension ClusterState {
         case .job(let id):
             guard let job = operation(id) else { throw .unknownJob(id.description) }
             return job.revision
-        case .user(let name): return users[name]?.revision ?? 0
-        case .token(let name): return tokens[name]?.revision ?? 0
+        case .user(let name): return access.users[name]?.revision ?? 0
+        case .token(let name): return access.tokens[name]?.revision ?? 0
         case .library(let name): return functions.libraries[name]?.revision ?? 0
         }
     }

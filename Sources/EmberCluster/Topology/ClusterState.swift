@@ -52,18 +52,12 @@ public struct ClusterState: Hashable, Sendable {
     public package(set) var jobRecords = JobRecords()
     /// Slots whose keys move one by one.
     public package(set) var openSlots: OrderedTable<OpenSlot> = OrderedTable()
-    /// By name. `default` is missing until the log says something about it.
-    public package(set) var users: OrderedTable<User> = OrderedTable()
-    /// By name, expired ones included.
-    public package(set) var tokens: OrderedTable<Token> = OrderedTable()
-    /// Index of the last entry that changed ``users`` or ``tokens``; 0 before the first.
-    public package(set) var accessRevision: Revision = 0
+    /// Who may use the cluster.
+    public package(set) var access = AccessState()
     /// The libraries of `FUNCTION LOAD`.
     public package(set) var functions = FunctionTable()
-    /// The latest changes that clients have made; see ``auditedChangeLimit``.
-    public package(set) var auditedChanges: OrderedTable<AuditRecord> = OrderedTable()
-    /// The latest refusals of access; see ``auditedRefusalLimit``.
-    public package(set) var auditedRefusals: OrderedTable<AuditRecord> = OrderedTable()
+    /// What clients have changed, and what they were refused.
+    public package(set) var audit = AuditLog()
     /// For the latest requests with an idempotency key; see ``receiptLimit``.
     public package(set) var receipts: OrderedTable<Receipt> = OrderedTable()
     /// Outcomes of changes that may be handed in again.

@@ -8,7 +8,7 @@ package import EmberCluster
 extension ClusterService {
     /// The records that the log has kept, in no order.
     package func auditRecords(in view: ClusterView) -> [AuditRecord] {
-        view.state.auditedChanges.elements + view.state.auditedRefusals.elements
+        view.state.audit.changes.elements + view.state.audit.refusals.elements
     }
 
     /// Records that a client was refused access. It does not wait, and any thread may call it.

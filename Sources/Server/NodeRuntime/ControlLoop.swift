@@ -291,7 +291,9 @@ final class ControlLoop: BusReceiver {
 
     /// A node that takes the first user has checked only its own bus.
     private func protectBus(for state: ClusterState) {
-        guard bus.guard.hasSecret, bus.guard.acceptsClear, state.hasCredentials else { return }
+        guard bus.guard.hasSecret, bus.guard.acceptsClear, state.access.hasCredentials else {
+            return
+        }
         bus.requireSeals()
         log.warning(
             """

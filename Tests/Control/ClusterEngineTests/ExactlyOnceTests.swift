@@ -66,7 +66,7 @@ import WireCodec
         for node in 0..<3 {
             let state = cluster.state(node)!
             #expect(state.jobs.count { $0.createdBy.hasPrefix("key") } == 24)
-            #expect(state.auditedChanges.map(\.action) == (0..<24).map { "key \($0)" })
+            #expect(state.audit.changes.map(\.action) == (0..<24).map { "key \($0)" })
         }
         #expect((1..<24).contains(madeByFirst))
     }

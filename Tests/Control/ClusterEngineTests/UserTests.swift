@@ -11,8 +11,9 @@ import WireCodec
         -> Revision
     {
         let answer = cluster.answer(node, .propose(.changeAccess(.putUsers([User(name: name)]))))
-        try #require(cluster.state(node)?.users[name] != nil, "\(String(describing: answer))")
-        return cluster.state(node)?.accessRevision ?? 0
+        try #require(
+            cluster.state(node)?.access.users[name] != nil, "\(String(describing: answer))")
+        return cluster.state(node)?.access.revision ?? 0
     }
 
     /// B48 of the field reports.
@@ -22,11 +23,11 @@ import WireCodec
         try #require(!cluster.observers.isEmpty)
         let revision = try add("ann", through: 1, of: cluster)
         #expect(cluster.answer(1, .awaitApplied(revision)) == .success(.lagging([])))
-        #expect((0..<9).allSatisfy { cluster.state($0)?.users["ann"] != nil })
+        #expect((0..<9).allSatisfy { cluster.state($0)?.access.users["ann"] != nil })
         let late = cluster.addNode()
         cluster.run(for: .milliseconds(200))
         #expect(cluster.meet(0, late) == .success(.met(cluster.id(late))))
-        #expect(cluster.state(late)?.users["ann"] != nil)
+        #expect(cluster.state(late)?.access.users["ann"] != nil)
     }
 
     @Test func `a node that gets no entries is named, though it answers`() throws {
@@ -57,10 +58,10 @@ import WireCodec
         }
         // Of two single nodes, the one without users joins, whichever asks.
         #expect(cluster.meet(0, 1) == .success(.met(cluster.id(1))))
-        #expect(cluster.state(1)?.users["ann"] != nil)
+        #expect(cluster.state(1)?.access.users["ann"] != nil)
         #expect(cluster.meet(0, 2) == .failure(.joinRefused(.discardsUsers)))
         #expect(cluster.meet(2, 0) == .failure(.joinRefused(.discardsUsers)))
-        #expect(cluster.state(2)?.users["bob"] != nil && cluster.state(2)?.seal == nil)
+        #expect(cluster.state(2)?.access.users["bob"] != nil && cluster.state(2)?.seal == nil)
         #expect(cluster.meet(0, 3) == .success(.met(cluster.id(3))))
     }
 
@@ -72,7 +73,7 @@ import WireCodec
         _ = cluster.call(1, .propose(.changeAccess(.putUsers([User(name: "ann")]))))
         #expect(invite(1, at: 0, of: cluster) == .failure(.joinRefused(.discardsUsers)))
         cluster.run(for: .seconds(1))
-        #expect(cluster.state(1)?.users["ann"] != nil && cluster.state(1)?.seal == nil)
+        #expect(cluster.state(1)?.access.users["ann"] != nil && cluster.state(1)?.seal == nil)
         let wasSealed = cluster.events.contains {
             if case .joinTakenBack = $0.event { true } else { false }
         }
@@ -92,7 +93,7 @@ import WireCodec
             #expect(cluster.meet(1, 0) == .failure(.closedToMeeting))
         }
         #expect(invite(0, at: 2, of: cluster) == .success(.met(cluster.id(0))))
-        #expect(cluster.state(0)?.users["evil"] == nil)
+        #expect(cluster.state(0)?.access.users["evil"] == nil)
     }
 
     @Test func `a closed cluster takes in whom it invites, and nodes with its users`() throws {

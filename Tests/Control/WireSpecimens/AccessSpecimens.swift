@@ -15,9 +15,9 @@ extension Draw {
     }
 
     mutating func addAccess(to state: inout ClusterState) {
-        state.accessRevision = max(1, counter())
-        state.users = OrderedTable(list(0...2) { $0.user() })
-        state.tokens = OrderedTable(list(0...1) { $0.token() })
+        state.access.revision = max(1, counter())
+        state.access.users = OrderedTable(list(0...2) { $0.user() })
+        state.access.tokens = OrderedTable(list(0...1) { $0.token() })
     }
 
     private mutating func accessName() -> String {

@@ -453,8 +453,8 @@ extension Draw {
         if bool() { state.openSlots = OrderedTable([openSlot()]) }
         if bool() { addAccess(to: &state) }
         if bool() { state.functions = functionTable() }
-        if bool() { state.auditedChanges = OrderedTable([auditRecord()]) }
-        if bool() { state.auditedRefusals = OrderedTable([auditRecord()]) }
+        if bool() { state.audit.changes = OrderedTable([auditRecord()]) }
+        if bool() { state.audit.refusals = OrderedTable([auditRecord()]) }
         if bool() { state.receipts = OrderedTable([receipt()]) }
         if bool() { state.formation = formation() }
         if bool() { state.jobRecords.keyJobs = OrderedTable([keyJobRecord()]) }

@@ -91,7 +91,7 @@ import Testing
         #expect(check("ann", "low") == .refused)
         #expect(check("bob", "high") == .refused)
         #expect(try await service.deleteUsers(["ann", "bob", "ann"]).commit().count == 1)
-        #expect(service.view.state.tokens.isEmpty)
+        #expect(service.view.state.access.tokens.isEmpty)
     }
 
     @Test func `a token ends at its expiry, also for those who have logged in`() async throws {
@@ -124,7 +124,7 @@ import Testing
         let admin = try #require(login(check("bootstrap", "boot")))
         #expect(admin.principal.role == .admin)
         try await put("ann", role: .admin)
-        #expect(service.view.state.users["default"]?.isEnabled == false)
+        #expect(service.view.state.access.users["default"]?.isEnabled == false)
         gate.setBootstrapTokens(nil)
         #expect(gate.table.anonymous == nil && gate.table.renewed(admin) == nil)
         try await service.changeUser(named: "default") { $0.isEnabled = true }.commit()
@@ -206,7 +206,7 @@ import Testing
             if attempts == 1 { control.publish { $0.apply(.changeAccess(.putUsers([other]))) } }
             user.role = .admin
         }.commit()
-        let ann = service.view.state.users["ann"]
+        let ann = service.view.state.access.users["ann"]
         #expect(attempts == 2 && ann?.rules == ["+get"] && ann?.role == .admin)
     }
 
@@ -239,8 +239,8 @@ import Testing
         var alone = Self.ready
         alone.state = .singleNode(try #require(closed.selfNode))
         for (view, revision) in [
-            (replaying, closed.state.accessRevision),
-            (Self.ready.view, closed.state.accessRevision),
+            (replaying, closed.state.access.revision),
+            (Self.ready.view, closed.state.access.revision),
             (alone.view, 0),
         ] {
             restarted.publish(view, at: .zero)

@@ -18,15 +18,15 @@ import Testing
         for _ in 0..<2 { try await service.acting(for: .alice).commit(change) }
         let revision = state.revision
         try await service.commit(.configure(SettingsChange(\.failsOver, true)))
-        let record = try #require(state.auditedChanges.first)
-        #expect(state.auditedChanges.count == 1)
+        let record = try #require(state.audit.changes.first)
+        #expect(state.audit.changes.count == 1)
         #expect(
             [record.user, record.address, record.action, record.reason, record.detail] == [
                 "alice", "10.1.1.1:4000", "PUT /x", "ticket 7",
                 "configure automatic_failover=false",
             ])
         #expect(record.revision == revision)
-        #expect(try ClusterBackup(state).state().auditedChanges.isEmpty)
+        #expect(try ClusterBackup(state).state().audit.changes.isEmpty)
     }
 
     @Test(.timeLimit(.minutes(10)))
@@ -40,9 +40,9 @@ import Testing
         }
         let flusher = Task { [service] in await service.flushAudit() }
         defer { flusher.cancel() }
-        _ = await control.published.view(by: .distantFuture) { !$0.state.auditedRefusals.isEmpty }
-        #expect(state.auditedRefusals.count == AuditBuffer.refusalLimit + 1)
-        #expect(state.auditedRefusals.reduce(0) { $0 + $1.count } == 10_000)
+        _ = await control.published.view(by: .distantFuture) { !$0.state.audit.refusals.isEmpty }
+        #expect(state.audit.refusals.count == AuditBuffer.refusalLimit + 1)
+        #expect(state.audit.refusals.reduce(0) { $0 + $1.count } == 10_000)
         #expect(lines.withLock { $0 } == AuditBuffer.reportLimit)
 
         // Changes go on while the next refusals wait.
@@ -50,13 +50,13 @@ import Testing
         for count in 1...2 {
             service.acting(for: .alice).recordChange(ChangeSummary("set", of: "node:\(count)"))
             _ = await control.published.view(by: .distantFuture) {
-                $0.state.auditedChanges.count == count
+                $0.state.audit.changes.count == count
             }
         }
         #expect(control.calls.count == 3)
         control.advance(by: .seconds(3))
         _ = await control.published.view(by: .distantFuture) {
-            $0.state.auditedRefusals.last?.detail == "no right"
+            $0.state.audit.refusals.last?.detail == "no right"
         }
     }
 
@@ -86,11 +86,11 @@ import Testing
         draft.apply(batch(.change, 0))
         #expect(draft.apply(batch(.change, 0)) == .unchanged)
         for number in 0..<30 { draft.apply(batch(.refusal, number)) }
-        #expect(draft.state.auditedChanges.count == 100)
-        #expect(draft.state.auditedRefusals.count == ClusterState.auditedRefusalLimit)
+        #expect(draft.state.audit.changes.count == 100)
+        #expect(draft.state.audit.refusals.count == AuditLog.refusalLimit)
         for number in 1..<30 { draft.apply(batch(.change, number)) }
-        #expect(draft.state.auditedChanges.count == ClusterState.auditedChangeLimit)
-        #expect(draft.state.auditedChanges.last?.id == 6_000)
+        #expect(draft.state.audit.changes.count == AuditLog.changeLimit)
+        #expect(draft.state.audit.changes.last?.id == 6_000)
     }
 
     /// Another user, the same user at another host, and the same client with another command.
@@ -113,7 +113,7 @@ import Testing
             }
             add(20, of: .alice, -1)
             for number in 0..<10 { add(250, of: flooder, number) }
-            let kept = kind == .change ? draft.state.auditedChanges : draft.state.auditedRefusals
+            let kept = kind == .change ? draft.state.audit.changes : draft.state.audit.refusals
             #expect(kept.count == (kind == .change ? 2_000 : 500))
             #expect(kept.count { $0.detail == "-1" } == 20)
             #expect(kept.last?.id == 2_520 && !kept.contains { $0.detail == "0" })

@@ -127,7 +127,7 @@ extension ChangeTerms {
         #expect(state.receipts.isEmpty)
         try await service.run(on: ChangeTerms(key: "k")) { _ in .unchanged(()) }
         #expect(state.receipts.count == 1)
-        #expect(state.auditedChanges.isEmpty)
+        #expect(state.audit.changes.isEmpty)
     }
 
     @Test func `the log checks a condition again`() async throws {

@@ -211,7 +211,7 @@ extension RunningAPI {
         try await RunningAPI.run { api in
             api.cluster.addUsers()
             let path = "/v1/users/app"
-            func user() -> User? { api.cluster.published.view.state.users["app"] }
+            func user() -> User? { api.cluster.published.view.state.access.users["app"] }
             _ = try await api.send(.put(path, #"{"passwords":["a","b","a"],"rules":["~k:*"]}"#))
             _ = try await api.send(.patch(path, #"{"role":"viewer"}"#))
             #expect(user()?.passwordHashes == ["a", "b"].map { SecretHash(hashing: $0.utf8) })
@@ -303,7 +303,7 @@ extension RunningAPI {
             #expect(refused.status == 422 && refused.text.contains("no_cluster_secret"))
             api.cluster.published.access.configure(hasClusterSecret: true)
             let planned = try await api.send(.post("/v1/cluster/restore?dry_run=true", body))
-            #expect(planned.status == 200 && api.cluster.published.view.state.users.isEmpty)
+            #expect(planned.status == 200 && api.cluster.published.view.state.access.users.isEmpty)
             let step = try planned.json()["plan"]?.array?.first
             #expect(step?["action"]?.string == "restore_users")
             #expect(try await api.send(restore).status < 300)

@@ -244,8 +244,8 @@ extension RunningAPI {
     /// The newest change in the audit; nil if none comes.
     fileprivate func auditedChange() async -> AuditRecord? {
         await cluster.published.view(by: cluster.now().advanced(by: .seconds(20))) {
-            !$0.state.auditedChanges.isEmpty
-        }.state.auditedChanges.last
+            !$0.state.audit.changes.isEmpty
+        }.state.audit.changes.last
     }
 }
 

@@ -159,13 +159,13 @@ import WireCodec
         await expectTogether([one, other])
         one.runtime.published.access.configure(hasClusterSecret: true)
         try await one.service.changeUser(named: "default") { $0.isEnabled = false }.commit()
-        await other.sees("the user") { $0.state.users["default"] != nil }
+        await other.sees("the user") { $0.state.access.users["default"] != nil }
         try await one.service.removeNode(other.id)
         let cluster = one.service.view.state.id
         await other.sees("its removal") { $0.state.id != cluster }
         await other.stop()
         let again = try await start("b", 7_002, protection)
-        #expect(again.service.view.state.users["default"] == nil)
+        #expect(again.service.view.state.access.users["default"] == nil)
         #expect(again.runtime.published.access.table.anonymous == nil)
         await again.stop()
         await one.stop()
@@ -179,7 +179,7 @@ import WireCodec
         await expectTogether([one, other])
         one.runtime.published.access.configure(hasClusterSecret: true)
         try await one.service.changeUser(named: "ann") { $0.isEnabled = true }.commit()
-        await other.sees("the user") { $0.state.users["ann"] != nil }
+        await other.sees("the user") { $0.state.access.users["ann"] != nil }
         let outsider = try RawSocket(.datagram, to: other.address.busPort)
         outsider.send([UInt8]("EMBG in clear".utf8))
         let counters = other.runtime.busCounters

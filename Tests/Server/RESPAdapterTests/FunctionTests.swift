@@ -125,7 +125,7 @@ import Testing
             try await admin.expectInline("ACL SETUSER app role=admin", is: ok)
             try await client.expect("FUNCTION", "LOAD", Self.code("one"), is: "$3\r\none\r\n")
             try await client.expect("FUNCTION", "FLUSH", begins: "-NOPERM")
-            let record = cluster.nodes[0].control.published.view.state.auditedChanges.last
+            let record = cluster.nodes[0].control.published.view.state.audit.changes.last
             #expect(record?.user == "app" && record?.subject == "library:one")
         }
     }

@@ -39,7 +39,7 @@ extension ClusterEngine {
         if wasRemoved { return .removed }
         guard state.nodes[local.id] != nil, raft.leadsWithFullKnowledge else { return .starting }
         if state.seal != nil || calls.isSealing { return .joining }
-        if state.hasCredentials || !state.functions.libraries.isEmpty { return .hasUsers }
+        if state.access.hasCredentials || !state.functions.libraries.isEmpty { return .hasUsers }
         let decision = state.formation.decision
         return decision != nil && decision == state.formation.promise ? .decided : .blank
     }

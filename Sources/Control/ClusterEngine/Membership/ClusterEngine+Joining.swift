@@ -49,7 +49,7 @@ extension ClusterEngine {
             canAdmit: state.seal == nil && !isLost(at: now),
             isInviting: meetings.isInviting || state.jobs.contains { !$0.status.isEnded },
             others: someOthers)
-        introduction.credentials = state.credentialDigest
+        introduction.credentials = state.access.credentialDigest
         introduction.functions = state.functions.digest
         introduction.isClosedByFile = local.posture == .closedByFile
         introduction.hasAllTypes = true
@@ -183,7 +183,10 @@ extension ClusterEngine {
     mutating func continueJoin(at now: Instant) {
         guard let seal = state.seal, let node = state.nodes[local.id] else { return }
         // A user or a library may have come between the confirmation and the seal, but not later.
-        guard !state.hasCredentials || state.credentialDigest == joiner.targetCredentials else {
+        guard
+            !state.access.hasCredentials
+                || state.access.credentialDigest == joiner.targetCredentials
+        else {
             return takeBack(seal, .joinRefused(.discardsUsers), at: now)
         }
         guard [0, joiner.targetFunctions].contains(state.functions.digest) else {

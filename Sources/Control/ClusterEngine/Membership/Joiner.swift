@@ -35,7 +35,7 @@ struct Joiner: Sendable {
     private var blockedSince: Instant?
     /// The join into this cluster was cancelled. Until the given time it does not begin again.
     private var declined: (target: ClusterID, reason: ClusterError, until: Instant)?
-    /// The ``ClusterState/credentialDigest`` that the target has confirmed; 0 after a restart.
+    /// The ``AccessState/credentialDigest`` that the target has confirmed; 0 after a restart.
     var targetCredentials: UInt64 = 0
     /// The same for the function libraries.
     var targetFunctions: UInt64 = 0

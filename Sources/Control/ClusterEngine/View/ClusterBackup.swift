@@ -69,7 +69,7 @@ extension ClusterState {
     /// The state without the audit and the idempotency keys.
     package var withoutRequests: ClusterState {
         var state = self
-        (state.auditedChanges, state.auditedRefusals) = (OrderedTable(), OrderedTable())
+        state.audit = AuditLog()
         state.receipts = OrderedTable()
         return state
     }

@@ -16,7 +16,7 @@ extension ClusterEngine {
     /// Whether the view that the service layer reads is out of date; see ``makeView()``.
     package var isViewStale: Bool { outbox.isViewStale }
     /// Whether the log has users or tokens, also in entries that are not applied yet.
-    package var knowsCredentials: Bool { (recovery.remembered ?? state).hasCredentials }
+    package var knowsCredentials: Bool { (recovery.remembered ?? state).access.hasCredentials }
     package var raftStatus: RaftStatus { raft.status }
     package var term: Term { raft.term }
     /// Term and vote in memory. They may not be durable yet.

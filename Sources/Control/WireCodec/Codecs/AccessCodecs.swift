@@ -129,20 +129,25 @@ extension WireReader {
         }
         return name
     }
-
-    /// The section of a snapshot.
-    mutating func access(of state: inout ClusterState) throws(WireError) {
-        state.accessRevision = try counter("access revision")
-        guard state.accessRevision > 0 else {
-            throw error("access revision", .malformed("0 is never written"))
-        }
-        let users: [User] = try table("users", limit: User.countLimit)
-        let tokens: [Token] = try table("tokens", limit: Token.countLimit)
-        (state.users, state.tokens) = (OrderedTable(users), OrderedTable(tokens))
-    }
 }
 
-extension ClusterState {
+extension AccessState: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.varint(revision)
+        writer.records(users)
+        writer.records(tokens)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init()
+        revision = try reader.counter("access revision")
+        guard revision > 0 else {
+            throw reader.error("access revision", .malformed("0 is never written"))
+        }
+        users = OrderedTable(try reader.table("users", limit: User.countLimit))
+        tokens = OrderedTable(try reader.table("tokens", limit: Token.countLimit))
+    }
+
     /// Equal for two clusters that have the same users and tokens; 0 for one without credentials.
     package var credentialDigest: UInt64 {
         guard hasCredentials else { return 0 }
@@ -152,6 +157,6 @@ extension ClusterState {
             writer.value(user)
         }
         for token in tokens { writer.value(token.hash) }
-        return Self.hash(writer.bytes) | 1
+        return ClusterState.hash(writer.bytes) | 1
     }
 }

@@ -74,12 +74,16 @@ extension Receipt: WireCodable {
     }
 }
 
-extension WireReader {
-    mutating func audit(of state: inout ClusterState) throws(WireError) {
-        let changes: [AuditRecord] = try table("changes", limit: ClusterState.auditedChangeLimit)
-        let refusals: [AuditRecord] = try table("refusals", limit: ClusterState.auditedRefusalLimit)
-        try refuseDefaults("audit", changes.isEmpty && refusals.isEmpty)
-        state.auditedChanges = OrderedTable(changes)
-        state.auditedRefusals = OrderedTable(refusals)
+extension AuditLog: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.records(changes)
+        writer.records(refusals)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init()
+        changes = OrderedTable(try reader.table("changes", limit: Self.changeLimit))
+        refusals = OrderedTable(try reader.table("refusals", limit: Self.refusalLimit))
+        try reader.refuseDefaults("audit", isEmpty)
     }
 }

@@ -116,14 +116,14 @@ package final class AccessGate: Sendable {
         let isAdmitted =
             view.remembered != nil || view.raft.applied.rawValue >= view.raft.selfID.rawValue
         guard state.nodes[view.selfID] != nil, isAdmitted else { return known }
-        if let known, known.cluster == state.id, known.revision > state.accessRevision,
+        if let known, known.cluster == state.id, known.revision > state.access.revision,
             !view.condition.knowsPast
         {
             return known
         }
         return Decisions(
-            cluster: state.id, revision: state.accessRevision, users: state.users,
-            tokens: state.tokens)
+            cluster: state.id, revision: state.access.revision, users: state.access.users,
+            tokens: state.access.tokens)
     }
 
     /// - Parameter change: Returns whether the table must be made again.

@@ -13,7 +13,7 @@ extension ClusterService {
         waiting timeout: Duration
     ) async throws -> PlannedChange<Job> {
         try authorize(.admin)
-        if backup.hasCredentials { try requireClusterSecret() }
+        if backup.access.hasCredentials { try requireClusterSecret() }
         // The users of the backup may lock the caller out, and the job must still begin.
         let service = pinningCaller
         let takeovers = try await takeovers(of: backup)
@@ -47,8 +47,10 @@ extension ClusterService {
             let libraries = try await compile(sources, .replace, for: currentFunctions())
             commands.append(.changeFunctions(.load(libraries, .replace)))
         }
-        if !backup.users.isEmpty {
-            commands.append(.changeAccess(.restore(backup.users.elements, backup.tokens.elements)))
+        if !backup.access.users.isEmpty {
+            commands.append(
+                .changeAccess(.restore(backup.access.users.elements, backup.access.tokens.elements))
+            )
         }
         return commands
     }
@@ -80,7 +82,7 @@ extension ClusterService {
         }
         return PlannedChange { view throws(ClusterError) in
             var plan = try Self.plan(entry: command, in: view)
-            plan.warnings = warnings + view.state.warnings(replacingBy: users, tokens)
+            plan.warnings = warnings + view.state.access.warnings(replacingBy: users, tokens)
             return plan
         } commit: { () throws(ClusterError) in
             try await commit(command)
@@ -92,9 +94,9 @@ extension ClusterService {
         of backup: ClusterState, wasClosed: Bool, in state: ClusterState,
         _ warnings: inout [ChangePlan.Warning]
     ) -> [User] {
-        var users = backup.users.filter { $0.name != User.defaultName }
+        var users = backup.access.users.filter { $0.name != User.defaultName }
         let isOpen = user(named: User.defaultName, in: state)?.isOpen == true
-        let saved = backup.users[User.defaultName]
+        let saved = backup.access.users[User.defaultName]
         if let saved, !saved.isOpen || isOpen && !wasClosed {
             users.append(saved)
         } else if isOpen, wasClosed {
@@ -102,16 +104,16 @@ extension ClusterService {
         } else if saved != nil {
             warnings.append(.keepsDefaultUser)
         }
-        return users.isEmpty && backup.tokens.isEmpty ? [] : withDefault(users, in: state)
+        return users.isEmpty && backup.access.tokens.isEmpty ? [] : withDefault(users, in: state)
     }
 
     private func restoredTokens(
         of backup: ClusterState, in state: ClusterState, _ warnings: inout [ChangePlan.Warning]
     ) -> [Token] {
-        var tokens = backup.tokens.elements
+        var tokens = backup.access.tokens.elements
         guard case .token(let hash)? = caller.login?.credential,
-            let own = state.tokens.first(where: { $0.hash == hash }),
-            let saved = backup.tokens[own.name], saved.hash != hash
+            let own = state.access.tokens.first(where: { $0.hash == hash }),
+            let saved = backup.access.tokens[own.name], saved.hash != hash
         else { return tokens }
         warnings.append(.keepsToken(own.name))
         tokens.removeAll { $0.name == own.name }
@@ -131,7 +133,7 @@ extension ClusterService {
     }
 }
 
-extension ClusterState {
+extension AccessState {
     /// Names the users and tokens that a restore changes.
     fileprivate func warnings(replacingBy saved: [User], _ savedTokens: [Token]) -> [ChangePlan
         .Warning]

@@ -58,7 +58,7 @@ extension ClusterService {
                 message: "'default' stands for clients without credentials; make a user first, "
                     + "with PUT /v1/users/{name}")
         }
-        guard let user = try await stableState().users[request.user] else {
+        guard let user = try await stableState().access.users[request.user] else {
             throw .unknownUser(request.user)
         }
         // The token of a user without a role is a password for the Redis port.
@@ -84,7 +84,9 @@ extension ClusterService {
     ) async throws(ClusterError) -> PlannedChange<AccessOutcome?> {
         try authorize(.admin)
         if receipt != nil { return .unchanged(await outcome(count: 0)) }
-        guard let token = try await stableState().tokens[name] else { return .unchanged(nil) }
+        guard let token = try await stableState().access.tokens[name] else {
+            return .unchanged(nil)
+        }
         let command = ClusterCommand.changeAccess(.removeToken(name, revision: token.revision))
         return entry(command).then { _ in await outcome(count: 1) }
     }

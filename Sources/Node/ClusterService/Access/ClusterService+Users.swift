@@ -122,7 +122,7 @@ extension ClusterService {
         try authorize(.admin)
         guard !names.contains(User.defaultName) else { throw .defaultUserStays }
         let state = try await stableState()
-        let known = Set(names.filter { state.users[$0] != nil }).sorted()
+        let known = Set(names.filter { state.access.users[$0] != nil }).sorted()
         guard !known.isEmpty else { return await unchangedAccess() }
         return entry(.changeAccess(.removeUsers(known))).then { _ in
             await outcome(count: known.count)
@@ -131,13 +131,15 @@ extension ClusterService {
 
     /// All users, with `default`, in no order.
     package func users(in state: ClusterState) -> [User] {
-        state.users.filter { $0.name != User.defaultName }
+        state.access.users.filter { $0.name != User.defaultName }
             + [user(named: User.defaultName, in: state)].compactMap(\.self)
     }
 
     /// The user in the log. `default` exists before it is there, as this node has it.
     package func user(named name: String, in state: ClusterState) -> User? {
-        guard state.users[name] == nil, name == User.defaultName else { return state.users[name] }
+        guard state.access.users[name] == nil, name == User.defaultName else {
+            return state.access.users[name]
+        }
         return published.access.table.user(named: name)
     }
 
@@ -170,7 +172,7 @@ extension ClusterService {
 
     /// Waits for the other members.
     func outcome(count: Int) async -> AccessOutcome {
-        AccessOutcome(count: count, pending: await pendingNodes(of: view.state.accessRevision))
+        AccessOutcome(count: count, pending: await pendingNodes(of: view.state.access.revision))
     }
 
     /// Waits until the other members have applied the entry, and returns those that have not.

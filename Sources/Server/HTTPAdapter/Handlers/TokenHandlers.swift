@@ -11,7 +11,7 @@ import SecretHashing
 extension ControlHandlers {
     func listTokens(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
         let user = try request.listQuery("consistency", "user").text("user")
-        let tokens = reading.view.state.tokens.filter { user.admits(name: $0.user) }
+        let tokens = reading.view.state.access.tokens.filter { user.admits(name: $0.user) }
         let page = try request.page(of: tokens) { PageKey($0.name) }
         let list = TokenListDocument(
             tokens: page.items.map { document(of: $0) }, next_page_token: page.nextToken)
@@ -54,7 +54,7 @@ extension ControlHandlers {
     }
 
     private func token(named name: String, in reading: Reading) throws(Problem) -> Token {
-        guard let token = reading.view.state.tokens[name] else { throw missingToken }
+        guard let token = reading.view.state.access.tokens[name] else { throw missingToken }
         return token
     }
 

@@ -98,7 +98,7 @@ final class AccessChecker: Checker {
                 world.fail("U2", "n\(node.index) never got the latest users and tokens")
             }
         }
-        checkAudit(state.auditedChanges.elements, in: world)
+        checkAudit(state.audit.changes.elements, in: world)
     }
 
     private func checkAudit(_ records: [AuditRecord], in world: World) {
