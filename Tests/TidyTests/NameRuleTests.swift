@@ -50,6 +50,7 @@ import Testing
         #expect(lines(NameRules.assignmentsInReturns, hidden) == [1, 2, 3])
         let plain = """
             return a == b || c >= d
+            return text.matches(of: #/a = b/#)
             return change { $0.zone = zone }
             if a { return } else { b = 1 }
             return if case .form = action { true } else { false }

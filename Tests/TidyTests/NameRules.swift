@@ -95,7 +95,8 @@ enum NameRules {
             let rest = file.code[start...].prefix { $0 != newline && $0 != UInt8(ascii: "{") }
             guard rest.contains(UInt8(ascii: "=")) else { return nil }
             let statement = String(decoding: rest, as: UTF8.self).prefix { $0 != "}" }
-            let words = statement.split(separator: " ")
+            // What follows `#/` is a regular expression.
+            let words = statement.split(separator: " ").prefix { !$0.hasPrefix("#/") }
             guard words.contains(where: assignments.contains), !words.contains("if") else {
                 return nil
             }
