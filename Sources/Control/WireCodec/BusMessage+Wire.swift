@@ -32,15 +32,9 @@ extension BusMessage: WireCodable {
             writer.uint8(4)
             writer.varint(id)
             writer.value(reply)
-        case .removed(let revision):
-            writer.uint8(5)
-            writer.varint(revision)
-        case .streamPing(let sequence):
-            writer.uint8(6)
-            writer.varint(sequence)
-        case .streamPong(let sequence):
-            writer.uint8(7)
-            writer.varint(sequence)
+        case .removed(let revision): writer.kind(5, varint: revision)
+        case .streamPing(let sequence): writer.kind(6, varint: sequence)
+        case .streamPong(let sequence): writer.kind(7, varint: sequence)
         }
     }
 
@@ -82,10 +76,7 @@ extension BusRequest: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch self {
         case .introduce(let introduction): writer.kind(0, introduction)
-        case .join(let admission, let cluster):
-            writer.uint8(1)
-            writer.value(admission)
-            writer.value(cluster)
+        case .join(let admission, let cluster): writer.kind(1, admission, cluster)
         case .propose(let command): writer.kind(2, command)
         case .readIndex: writer.uint8(3)
         case .lease(let request): writer.kind(4, request)
@@ -94,17 +85,12 @@ extension BusRequest: WireCodable {
         case .transfer(let node):
             writer.uint8(7)
             writer.optional(node)
-        case .findClone(let node, let boot):
-            writer.uint8(8)
-            writer.value(node)
-            writer.value(boot)
+        case .findClone(let node, let boot): writer.kind(8, node, boot)
         case .quiesce(let request): writer.kind(9, request)
         case .resume(let shard): writer.kind(10, shard)
         case .shareImport(let access): writer.kind(20, access)
         case .findImport(let job): writer.kind(21, job)
-        case .catchUp(let index):
-            writer.uint8(28)
-            writer.varint(index)
+        case .catchUp(let index): writer.kind(28, varint: index)
         case .forward(let request): writer.kind(22, request)
         case .query(.statistics): writer.uint8(23)
         case .query(.preview(let order)): writer.kind(40, order)
@@ -159,12 +145,9 @@ extension BusReply: WireCodable {
         case .introduced(let introduction): writer.kind(0, introduction)
         case .joined(let acceptance): writer.kind(1, acceptance)
         case .proposed(let outcome, let revision):
-            writer.uint8(2)
-            writer.value(outcome)
+            writer.kind(2, outcome)
             writer.varint(revision)
-        case .readIndex(let revision):
-            writer.uint8(3)
-            writer.varint(revision)
+        case .readIndex(let revision): writer.kind(3, varint: revision)
         case .leased(let standing, nil): writer.kind(4, standing)
         case .leased(let standing, let length?):
             writer.kind(48, standing)
@@ -172,10 +155,7 @@ extension BusReply: WireCodable {
         case .refused(let error): writer.kind(5, error)
         case .standing(let standing): writer.kind(6, standing)
         case .topology(let reply): writer.kind(7, reply)
-        case .handingOver(let member, let term):
-            writer.uint8(8)
-            writer.value(member)
-            writer.value(term)
+        case .handingOver(let member, let term): writer.kind(8, member, term)
         case .superseded(let boot): writer.kind(9, boot)
         case .clone(let answer): writer.kind(10, answer)
         case .withdrawn(let nonce):

@@ -22,10 +22,7 @@ extension CloneAnswer: WireCodable {
         case .unknown: writer.uint8(0)
         case .unsure: writer.uint8(1)
         case .heard: writer.uint8(3)
-        case .alive(let boot, let address):
-            writer.uint8(2)
-            writer.value(boot)
-            writer.value(address)
+        case .alive(let boot, let address): writer.kind(2, boot, address)
         }
     }
 

@@ -30,7 +30,19 @@ extension ClusterCommand {
     /// The kinds that are followed by a record.
     func encodeRecord(into writer: inout WireWriter) {
         switch self {
-        case .found, .raiseLevel: encodeLevelRecord(into: &writer)
+        case .found(let founder, let address, let level, let lease):
+            writer.record(kind: 32) { writer in
+                writer.value(founder)
+                writer.value(address)
+                writer.value(level)
+                if let lease { writer.leaseLength(lease) }
+            }
+        case .raiseLevel(let level, let seen, let lease):
+            writer.record(kind: 33) { writer in
+                writer.value(level)
+                writer.varint(seen)
+                if let lease { writer.leaseLength(lease) }
+            }
         case .expireLeases(let revision): writer.record(kind: 48) { $0.varint(revision) }
         case .admitNode(let admission):
             writer.record(kind: 34) { writer in
@@ -61,44 +73,21 @@ extension ClusterCommand {
         case .moveSlots(let pause): writer.record(kind: 42) { $0.varint(pause) }
         case .resumeSlots(let pause): writer.record(kind: 43) { $0.varint(pause) }
         case .formation(let step): writer.record(kind: 68) { $0.value(step) }
-        case .requested, .audit: encodeAuditRecord(into: &writer)
-        case .createJob(let job): writer.record(kind: 59) { $0.value(JobRecord(job)) }
-        case .openSlot(let job): writer.record(kind: 46) { $0.value(job) }
-        case .closeSlot(let closing): writer.record(kind: 47) { $0.value(closing) }
-        default: preconditionFailure("\(name) has no record")
-        }
-    }
-
-    /// The kinds that set the feature level.
-    private func encodeLevelRecord(into writer: inout WireWriter) {
-        switch self {
-        case .found(let founder, let address, let level, let lease):
-            writer.record(kind: 32) { writer in
-                writer.value(founder)
-                writer.value(address)
-                writer.value(level)
-                if let lease { writer.leaseLength(lease) }
-            }
-        case .raiseLevel(let level, let seen, let lease):
-            writer.record(kind: 33) { writer in
-                writer.value(level)
-                writer.varint(seen)
-                if let lease { writer.leaseLength(lease) }
-            }
-        default: preconditionFailure("\(name) sets no level")
-        }
-    }
-
-    /// The kinds that say who has acted.
-    private func encodeAuditRecord(into writer: inout WireWriter) {
-        switch self {
         case .requested(let origin, let change):
             writer.record(kind: 56) { writer in
                 writer.value(origin)
                 writer.value(change)
             }
         case .audit(let records): writer.record(kind: 57) { $0.records(records) }
-        default: preconditionFailure("\(name) has no audit record")
+        case .announceTLS(let node, let ports):
+            writer.record(kind: 61) { writer in
+                writer.value(node)
+                writer.optional(ports)
+            }
+        case .createJob(let job): writer.record(kind: 59) { $0.value(JobRecord(job)) }
+        case .openSlot(let job): writer.record(kind: 46) { $0.value(job) }
+        case .closeSlot(let closing): writer.record(kind: 47) { $0.value(closing) }
+        default: preconditionFailure("\(name) has no record")
         }
     }
 

@@ -12,26 +12,16 @@ private let assignmentLimit = HashSlot.count
 extension ClusterCommand: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch self {
-        case .form(let founder, let address):
-            writer.uint8(0)
-            writer.value(founder)
-            writer.value(address)
+        case .form(let founder, let address): writer.kind(0, founder, address)
         case .addNode(let admission): writer.kind(1, admission)
-        case .updateNode(let id, let address):
-            writer.uint8(2)
-            writer.value(id)
-            writer.value(address)
+        case .updateNode(let id, let address): writer.kind(2, id, address)
         case .removeNode(let id): writer.kind(3, id)
-        case .assignSlots(let assignments):
-            writer.uint8(4)
-            writer.list(assignments)
+        case .assignSlots(let assignments): writer.kind(4, list: assignments)
         case .unassignSlots(let slots, let shard):
-            writer.uint8(5)
-            writer.value(slots)
+            writer.kind(5, slots)
             writer.optional(shard)
         case .releaseSlots(let shard, let revision):
-            writer.uint8(6)
-            writer.value(shard)
+            writer.kind(6, shard)
             writer.varint(revision)
         case .bumpEpoch(let shard): writer.kind(7, shard)
         case .seal(let seal): writer.kind(8, seal)
@@ -41,85 +31,44 @@ extension ClusterCommand: WireCodable {
         case .createJob(let job) where job.purpose != nil: encodeRecord(into: &writer)
         case .createJob(let job): writer.kind(10, job)
         case .advanceJob(let id, let phase):
-            writer.uint8(11)
-            writer.value(id)
+            writer.kind(11, id)
             writer.text(phase)
         case .endJob(let id, let status, let time):
-            writer.uint8(12)
-            writer.value(id)
-            writer.value(status)
+            writer.kind(12, id, status)
             writer.signedVarint(time)
         case .once(let stamp, let change):
             writer.uint8(stamp.time == nil ? 13 : 30)
             writer.value(stamp)
             if let time = stamp.time { writer.signedVarint(time) }
             writer.value(change)
-        case .labelNode, .preferVoting, .readmitNode, .admitProcess:
-            encodeOfMember(into: &writer)
+        case .labelNode(let id, let zone):
+            writer.kind(14, id)
+            writer.text(zone)
+        case .preferVoting(let id, let preference): writer.kind(15, id, preference)
+        case .readmitNode(let id, let nonce):
+            writer.kind(16, id)
+            writer.uint64(nonce)
+        case .admitProcess(let process, let former): writer.kind(17, process, former)
         case .admitNode(let admission) where admission.level > FeatureLevel.unnamed.number:
             encodeRecord(into: &writer)
-        case .admitNode, .withdrawNode, .arriveNode, .obstructJob: encodeJoin(into: &writer)
-        case .announceTLS: encodeOfMember(into: &writer)
-        case .formation, .expireLeases: encodeRecord(into: &writer)
+        case .admitNode(let admission): writer.kind(21, admission)
+        case .withdrawNode(let id, let nonce):
+            writer.kind(22, id)
+            writer.uint64(nonce)
+        case .arriveNode(let id, let nonce):
+            writer.kind(23, id)
+            writer.uint64(nonce)
+        case .obstructJob(let id, let obstacles):
+            writer.kind(24, id)
+            writer.list(obstacles)
         case .found, .raiseLevel, .replicate, .setInSync, .failOver, .configure, .describeNode,
-            .automate, .pauseSlots, .moveSlots, .resumeSlots, .openSlot, .closeSlot:
+            .automate, .pauseSlots, .moveSlots, .resumeSlots, .openSlot, .closeSlot, .announceTLS,
+            .formation, .expireLeases, .requested, .audit:
             encodeRecord(into: &writer)
         case .updateJob(let id, let update): update.encode(of: id, into: &writer)
         case .changeAccess(let change): change.encode(into: &writer)
-        case .requested, .audit: encodeRecord(into: &writer)
         case .changeFunctions(let change): change.encode(into: &writer)
-        case .guarded(let condition, let change):
-            writer.uint8(31)
-            writer.value(condition)
-            writer.value(change)
-        }
-    }
-
-    /// Commands about a member, except joining and leaving.
-    private func encodeOfMember(into writer: inout WireWriter) {
-        switch self {
-        case .announceTLS(let node, let ports):
-            writer.record(kind: 61) { writer in
-                writer.value(node)
-                writer.optional(ports)
-            }
-        case .labelNode(let id, let zone):
-            writer.uint8(14)
-            writer.value(id)
-            writer.text(zone)
-        case .preferVoting(let id, let preference):
-            writer.uint8(15)
-            writer.value(id)
-            writer.value(preference)
-        case .readmitNode(let id, let nonce):
-            writer.uint8(16)
-            writer.value(id)
-            writer.uint64(nonce)
-        case .admitProcess(let process, let former):
-            writer.uint8(17)
-            writer.value(process)
-            writer.value(former)
-        default: preconditionFailure("\(name) is no change of a member")
-        }
-    }
-
-    /// The commands of a join.
-    private func encodeJoin(into writer: inout WireWriter) {
-        switch self {
-        case .admitNode(let admission): writer.kind(21, admission)
-        case .withdrawNode(let id, let nonce):
-            writer.uint8(22)
-            writer.value(id)
-            writer.uint64(nonce)
-        case .arriveNode(let id, let nonce):
-            writer.uint8(23)
-            writer.value(id)
-            writer.uint64(nonce)
-        case .obstructJob(let id, let obstacles):
-            writer.uint8(24)
-            writer.value(id)
-            writer.list(obstacles)
-        default: preconditionFailure("\(name) is no step of a join")
+        case .guarded(let condition, let change): writer.kind(31, condition, change)
         }
     }
 
@@ -234,22 +183,15 @@ extension ProposalStamp: WireCodable {
 extension Precondition: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.value(cluster)
-        writer.varint(UInt64(revisions.count))
-        for revision in revisions { writer.varint(revision) }
+        writer.list(revisions) { $0.varint($1) }
         switch subject {
         case .topology: writer.uint8(0)
         case .node(let id): writer.kind(1, id)
         case .shard(let id): writer.kind(2, id)
         case .job(let id): writer.kind(3, id)
-        case .user(let name):
-            writer.uint8(4)
-            writer.text(name)
-        case .token(let name):
-            writer.uint8(5)
-            writer.text(name)
-        case .library(let name):
-            writer.uint8(6)
-            writer.text(name)
+        case .user(let name): writer.kind(4, text: name)
+        case .token(let name): writer.kind(5, text: name)
+        case .library(let name): writer.kind(6, text: name)
         }
     }
 

@@ -16,18 +16,10 @@ extension ClusterError: WireCodable {
         case .unknownNode(let id): writer.kind(1, id)
         case .unknownShard(let id): writer.kind(2, id)
         case .unknownJob(let id): writer.kind(3, text: id)
-        case .slotBusy(let slot, let owner):
-            writer.uint8(4)
-            writer.value(slot)
-            writer.value(owner)
+        case .slotBusy(let slot, let owner): writer.kind(4, slot, owner)
         case .slotUnassigned(let slot): writer.kind(5, slot)
-        case .slotQuarantined(let slot, let shard):
-            writer.uint8(6)
-            writer.value(slot)
-            writer.value(shard)
-        case .blocked(let blockers):
-            writer.uint8(7)
-            writer.list(blockers)
+        case .slotQuarantined(let slot, let shard): writer.kind(6, slot, shard)
+        case .blocked(let blockers): writer.kind(7, list: blockers)
         case .preconditionFailed(let expected, let actual):
             writer.uint8(8)
             writer.varint(expected)
@@ -130,35 +122,26 @@ extension Blocker: WireCodable {
 extension JoinRefusal: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch self {
-        case .overlap(let ranges):
-            writer.uint8(0)
-            writer.list(ranges)
+        case .overlap(let ranges): writer.kind(0, list: ranges)
         case .bothHaveSeveralNodes: writer.uint8(1)
         case .sealed(let target): writer.kind(2, target)
         case .duplicateNode(let id): writer.kind(3, id)
-        case .full(let limit):
-            writer.uint8(4)
-            writer.varint(UInt64(limit))
+        case .full(let limit): writer.kind(4, varint: UInt64(limit))
         case .version(let version):
             writer.uint8(5)
             writer.uint8(version)
         case .memberElsewhere(let id, let address):
-            writer.uint8(6)
-            writer.value(id)
+            writer.kind(6, id)
             writer.text(address)
         case .addressTaken(let id, let address):
-            writer.uint8(7)
-            writer.value(id)
+            writer.kind(7, id)
             writer.text(address)
         case .removed: writer.uint8(9)
         case .withdrawn: writer.uint8(10)
         case .leaderless: writer.uint8(11)
         case .discardsUsers: writer.uint8(13)
         case .discardsFunctions: writer.uint8(14)
-        case .apart(let here, let there):
-            writer.uint8(12)
-            writer.value(here)
-            writer.value(there)
+        case .apart(let here, let there): writer.kind(12, here, there)
         }
     }
 
@@ -198,12 +181,5 @@ extension ClusterOutline: WireCodable {
         self.init(
             nodeCount: try reader.number("node count", limit: Int(UInt32.max)),
             members: try reader.list("members", limit: Self.memberLimit))
-    }
-}
-
-extension WireWriter {
-    fileprivate mutating func kind(_ kind: UInt8, text value: String) {
-        uint8(kind)
-        text(value)
     }
 }

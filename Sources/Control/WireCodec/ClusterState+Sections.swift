@@ -135,7 +135,7 @@ extension ClusterState {
         writer.record(kind: Section.seal) { $0.optional(seal) }
         writer.record(kind: Section.joining) { writer in
             writer.records(arrivals)
-            writer.nonces(spentJoins)
+            writer.list(spentJoins) { $0.uint64($1) }
         }
     }
 

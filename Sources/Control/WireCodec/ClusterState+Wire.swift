@@ -129,18 +129,11 @@ extension WireReader {
 }
 
 extension WireWriter {
-    mutating func nonces(_ nonces: [UInt64]) {
-        varint(UInt64(nonces.count))
-        for nonce in nonces { uint64(nonce) }
-    }
-
     /// Only jobs that have obstacles, each with its id.
     mutating func obstacles(of jobs: some Collection<Job>) {
-        let obstructed = jobs.filter { !$0.obstacles.isEmpty }
-        varint(UInt64(obstructed.count))
-        for job in obstructed {
-            value(job.id)
-            list(job.obstacles)
+        list(jobs.filter { !$0.obstacles.isEmpty }) { writer, job in
+            writer.value(job.id)
+            writer.list(job.obstacles)
         }
     }
 
@@ -148,19 +141,16 @@ extension WireWriter {
     mutating func slots(_ slots: SlotMap, _ generations: SlotGenerations) {
         slotRuns(slots.runs)
         slotRuns(generations.formerOwners(besides: slots))
-        let runs = generations.runs
-        varint(UInt64(runs.count))
-        for run in runs {
-            value(run.range)
-            varint(run.generation)
+        list(generations.runs) { writer, run in
+            writer.value(run.range)
+            writer.varint(run.generation)
         }
     }
 
     private mutating func slotRuns(_ runs: [(range: SlotRange, shard: ShardID)]) {
-        varint(UInt64(runs.count))
-        for run in runs {
-            value(run.range)
-            value(run.shard)
+        list(runs) { writer, run in
+            writer.value(run.range)
+            writer.value(run.shard)
         }
     }
 }

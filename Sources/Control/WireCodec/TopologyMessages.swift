@@ -136,8 +136,7 @@ extension TopologyReply: WireCodable {
         writer.value(standing)
         switch content {
         case .entries(let previous, let entries):
-            writer.uint8(0)
-            writer.value(previous)
+            writer.kind(0, previous)
             writer.list(entries)
         case .state(let chunk): writer.kind(1, chunk)
         }

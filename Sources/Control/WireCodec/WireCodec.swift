@@ -66,6 +66,27 @@ extension WireWriter {
         value.encode(into: &self)
     }
 
+    /// A case with two values.
+    mutating func kind(_ kind: UInt8, _ first: some WireCodable, _ second: some WireCodable) {
+        self.kind(kind, first)
+        value(second)
+    }
+
+    mutating func kind(_ kind: UInt8, varint number: UInt64) {
+        uint8(kind)
+        varint(number)
+    }
+
+    mutating func kind(_ kind: UInt8, text value: String) {
+        uint8(kind)
+        text(value)
+    }
+
+    mutating func kind(_ kind: UInt8, list values: some Collection<some WireCodable>) {
+        uint8(kind)
+        list(values)
+    }
+
     /// A length and the fields that `body` writes.
     package mutating func record(_ body: (inout WireWriter) -> Void) {
         let start = count
@@ -91,9 +112,25 @@ extension WireWriter {
         if let value { value.encode(into: &self) }
     }
 
+    mutating func optionalText(_ value: String?) {
+        bool(value != nil)
+        if let value { text(value) }
+    }
+
+    mutating func optionalTime(_ milliseconds: Int64?) {
+        bool(milliseconds != nil)
+        if let milliseconds { signedVarint(milliseconds) }
+    }
+
     package mutating func list(_ values: some Collection<some WireCodable>) {
         varint(UInt64(values.count))
         for value in values { value.encode(into: &self) }
+    }
+
+    /// A list whose elements have no binary form of their own.
+    mutating func list<Element>(_ values: [Element], _ write: (inout WireWriter, Element) -> Void) {
+        varint(UInt64(values.count))
+        for value in values { write(&self, value) }
     }
 }
 
@@ -124,6 +161,15 @@ extension WireReader {
         _ field: StaticString, as type: Value.Type = Value.self
     ) throws(WireError) -> Value? {
         try bool(field) ? Value(from: &self) : nil
+    }
+
+    /// - Parameter limit: In bytes of UTF-8.
+    mutating func optionalText(_ field: StaticString, limit: Int) throws(WireError) -> String? {
+        try bool(field) ? text(field, limit: limit) : nil
+    }
+
+    mutating func optionalTime(_ field: StaticString) throws(WireError) -> Int64? {
+        try bool(field) ? signedVarint(field) : nil
     }
 
     /// - Parameters:

@@ -33,8 +33,7 @@ extension User: WireCodable {
         writer.bool(isEnabled)
         writer.bool(needsNoPassword)
         writer.list(passwordHashes)
-        writer.varint(UInt64(rules.count))
-        for rule in rules { writer.text(rule) }
+        writer.list(rules) { $0.text($1) }
         writer.varint(revision)
     }
 
@@ -59,8 +58,7 @@ extension Token: WireCodable {
         writer.value(hash)
         writer.signedVarint(createdAt)
         writer.text(createdBy)
-        writer.bool(expiresAt != nil)
-        if let expiresAt { writer.signedVarint(expiresAt) }
+        writer.optionalTime(expiresAt)
         writer.varint(revision)
     }
 
@@ -69,7 +67,7 @@ extension Token: WireCodable {
             name: try reader.accessName(), user: try reader.accessName(),
             role: try reader.choice("role"), hash: try reader.value(),
             createdAt: try reader.signedVarint("created at"), createdBy: try reader.accessName(),
-            expiresAt: try reader.bool("expires at") ? try reader.signedVarint("expires at") : nil)
+            expiresAt: try reader.optionalTime("expires at"))
         revision = try reader.counter("revision")
     }
 }
@@ -79,11 +77,7 @@ extension AccessChange {
     func encode(into writer: inout WireWriter) {
         switch self {
         case .putUsers(let users): writer.record(kind: 51) { $0.records(users) }
-        case .removeUsers(let names):
-            writer.record(kind: 52) { writer in
-                writer.varint(UInt64(names.count))
-                for name in names { writer.text(name) }
-            }
+        case .removeUsers(let names): writer.record(kind: 52) { $0.list(names) { $0.text($1) } }
         case .addToken(let token): writer.record(kind: 53) { $0.value(token) }
         case .removeToken(let name, let revision):
             writer.record(kind: 54) { writer in

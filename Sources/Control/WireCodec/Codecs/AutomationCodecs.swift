@@ -15,8 +15,7 @@ extension NodeDescription: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.bool(promotion != nil)
         if let promotion { writer.uint8(promotion.rawValue) }
-        writer.bool(zone != nil)
-        if let zone { writer.text(zone) }
+        writer.optionalText(zone)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -104,12 +103,8 @@ extension AutomationChange: WireCodable {
             writer.uint8(1)
             writer.uint8(scope.rawValue)
         case .skip(let skipped): writer.kind(2, skipped)
-        case .acknowledge(let id):
-            writer.uint8(3)
-            writer.varint(id)
-        case .report(let outages):
-            writer.uint8(4)
-            writer.list(outages)
+        case .acknowledge(let id): writer.kind(3, varint: id)
+        case .report(let outages): writer.kind(4, list: outages)
         }
     }
 

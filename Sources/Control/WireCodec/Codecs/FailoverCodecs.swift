@@ -99,15 +99,14 @@ extension FailoverEstimate: WireCodable {
         writer.varint(id)
         writer.varint(silenceMilliseconds)
         writer.optionalCounter(lostBytes)
-        writer.bool(keptUntil != nil)
-        if let keptUntil { writer.signedVarint(keptUntil) }
+        writer.optionalTime(keptUntil)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(
             id: try reader.counter("failover"), silenceMilliseconds: try reader.counter("silence"),
             lostBytes: try reader.optionalCounter("lost bytes"),
-            keptUntil: try reader.bool("kept until") ? reader.signedVarint("kept until") : nil)
+            keptUntil: try reader.optionalTime("kept until"))
     }
 }
 

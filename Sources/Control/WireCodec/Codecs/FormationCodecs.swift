@@ -40,8 +40,7 @@ extension FormationStep: WireCodable {
         case .decide(let attempt): writer.kind(1, attempt)
         case .layOut(let groups):
             writer.uint8(2)
-            writer.varint(UInt64(groups.count))
-            for group in groups { writer.list(group) }
+            writer.list(groups) { $0.list($1) }
         case .enroll(let newcomer): writer.kind(3, newcomer)
         case .finish(let node): writer.kind(4, node)
         }
@@ -78,8 +77,7 @@ extension Formation: WireCodable {
         promise = try reader.optional("promise")
         decision = try reader.optional("decision")
         isLaidOut = try reader.bool("is laid out")
-        let rows: [Newcomer] = try reader.table("newcomers", limit: Newcomer.countLimit)
-        newcomers = OrderedTable(rows)
+        newcomers = OrderedTable(try reader.table("newcomers", limit: Newcomer.countLimit))
         try reader.refuseDefaults("formation", self == Formation())
     }
 }

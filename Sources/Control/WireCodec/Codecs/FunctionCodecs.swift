@@ -12,16 +12,14 @@ package import EmberCluster
 extension FunctionLibrary.Function: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.text(name)
-        writer.bool(description != nil)
-        if let description { writer.text(description) }
+        writer.optionalText(description)
         writer.uint8(flags.rawValue)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(
             name: try reader.functionName(),
-            description: try reader.bool("description")
-                ? try reader.text("description", limit: FunctionTable.byteLimit) : nil,
+            description: try reader.optionalText("description", limit: FunctionTable.byteLimit),
             flags: ScriptFlags(rawValue: try reader.uint8("flags")))
     }
 }
@@ -67,9 +65,8 @@ extension FunctionTable: WireCodable {
         guard revision > 0 else {
             throw reader.error("function revision", .malformed("0 is never written"))
         }
-        let loaded: [FunctionLibrary] = try reader.table("libraries", limit: Self.libraryLimit)
-        let deleted: [Deletion] = try reader.table("deletions", limit: Self.deletionLimit)
-        (libraries, deletions) = (OrderedTable(loaded), OrderedTable(deleted))
+        libraries = OrderedTable(try reader.table("libraries", limit: Self.libraryLimit))
+        deletions = OrderedTable(try reader.table("deletions", limit: Self.deletionLimit))
     }
 
     /// Equal for two tables with the same sources; 0 for one without libraries.

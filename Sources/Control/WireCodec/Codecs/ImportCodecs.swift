@@ -71,16 +71,12 @@ extension ImportOrder: WireCodable {
 extension ImportStep: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch self {
-        case .advance(let phase):
-            writer.uint8(0)
-            writer.text(phase)
+        case .advance(let phase): writer.kind(0, text: phase)
         case .end(let status, let time):
-            writer.uint8(1)
-            writer.value(status)
+            writer.kind(1, status)
             writer.signedVarint(time)
         case .move(let node, let boot):
-            writer.uint8(2)
-            writer.value(node)
+            writer.kind(2, node)
             writer.varint(boot.rawValue)
         }
     }
@@ -98,21 +94,15 @@ extension ImportStep: WireCodable {
 extension ImportAccess: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.value(job)
-        for text in [username, password, history] {
-            writer.bool(text != nil)
-            if let text { writer.text(text) }
-        }
+        for text in [username, password, history] { writer.optionalText(text) }
         writer.list(nodes)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
-        func text(_ field: StaticString) throws(WireError) -> String? {
-            try reader.bool(field) ? try reader.text(field, limit: nameByteLimit) : nil
-        }
         let job: JobID = try reader.value()
-        let (user, password, history) = (
-            try text("user"), try text("password"), try text("history")
-        )
+        let user = try reader.optionalText("user", limit: nameByteLimit)
+        let password = try reader.optionalText("password", limit: nameByteLimit)
+        let history = try reader.optionalText("history", limit: nameByteLimit)
         self.init(
             of: job, username: user, password: password,
             nodes: try reader.list("source nodes", limit: Self.nodeLimit), history: history)

@@ -42,28 +42,20 @@ extension Job: WireCodable {
         writer.value(status)
         writer.text(phase)
         writer.signedVarint(createdAt)
-        writer.bool(endedAt != nil)
-        if let endedAt { writer.signedVarint(endedAt) }
+        writer.optionalTime(endedAt)
         writer.text(createdBy)
-        writer.bool(idempotencyKey != nil)
-        if let idempotencyKey { writer.text(idempotencyKey) }
+        writer.optionalText(idempotencyKey)
         writer.varint(revision)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
-        let id: JobID = try reader.value()
-        let kind: Kind = try reader.value()
-        let status: Status = try reader.value()
-        let phase = try reader.text("phase", limit: commandTextLimit)
-        let createdAt = try reader.signedVarint("created at")
-        let endedAt = try reader.bool("ended at") ? try reader.signedVarint("ended at") : nil
-        let createdBy = try reader.text("created by", limit: commandTextLimit)
-        let key =
-            try reader.bool("idempotency key")
-            ? try reader.text("idempotency key", limit: commandTextLimit) : nil
         self.init(
-            id: id, kind: kind, status: status, phase: phase, createdAt: createdAt,
-            endedAt: endedAt, createdBy: createdBy, idempotencyKey: key,
+            id: try reader.value(), kind: try reader.value(), status: try reader.value(),
+            phase: try reader.text("phase", limit: commandTextLimit),
+            createdAt: try reader.signedVarint("created at"),
+            endedAt: try reader.optionalTime("ended at"),
+            createdBy: try reader.text("created by", limit: commandTextLimit),
+            idempotencyKey: try reader.optionalText("idempotency key", limit: commandTextLimit),
             revision: try reader.counter("revision"))
     }
 }

@@ -78,8 +78,7 @@ extension KeyAnalysis: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.value(options)
         writer.list(types)
-        writer.varint(UInt64(prefixes.items.count))
-        for item in prefixes.items {
+        writer.list(prefixes.items) { writer, item in
             writer.counted(item.name)
             writer.value(item.counts)
             writer.varint(item.missed)

@@ -61,8 +61,7 @@ extension KeyJobResult: WireCodable {
             for count in [visitedCount, matchedCount, changedCount, memoryBytes] {
                 writer.varint(count)
             }
-            writer.varint(UInt64(samples.count))
-            for name in samples { writer.counted(name) }
+            writer.list(samples) { $0.counted($1) }
             writer.optional(analysis)
         }
     }
@@ -103,9 +102,7 @@ extension KeyJobStep: WireCodable {
             writer.varint(report.primarySince)
             writer.value(report.slots)
             writer.value(report.result)
-        case .limit(let rate):
-            writer.uint8(1)
-            writer.varint(rate)
+        case .limit(let rate): writer.kind(1, varint: rate)
         case .pause(let isPaused):
             writer.uint8(2)
             writer.bool(isPaused)

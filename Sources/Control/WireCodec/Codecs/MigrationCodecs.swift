@@ -93,8 +93,7 @@ extension MigrationOptionsChange: WireCodable {
         writer.optionalCounter(priority.map(UInt64.init))
         writer.optionalCounter(isPaused.map { $0 ? 1 : 0 })
         writer.optional(cutOver)
-        writer.bool(dueTime != nil)
-        if let dueTime { writer.signedVarint(dueTime) }
+        writer.optionalTime(dueTime)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -110,7 +109,7 @@ extension MigrationOptionsChange: WireCodable {
         default: throw reader.error("is paused", .malformed("neither 0 nor 1"))
         }
         cutOver = try reader.optional("cut-over")
-        if try reader.bool("due time") { dueTime = try reader.signedVarint("due time") }
+        dueTime = try reader.optionalTime("due time")
     }
 }
 

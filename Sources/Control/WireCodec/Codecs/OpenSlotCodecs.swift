@@ -30,12 +30,8 @@ extension SlotClosing: WireCodable {
         writer.varint(opening)
         writer.signedVarint(time)
         switch outcome {
-        case .moved(let since):
-            writer.uint8(0)
-            writer.varint(since)
-        case .returned(let since):
-            writer.uint8(1)
-            writer.varint(since)
+        case .moved(let since): writer.kind(0, varint: since)
+        case .returned(let since): writer.kind(1, varint: since)
         case .sourceLost: writer.uint8(2)
         case .targetLost: writer.uint8(3)
         }
@@ -61,9 +57,7 @@ extension DrainReport: WireCodable {
         switch self {
         case .unknown: writer.uint8(0)
         case .hasKeys: writer.uint8(1)
-        case .drained(let since):
-            writer.uint8(2)
-            writer.varint(since)
+        case .drained(let since): writer.kind(2, varint: since)
         }
     }
 

@@ -116,8 +116,7 @@ extension WireWriter {
         varint(UInt64(parameters.count))
         for (name, value) in parameters.sorted(by: { $0.key < $1.key }) {
             text(name)
-            bool(value != nil)
-            if let value { text(value) }
+            optionalText(value)
         }
     }
 }
