@@ -19,36 +19,30 @@ package struct Scenario: Sendable {
 
     package static let all: [Scenario] = [
         Scenario(name: "raft-1", summary: "one node, its disk and its process") { random in
-            var plan = Plan(nodeCount: 1)
-            plan.vary(&random)
+            var plan = Plan.varied(nodeCount: 1, &random)
             plan.addFaults([.crash, .pause, .disk, .clock], count: 8, &random)
             return plan
         },
         Scenario(name: "raft-3", summary: "three nodes; crashes, pauses, partitions") { random in
-            var plan = Plan(nodeCount: 3)
-            plan.vary(&random)
+            var plan = Plan.varied(nodeCount: 3, &random)
             plan.addFaults([.crash, .pause, .partition, .network], count: 12, &random)
             return plan
         },
         Scenario(name: "raft-5", summary: "five nodes; crashes, pauses, partitions") { random in
-            var plan = Plan(nodeCount: 5)
-            plan.vary(&random)
+            var plan = Plan.varied(nodeCount: 5, &random)
             plan.addFaults([.crash, .pause, .partition, .network], count: 16, &random)
             return plan
         },
         Scenario(name: "raft-membership", summary: "nodes join and leave while others fail") {
             random in
-            var plan = Plan(nodeCount: 3)
-            plan.spareCount = 3
-            plan.vary(&random)
+            var plan = Plan.varied(nodeCount: 3, spareCount: 3, &random)
             plan.addFaults([.membership], count: 6, &random)
             plan.addFaults([.crash, .pause, .partition, .network], count: 6, &random)
             return plan
         },
         Scenario(name: "voters", summary: "operators say who votes and leads while others fail") {
             random in
-            var plan = Plan(nodeCount: 4 + random.below(3))
-            plan.vary(&random)
+            var plan = Plan.varied(nodeCount: 4 + random.below(3), &random)
             plan.settings.autopilot.stabilizationTime = .milliseconds(500)
             plan.settings.autopilot.deadVoterTimeout = .milliseconds(1_000 + random.below(2_000))
             plan.diskLatencyMean = Int64(1 + random.below(40)) * 1_000_000
@@ -58,44 +52,38 @@ package struct Scenario: Sendable {
             return plan
         },
         Scenario(name: "raft-storage", summary: "disks tear, fail, fill, rot and crawl") { random in
-            var plan = Plan(nodeCount: random.chance(500) ? 3 : 5)
-            plan.vary(&random)
+            var plan = Plan.varied(nodeCount: random.chance(500) ? 3 : 5, &random)
             plan.addFaults([.crash, .disk], count: 14, &random)
-            plan.addLosses(1, [.rot], &random)
+            plan.addLoss([.rot], &random)
             return plan
         },
         Scenario(name: "swim-10", summary: "ten nodes under loss, crashes and one-way cuts") {
             random in
-            var plan = Plan(nodeCount: 10)
-            plan.vary(&random)
+            var plan = Plan.varied(nodeCount: 10, &random)
             plan.network.loss = random.below(50)
             plan.faultDuration = 8_000_000_000
             plan.addFaults([.crash, .partition, .network], count: 8, &random)
             return plan
         },
         Scenario(name: "swim-stall", summary: "six nodes that stall for seconds") { random in
-            var plan = Plan(nodeCount: 6)
-            plan.vary(&random)
+            var plan = Plan.varied(nodeCount: 6, &random)
             plan.addFaults([.pause], count: 14, &random)
             return plan
         },
         Scenario(name: "partition-heal", summary: "five nodes, splits of every kind") { random in
-            var plan = Plan(nodeCount: 5)
-            plan.vary(&random)
+            var plan = Plan.varied(nodeCount: 5, &random)
             plan.addFaults([.partition], count: 10, &random)
             return plan
         },
         Scenario(name: "isolation", summary: "one is cut off or stopped for long, then another") {
             random in
-            var plan = Plan(nodeCount: 4 + random.below(3))
-            plan.vary(&random)
+            var plan = Plan.varied(nodeCount: 4 + random.below(3), &random)
             plan.addIsolations(&random)
             return plan
         },
         Scenario(name: "stale-reads", summary: "many readers while leaders stop and are cut off") {
             random in
-            var plan = Plan(nodeCount: 3)
-            plan.vary(&random)
+            var plan = Plan.varied(nodeCount: 3, &random)
             plan.clients.thinkTime = 20_000_000
             plan.clients.topology = 6
             plan.clients.data = 0
@@ -105,8 +93,7 @@ package struct Scenario: Sendable {
         },
         Scenario(name: "slow-disks", summary: "leaders are lost while their disks are behind") {
             random in
-            var plan = Plan(nodeCount: random.chance(500) ? 3 : 5)
-            plan.vary(&random)
+            var plan = Plan.varied(nodeCount: random.chance(500) ? 3 : 5, &random)
             plan.diskLatencyMean = Int64(20 + random.below(100)) * 1_000_000
             plan.clients.thinkTime = 30_000_000
             plan.clients.topology = 4
@@ -116,8 +103,7 @@ package struct Scenario: Sendable {
         },
         Scenario(name: "lease-drift", summary: "clocks at the bound of drift, leaders cut off") {
             random in
-            var plan = Plan(nodeCount: 3)
-            plan.vary(&random)
+            var plan = Plan.varied(nodeCount: 3, &random)
             // Two clocks may differ by the bound, so each by half of it.
             plan.driftMax = plan.settings.clockDriftPermille * 1_000 / 2
             plan.clients.topology = 3
@@ -127,8 +113,7 @@ package struct Scenario: Sendable {
         Scenario(
             name: "slots-return", summary: "slots go from shard to shard and back, under writes"
         ) { random in
-            var plan = Plan(nodeCount: 2 + random.below(2))
-            plan.vary(&random)
+            var plan = Plan.varied(nodeCount: 2 + random.below(2), &random)
             plan.clients.thinkTime = 30_000_000
             plan.clients.topology = 4
             plan.clients.data = 6
@@ -137,74 +122,62 @@ package struct Scenario: Sendable {
         },
         Scenario(name: "rolling-restart", summary: "one after the other stops and comes back") {
             random in
-            var plan = Plan(nodeCount: random.chance(500) ? 3 : 5)
-            plan.vary(&random)
+            var plan = Plan.varied(nodeCount: random.chance(500) ? 3 : 5, &random)
             plan.addRollingRestart(&random)
             return plan
         },
         Scenario(name: "lost-disk", summary: "a node comes back without its disk, or its log") {
             random in
-            var plan = Plan(nodeCount: random.chance(500) ? 3 : 5)
-            plan.vary(&random)
-            plan.addLosses(1, [.wipe, .log], &random)
+            var plan = Plan.varied(nodeCount: random.chance(500) ? 3 : 5, &random)
+            plan.addLoss([.wipe, .log], &random)
             plan.addFaults([.crash, .partition], count: 6, &random)
             return plan
         },
         Scenario(name: "old-disk", summary: "a node comes back with an old copy of its disk") {
             random in
-            var plan = Plan(nodeCount: random.chance(500) ? 3 : 5)
-            plan.vary(&random)
+            var plan = Plan.varied(nodeCount: random.chance(500) ? 3 : 5, &random)
             plan.addRollBack(&random)
             return plan
         },
         Scenario(name: "equal-boots", summary: "an old disk that has started as often as its node")
         { random in
-            var plan = Plan(nodeCount: 3)
-            plan.vary(&random)
+            var plan = Plan.varied(nodeCount: 3, &random)
             plan.addEqualBoots(&random)
             return plan
         },
         Scenario(name: "copies", summary: "processes are started on copies of running nodes' disks")
         { random in
-            var plan = Plan(nodeCount: random.chance(300) ? 1 : 3)
-            plan.spareCount = 2
-            plan.vary(&random)
+            var plan = Plan.varied(nodeCount: random.chance(300) ? 1 : 3, spareCount: 2, &random)
             plan.addCopies(&random)
             return plan
         },
         Scenario(name: "wrong-topology", summary: "nodes come back with a topology that is wrong") {
             random in
-            var plan = Plan(nodeCount: 3 + random.below(6))
-            plan.vary(&random)
+            var plan = Plan.varied(nodeCount: 3 + random.below(6), &random)
             plan.addMisleadings(&random)
             return plan
         },
         Scenario(name: "full-disk", summary: "disks without space") { random in
-            var plan = Plan(nodeCount: 3)
-            plan.vary(&random)
+            var plan = Plan.varied(nodeCount: 3, &random)
             plan.addFaults([.fullDisk], count: 6, &random)
             plan.addFaults([.crash, .network], count: 3, &random)
             return plan
         },
         Scenario(name: "hanging-disk", summary: "writes that do not end for seconds") { random in
-            var plan = Plan(nodeCount: random.chance(500) ? 3 : 5)
-            plan.vary(&random)
+            var plan = Plan.varied(nodeCount: random.chance(500) ? 3 : 5, &random)
             plan.clients.topology = 3
             plan.addHangingDisks(&random)
             plan.addFaults([.pause, .partition], count: 3, &random)
             return plan
         },
         Scenario(name: "clock-jump", summary: "wall clocks jump, monotonic ones drift") { random in
-            var plan = Plan(nodeCount: 3)
-            plan.vary(&random)
+            var plan = Plan.varied(nodeCount: 3, &random)
             plan.addFaults([.clock], count: 12, &random)
             plan.addFaults([.crash, .pause], count: 4, &random)
             return plan
         },
         Scenario(name: "joining", summary: "a cluster grows while it is being hurt") { random in
-            var plan = Plan(nodeCount: 1 + random.below(3))
-            plan.spareCount = 4
-            plan.vary(&random)
+            var plan = Plan.varied(nodeCount: 1 + random.below(3), spareCount: 4, &random)
             plan.addJoins(&random)
             plan.addFaults([.crash, .partition, .network], count: 5, &random)
             return plan
@@ -230,9 +203,7 @@ package struct Scenario: Sendable {
         },
         Scenario(name: "versions", summary: "binaries are upgraded and rolled back under faults") {
             random in
-            var plan = Plan(nodeCount: 3 + random.below(3))
-            plan.spareCount = 2
-            plan.vary(&random)
+            var plan = Plan.varied(nodeCount: 3 + random.below(3), spareCount: 2, &random)
             plan.addVersions(&random)
             plan.addFaults([.crash, .pause, .partition, .network], count: random.below(8), &random)
             return plan
@@ -240,9 +211,7 @@ package struct Scenario: Sendable {
         Scenario(name: "failovers", summary: "primaries with replicas stop, stall and are cut off")
         {
             random in
-            var plan = Plan(nodeCount: 3)
-            plan.vary(&random)
-            plan.drawReplicas(&random)
+            var plan = Plan.replicated(&random)
             plan.addFaults([.crash, .pause, .partition, .network, .clock], count: 8, &random)
             plan.addHandovers(&random)
             plan.hasWitness = random.chance(700)
@@ -266,27 +235,21 @@ package struct Scenario: Sendable {
         },
         Scenario(name: "stuck-threads", summary: "threads of the data path stop for seconds") {
             random in
-            var plan = Plan(nodeCount: 3)
-            plan.vary(&random)
-            plan.drawReplicas(&random)
+            var plan = Plan.replicated(&random)
             plan.addStalls(&random)
             plan.addFaults([.pause, .network], count: random.below(3), &random)
             return plan
         },
         Scenario(name: "late-replicas", summary: "a primary dies before its replica is listed") {
             random in
-            var plan = Plan(nodeCount: 3)
-            plan.vary(&random)
-            plan.drawReplicas(&random)
+            var plan = Plan.replicated(&random)
             plan.addLateReplica(&random)
             plan.hasWitness = random.chance(700)
             return plan
         },
         Scenario(name: "power-cuts", summary: "machines with keys on their disks lose power") {
             random in
-            var plan = Plan(nodeCount: 3)
-            plan.vary(&random)
-            plan.drawReplicas(&random)
+            var plan = Plan.replicated(&random)
             plan.keepingShare = 1_000
             plan.addPowerCuts(&random)
             plan.workload = Workload(drawnBy: &random)
@@ -319,9 +282,7 @@ package struct Scenario: Sendable {
         Scenario(
             name: "migration-steps", summary: "each party of a migration dies at each of its steps"
         ) { random in
-            var plan = Plan(nodeCount: 3)
-            plan.vary(&random)
-            plan.drawReplicas(&random)
+            var plan = Plan.replicated(&random)
             plan.addAmbushes(on: MoveParty.processes, at: MoveStep.allCases, &random)
             plan.hasWitness = random.chance(700)
             return plan
@@ -373,9 +334,7 @@ package struct Scenario: Sendable {
         },
         Scenario(name: "blackouts", summary: "all machines lose power while slots change hands") {
             random in
-            var plan = Plan(nodeCount: 3)
-            plan.vary(&random)
-            plan.drawReplicas(&random)
+            var plan = Plan.replicated(&random)
             plan.keepingShare = 1_000
             plan.addAmbushes(on: [.everybody], at: [.complete, .moved, .moved, .moved], &random)
             return plan
@@ -384,9 +343,9 @@ package struct Scenario: Sendable {
             .founders(&$0)
         },
         Scenario(name: "swarm", summary: "everything drawn anew for each seed") { random in
-            var plan = Plan(nodeCount: [1, 2, 3, 3, 4, 5, 5, 7][random.below(8)])
-            plan.spareCount = random.below(3)
-            plan.vary(&random)
+            var plan = Plan.varied(
+                nodeCount: [1, 2, 3, 3, 4, 5, 5, 7][random.below(8)], spareCount: random.below(3),
+                &random)
             plan.drawSwarm(&random)
             return plan
         },
@@ -398,9 +357,7 @@ extension Plan {
     fileprivate static func moving(
         _ random: inout SplitMix64, _ addMoves: (inout Plan, Int, inout SplitMix64) -> Void
     ) -> Plan {
-        var plan = Plan(nodeCount: 3)
-        plan.vary(&random)
-        plan.drawReplicas(&random)
+        var plan = Plan.replicated(&random)
         addMoves(&plan, 4 + random.below(30), &random)
         plan.addFaults(
             [.crash, .pause, .partition, .network, .clock], count: random.below(8), &random)
@@ -412,9 +369,7 @@ extension Plan {
 
     /// Snapshots are frequent, so nodes that join or come back install one.
     fileprivate static func changingFunctions(_ random: inout SplitMix64) -> Plan {
-        var plan = Plan(nodeCount: 1 + random.below(4))
-        plan.spareCount = 3
-        plan.vary(&random)
+        var plan = Plan.varied(nodeCount: 1 + random.below(4), spareCount: 3, &random)
         plan.settings.snapshotByteThreshold = random.pick([1_000, 4_000])
         plan.diskLatencyMean = Int64(1 + random.below(20)) * 1_000_000
         plan.clients.functions = 4

@@ -127,11 +127,7 @@ extension Fault: CustomStringConvertible {
     package init?(_ line: String) {
         var words = line.split(separator: " ").map(String.init)
         var duration: Int64 = 0
-        if words.count > 4, words[words.count - 2] == "for" {
-            guard let value = nanoseconds(words[words.count - 1]) else { return nil }
-            duration = value
-            words.removeLast(2)
-        } else if words.count > 3, words[words.count - 2] == "for" {
+        if words.count > 3, words[words.count - 2] == "for" {
             guard let value = nanoseconds(words[words.count - 1]) else { return nil }
             duration = value
             words.removeLast(2)

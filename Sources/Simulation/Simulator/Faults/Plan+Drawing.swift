@@ -16,6 +16,26 @@ enum LossKind {
 extension Plan {
     private var allNodes: Int { nodeCount + spareCount }
 
+    /// A plan without faults yet; see ``vary(_:)``.
+    static func varied(nodeCount: Int, spareCount: Int = 0, _ random: inout SplitMix64) -> Plan {
+        var plan = Plan(nodeCount: nodeCount)
+        plan.spareCount = spareCount
+        plan.vary(&random)
+        return plan
+    }
+
+    /// The same with three shards and some replicas.
+    static func replicated(_ random: inout SplitMix64) -> Plan {
+        var plan = varied(nodeCount: 3, &random)
+        plan.drawReplicas(&random)
+        return plan
+    }
+
+    /// Any time while the faults go on, in nanoseconds after the warm-up.
+    func drawMoment(_ random: inout SplitMix64) -> Int64 {
+        Int64(random.below(Int(faultDuration / 1_000))) * 1_000
+    }
+
     /// Settings at and off their defaults: "buggify" for what a cluster may be configured to.
     mutating func vary(_ random: inout SplitMix64) {
         network.latencyMin = Int64(50 + random.below(200)) * 1_000
@@ -35,7 +55,6 @@ extension Plan {
 
     /// Twice, some are away for longer than any suspicion lasts: stopped, or on an island.
     mutating func addIsolations(_ random: inout SplitMix64) {
-        var faults = schedule.faults
         for number in 0..<2 {
             let at = Int64(number) * 11_000_000_000 + Int64(random.below(1_000)) * 1_000_000
             let island = random.chance(500) ? 1 : nodeCount / 2
@@ -45,27 +64,24 @@ extension Plan {
             let others = (1 << UInt64(nodeCount) - 1) & ~mask
             let action: Fault.Action =
                 island == 1 && random.chance(500) ? .pause(first) : .split(mask, others)
-            faults.append(Fault(at: at, action, for: 8_500_000_000))
+            schedule.add(Fault(at: at, action, for: 8_500_000_000))
         }
         faultDuration = 22_000_000_000
-        schedule = Schedule(faults)
     }
 
     /// Disks that hang: every write that begins in a short period takes seconds. Usually one disk
     /// hangs at a time, sometimes two.
     mutating func addHangingDisks(_ random: inout SplitMix64) {
-        var faults = schedule.faults
         for number in 0..<4 {
             let at = Int64(number) * 4_000_000_000 + Int64(random.below(1_000)) * 1_000_000
             for _ in 0..<(random.chance(250) ? 2 : 1) {
                 let hang = Fault.Action.slow(
                     random.below(nodeCount), 2_000_000 + random.below(2_000_000))
-                faults.append(Fault(at: at, hang, for: Self.drawDuration(500, 1_500, &random)))
+                schedule.add(Fault(at: at, hang, for: Self.drawDuration(500, 1_500, &random)))
             }
         }
         // Writes that began while the disk hung take their full time, even if two faults overlap.
         faultDuration = 24_000_000_000
-        schedule = Schedule(faults)
     }
 
     /// Some stalls end before the watchdog's timeout, most after a failover.
@@ -91,7 +107,7 @@ extension Plan {
         // copies.
         let isShrinking = families.contains(.membership) || families.contains(.voters)
         if nodeCount >= 3, !isShrinking, random.chance(200) {
-            addLosses(1, [.rot, .wipe, .log], &random)
+            addLoss([.rot, .wipe, .log], &random)
         }
         clients.topology = 1 + random.below(3)
         clients.data = random.below(4)
@@ -100,31 +116,24 @@ extension Plan {
     mutating func addFaults(
         _ families: [FaultFamily], count: Int, _ random: inout SplitMix64
     ) {
-        var faults = schedule.faults
         for _ in 0..<count {
-            let at = Int64(random.below(Int(faultDuration / 1_000))) * 1_000
-            faults.append(drawFault(random.pick(families), at: at, &random))
+            let at = drawMoment(&random)
+            schedule.add(drawFault(random.pick(families), at: at, &random))
         }
-        schedule = Schedule(faults)
     }
 
-    /// Disks that lose what they had acknowledged. The caller must leave enough good copies, or the
+    /// A disk loses what it had acknowledged. The caller must leave enough good copies, or the
     /// cluster loses committed entries.
-    mutating func addLosses(_ count: Int, _ kinds: [LossKind], _ random: inout SplitMix64) {
-        var nodes = Array(0..<nodeCount)
-        var faults = schedule.faults
-        for _ in 0..<count {
-            let node = nodes.remove(at: random.below(nodes.count))
-            let at = 1_000_000_000 + Int64(random.below(Int(faultDuration / 2_000))) * 1_000
-            let action: Fault.Action =
-                switch random.pick(kinds) {
-                case .rot: .rot(node)
-                case .wipe: .wipe(node)
-                case .log: .loseLog(node)
-                }
-            faults.append(Fault(at: at, action, for: Self.drawDuration(200, 2_000, &random)))
-        }
-        schedule = Schedule(faults)
+    mutating func addLoss(_ kinds: [LossKind], _ random: inout SplitMix64) {
+        let node = random.below(nodeCount)
+        let at = 1_000_000_000 + Int64(random.below(Int(faultDuration / 2_000))) * 1_000
+        let action: Fault.Action =
+            switch random.pick(kinds) {
+            case .rot: .rot(node)
+            case .wipe: .wipe(node)
+            case .log: .loseLog(node)
+            }
+        schedule.add(Fault(at: at, action, for: Self.drawDuration(200, 2_000, &random)))
     }
 
     /// No other fault overlaps it, because the node counts as a good copy until the loss is
@@ -164,14 +173,12 @@ extension Plan {
     /// Starts each copy while the original node is running. If the original is dead, the copy may
     /// lack later promises, and no node could detect that.
     mutating func addCopies(_ random: inout SplitMix64) {
-        var faults = schedule.faults
         for number in 0..<4 {
             let at = Int64(number) * 2_500_000_000 + Int64(random.below(1_000)) * 1_000_000
             let node = random.below(nodeCount)
-            faults.append(Fault(at: at, .copy(node, nodeCount + random.below(spareCount))))
+            schedule.add(Fault(at: at, .copy(node, nodeCount + random.below(spareCount))))
         }
-        faults.append(drawNetworkFault(at: 3_000_000_000, &random))
-        schedule = Schedule(faults)
+        schedule.add(drawNetworkFault(at: 3_000_000_000, &random))
     }
 
     /// One after the other, because a misled node must never lead.
@@ -179,15 +186,13 @@ extension Plan {
         // Each node has a snapshot to misread. Nobody asks a misled node for the topology.
         settings.snapshotThreshold = UInt64(4 + random.below(8))
         clients.topology = 0
-        var faults = schedule.faults
         for number in 0..<4 {
             let at = Int64(number) * 3_000_000_000 + Int64(random.below(1_000)) * 1_000_000
-            faults.append(
+            schedule.add(
                 Fault(
                     at: at, .mislead(random.below(nodeCount)),
                     for: Self.drawDuration(50, 1_500, &random)))
         }
-        schedule = Schedule(faults)
         faultDuration = 13_000_000_000
     }
 
@@ -211,7 +216,7 @@ extension Plan {
     /// Some come while a slow disk is behind.
     mutating func addPowerCuts(_ random: inout SplitMix64) {
         let faults = (0..<16).map { number in
-            let at = Int64(random.below(Int(faultDuration / 1_000))) * 1_000
+            let at = drawMoment(&random)
             let node = random.below(allNodes)
             return number % 4 == 0
                 ? Fault(
@@ -251,7 +256,7 @@ extension Plan {
         let faults = (0..<random.below(6)).map { _ in
             let node = random.below(allNodes)
             return Fault(
-                at: Int64(random.below(Int(faultDuration / 1_000))) * 1_000,
+                at: drawMoment(&random),
                 random.chance(700) ? .handOver(node) : .takeOver(node))
         }
         schedule = Schedule(schedule.faults + faults)
@@ -261,7 +266,7 @@ extension Plan {
     mutating func addSlotMoves(count: Int, _ random: inout SplitMix64) {
         let faults = (0..<count).map { _ in
             Fault(
-                at: Int64(random.below(Int(faultDuration / 1_000))) * 1_000,
+                at: drawMoment(&random),
                 .migrate(
                     random.below(allNodes), slot: random.pick(History.watchedSlots).index,
                     count: 1))
@@ -272,7 +277,7 @@ extension Plan {
     /// Whole ranges. Some of the jobs are cancelled.
     mutating func addMigrations(count: Int, _ random: inout SplitMix64) {
         let faults = (0..<count).map { _ in
-            let at = Int64(random.below(Int(faultDuration / 1_000))) * 1_000
+            let at = drawMoment(&random)
             let node = random.below(allNodes)
             if random.chance(100) { return Fault(at: at, .cancel(node)) }
             if random.chance(300) {
@@ -323,14 +328,12 @@ extension Plan {
     }
 
     mutating func addJoins(_ random: inout SplitMix64) {
-        var faults = schedule.faults
         for node in nodeCount..<allNodes {
             let at = Int64(random.below(Int(faultDuration / 1_500))) * 1_000
-            faults.append(Fault(at: at, .join(node)))
+            schedule.add(Fault(at: at, .join(node)))
             // Asked again, as an operator does who saw the first attempt fail.
-            faults.append(Fault(at: at + 3_000_000_000, .join(node)))
+            schedule.add(Fault(at: at + 3_000_000_000, .join(node)))
         }
-        schedule = Schedule(faults)
     }
 
     /// Operators upgrade members and roll them back. One member stays old until the last upgrade,

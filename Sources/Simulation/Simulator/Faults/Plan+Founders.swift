@@ -11,8 +11,7 @@ extension Plan {
         let (shards, replicas) = random.pick([
             (1, 0), (2, 0), (3, 0), (1, 1), (1, 2), (2, 1), (2, 1), (3, 1), (3, 1), (2, 2),
         ])
-        var plan = Plan(nodeCount: shards * (replicas + 1))
-        plan.vary(&random)
+        var plan = Plan.varied(nodeCount: shards * (replicas + 1), &random)
         plan.spareCount = random.below(4)
         plan.clients.topology = 0
         plan.clients.data = 0
@@ -45,8 +44,6 @@ extension Plan {
         return plan
     }
 
-    private mutating func add(_ fault: Fault) { schedule = Schedule(schedule.faults + [fault]) }
-
     private static func drawTime(
         _ milliseconds: Range<Int>, _ random: inout SplitMix64
     ) -> Int64 {
@@ -56,7 +53,7 @@ extension Plan {
     private mutating func startLate(_ random: inout SplitMix64) {
         for node in 0..<nodeCount + spareCount where random.chance(400) {
             let latest = node < nodeCount ? 4_000 : 16_000
-            add(Fault(at: 0, .kill(node), for: Self.drawTime(1..<latest, &random)))
+            schedule.add(Fault(at: 0, .kill(node), for: Self.drawTime(1..<latest, &random)))
         }
     }
 
@@ -69,14 +66,16 @@ extension Plan {
             let node = random.chance(300) ? 0 : random.below(all)
             if node == survivor { continue }
             let at = Int64(number) * 7 * Self.second + Self.drawTime(0..<7_000, &random)
-            add(Fault(at: at, .wipe(node), for: Self.drawTime(50..<2_000, &random)))
+            schedule.add(Fault(at: at, .wipe(node), for: Self.drawTime(50..<2_000, &random)))
             guard random.chance(400) else { continue }
             let alone: UInt64 = 1 << UInt64(node)
             let others = ((1 << UInt64(all)) - 1) & ~alone
-            add(Fault(at: at, .split(alone, others), for: Self.drawTime(2_000..<7_000, &random)))
+            schedule.add(
+                Fault(at: at, .split(alone, others), for: Self.drawTime(2_000..<7_000, &random)))
         }
         if random.chance(400) {
-            add(Fault(at: Self.drawTime(8_000..<20_000, &random), .remove(random.below(all))))
+            schedule.add(
+                Fault(at: Self.drawTime(8_000..<20_000, &random), .remove(random.below(all))))
         }
     }
 
@@ -84,9 +83,9 @@ extension Plan {
     private mutating func isolateWipedPair(_ random: inout SplitMix64) {
         let at = Self.drawTime(1_000..<8_000, &random)
         let everybody: UInt64 = (1 << UInt64(nodeCount + spareCount)) - 1
-        add(Fault(at: at, .split(0b11, everybody & ~0b11), for: 7 * Self.second))
+        schedule.add(Fault(at: at, .split(0b11, everybody & ~0b11), for: 7 * Self.second))
         for node in 0..<2 {
-            add(Fault(at: at, .wipe(node), for: Self.drawTime(50..<2_000, &random)))
+            schedule.add(Fault(at: at, .wipe(node), for: Self.drawTime(50..<2_000, &random)))
         }
     }
 
@@ -94,7 +93,8 @@ extension Plan {
     private mutating func loseAllFounders(_ random: inout SplitMix64) {
         spareCount = max(1, spareCount)
         for node in 0..<nodeCount {
-            add(Fault(at: 12 * Self.second, .wipe(node), for: Self.drawTime(50..<2_000, &random)))
+            schedule.add(
+                Fault(at: 12 * Self.second, .wipe(node), for: Self.drawTime(50..<2_000, &random)))
         }
     }
 
@@ -106,7 +106,7 @@ extension Plan {
         while at < faultDuration {
             let duration = Self.drawTime(150..<900, &random)
             let group = random.next() & ((1 << UInt64(nodeCount)) - 2)
-            add(Fault(at: at, .misdirect(group), for: duration))
+            schedule.add(Fault(at: at, .misdirect(group), for: duration))
             at += duration + 1_000
         }
         addFaults([.partition, .crash], count: random.below(5), &random)

@@ -6,9 +6,7 @@ import EmberCluster
 extension Plan {
     /// Three shards, two of them with replicas, and all keys on disks.
     static func keepingKeys(_ random: inout SplitMix64) -> Plan {
-        var plan = Plan(nodeCount: 3)
-        plan.vary(&random)
-        plan.drawReplicas(&random)
+        var plan = Plan.replicated(&random)
         plan.keepingShare = 1_000
         plan.hasWitness = random.chance(700)
         return plan
@@ -37,20 +35,17 @@ extension Plan {
         connectionRoom = random.pick([300, 20_000])
         let replicas = (nodeCount + spareCount - replicaCount)..<(nodeCount + spareCount)
         let everybody: UInt64 = 1 << UInt64(nodeCount + spareCount) - 1
-        var faults = schedule.faults
         for number in 0..<4 {
             let at = Int64(number) * 5_000_000_000
             let replica = replicas.lowerBound + random.below(replicas.count)
             let mask: UInt64 = 1 << UInt64(replica)
             let absence = Int64(50 + random.below(2_000)) * 1_000_000
-            faults += [
-                Fault(at: at, .interrupt(random.pick(CopyFailure.allCases)), for: absence),
+            schedule.add(Fault(at: at, .interrupt(random.pick(CopyFailure.allCases)), for: absence))
+            schedule.add(
                 Fault(
                     at: at, random.chance(500) ? .kill(replica) : .split(mask, everybody & ~mask),
-                    for: Int64(2_000 + random.below(2_000)) * 1_000_000),
-            ]
+                    for: Int64(2_000 + random.below(2_000)) * 1_000_000))
         }
-        schedule = Schedule(faults)
         faultDuration = 22_000_000_000
         addFaults([.partition], count: 3, &random)
     }
@@ -60,13 +55,11 @@ extension Plan {
         count: Int, lasting: ClosedRange<Int>, _ random: inout SplitMix64,
         _ action: (_ node: Int, inout SplitMix64) -> Fault.Action
     ) {
-        var faults = schedule.faults
         for _ in 0..<count {
-            let at = Int64(random.below(Int(faultDuration / 1_000))) * 1_000
+            let at = drawMoment(&random)
             let duration = Int64(lasting.lowerBound + random.below(lasting.count)) * 1_000_000
             let node = random.below(nodeCount + spareCount)
-            faults.append(Fault(at: at, action(node, &random), for: duration))
+            schedule.add(Fault(at: at, action(node, &random), for: duration))
         }
-        schedule = Schedule(faults)
     }
 }

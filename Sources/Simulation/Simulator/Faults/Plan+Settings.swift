@@ -29,10 +29,8 @@ extension Plan {
 
     /// Leases are raised and lowered, and nodes are cut off just after that.
     static func ownSettings(_ random: inout SplitMix64, followsLease: Bool = false) -> Plan {
-        var plan = Plan(nodeCount: 3)
+        var plan = Plan.replicated(&random)
         plan.followsLease = followsLease
-        plan.vary(&random)
-        plan.drawReplicas(&random)
         plan.hasOwnSettings = true
         plan.hasWitness = random.chance(500)
         plan.faultDuration = 16_000_000_000
@@ -45,19 +43,17 @@ extension Plan {
     private mutating func addLeaseChanges(_ random: inout SplitMix64) {
         let count = nodeCount + spareCount
         let lengths = followsLease ? [450, 450, 1_000, 1_500] : Self.leaseLengths
-        var faults = schedule.faults
         for round in 0..<2 {
             var at = Int64(round) * 8_000_000_000
             for length in [Self.leaseLengths[2], random.pick(lengths)] {
                 at += Int64(500 + random.below(1_500)) * 1_000_000
-                faults.append(Fault(at: at, .setLease(random.below(count), milliseconds: length)))
+                schedule.add(Fault(at: at, .setLease(random.below(count), milliseconds: length)))
             }
             at += Int64(random.below(1_000)) * 1_000_000
             let alone: UInt64 = 1 << UInt64(random.below(nodeCount))
             let others = ((1 << UInt64(count)) - 1) & ~alone
-            faults.append(Fault(at: at, .split(alone, others), for: 3_500_000_000))
+            schedule.add(Fault(at: at, .split(alone, others), for: 3_500_000_000))
         }
-        schedule = Schedule(faults)
     }
 
     /// All binaries are upgraded when the faults begin. The level rises some time later, or never.

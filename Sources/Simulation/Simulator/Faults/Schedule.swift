@@ -8,6 +8,9 @@ package struct Schedule: Hashable, Sendable {
             .sorted { ($0.element.at, $0.offset) < ($1.element.at, $1.offset) }.map(\.element)
     }
 
+    /// The fault comes after those of the same time.
+    mutating func add(_ fault: Fault) { self = Schedule(faults + [fault]) }
+
     package var text: String { faults.map { "\($0)\n" }.joined() }
 
     /// - Returns: Nil with the number of the first line that cannot be read.

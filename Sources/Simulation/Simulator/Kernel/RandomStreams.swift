@@ -17,7 +17,8 @@ package struct RandomStreams: Sendable {
 }
 
 extension RandomNumberGenerator {
-    /// True in `permille` of 1,000 cases.
+    /// True in `permille` of 1,000 cases. Draws no number for 0, so a new share that is 0 leaves
+    /// the seeds of a scenario as they are.
     mutating func chance(_ permille: Int) -> Bool {
         permille > 0 && Int(truncatingIfNeeded: next() % 1_000) < permille
     }

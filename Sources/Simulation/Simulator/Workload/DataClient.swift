@@ -99,8 +99,7 @@ extension World {
             request = .delete(key: key)
             words = [Array("DEL".utf8), DataClient.keys[key]]
         } else if client.random.chance(500) {
-            client.lastValue += 1
-            let value = client.number * 1_000_000 + client.lastValue
+            let value = client.nextValue()
             request = .set(key: key, value: value)
             words = [Array("SET".utf8), DataClient.keys[key], Array("\(value)".utf8)]
         } else {

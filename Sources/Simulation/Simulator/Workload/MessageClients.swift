@@ -114,8 +114,7 @@ extension World {
 extension Plan {
     /// One node joins, and two replicas change their roles and their shards.
     static func messages(_ random: inout SplitMix64) -> Plan {
-        var plan = Plan(nodeCount: 2)
-        plan.vary(&random)
+        var plan = Plan.varied(nodeCount: 2, &random)
         plan.drawReplicas(&random)
         plan.spareCount = 3
         plan.replicaCount = 2

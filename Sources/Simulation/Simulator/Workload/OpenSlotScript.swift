@@ -130,9 +130,7 @@ extension World {
 extension Plan {
     /// Slots open and close under clients, while migrations, cancellations and faults interfere.
     static func openingSlots(_ random: inout SplitMix64) -> Plan {
-        var plan = Plan(nodeCount: 3)
-        plan.vary(&random)
-        plan.drawReplicas(&random)
+        var plan = Plan.replicated(&random)
         // Without disks, any restart may lose any key.
         plan.keepingShare = 1_000
         plan.clients.data = 0

@@ -58,7 +58,7 @@ extension DataClient {
     }
 
     fileprivate func drawRequest(of workload: Workload) -> DataRequest {
-        if draws(workload.blockingShare) {
+        if random.chance(workload.blockingShare) {
             // Few queues make clients meet.
             let keyIndex = random.below(2)
             let commands = (0..<random.pick([1, 1, 1, 3])).map { _ in drawOnQueue(keyIndex) }
@@ -109,14 +109,14 @@ extension DataClient {
     }
 
     private func drawRead(_ keyIndex: Int, of workload: Workload) -> Command {
-        if draws(workload.collectionShare) { return drawCollectionRead(keyIndex) }
+        if random.chance(workload.collectionShare) { return drawCollectionRead(keyIndex) }
         if random.chance(workload.largeValueShare) { return words("GET", keyIndex, "blob") }
         if random.chance(workload.expiryShare) { return words("GET", keyIndex, "fleeting") }
         return words("GET", keyIndex, random.pick(["text", "count", "value"]))
     }
 
     private func drawCommand(_ keyIndex: Int, of workload: Workload) -> Command {
-        if draws(workload.collectionShare) { return drawOnCollection(keyIndex) }
+        if random.chance(workload.collectionShare) { return drawOnCollection(keyIndex) }
         if random.chance(workload.largeValueShare) { return drawOnLargeValue(keyIndex) }
         if random.chance(workload.expiryShare) { return drawOnExpiry(keyIndex, "fleeting") }
         if random.chance(workload.multiKeyShare) { return drawOnSeveralKeys(keyIndex) }
@@ -133,9 +133,6 @@ extension DataClient {
         default: return words("SET \(value) PX \(drawLifetime())", keyIndex, "fleeting")
         }
     }
-
-    /// Draws no number for a share of 0, so that the seeds of runs without it stay what they are.
-    private func draws(_ share: Int) -> Bool { share > 0 && random.chance(share) }
 
     /// In milliseconds.
     private func drawLifetime() -> Int { 20 + random.below(2_000) }

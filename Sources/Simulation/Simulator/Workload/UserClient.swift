@@ -15,9 +15,7 @@ extension World {
 extension Plan {
     /// Snapshots are frequent or absent, so nodes that come back install one or replay their log.
     static func changingUsers(_ random: inout SplitMix64) -> Plan {
-        var plan = Plan(nodeCount: 2 + random.below(5))
-        plan.spareCount = random.below(4)
-        plan.vary(&random)
+        var plan = Plan.varied(nodeCount: 2 + random.below(5), spareCount: random.below(4), &random)
         plan.settings.snapshotByteThreshold = random.pick([4_000, 1 << 20])
         plan.diskLatencyMean = Int64(1 + random.below(20)) * 1_000_000
         plan.clients.users = 4

@@ -227,7 +227,6 @@ extension World {
     }
 
     private func setLease(_ milliseconds: Int, through node: SimNode) {
-        guard node.process != nil else { return }
         let change = SettingsChange(\.leaseLength, .milliseconds(milliseconds))
         spawn(on: node) { api in try? await api.service.change(.configure(change)).commit() }
     }
@@ -282,7 +281,6 @@ extension World {
     }
 
     private func cancelMigrations(through node: SimNode) {
-        guard node.process != nil else { return }
         spawn(on: node) { api in
             let running = api.service.view.state.runningMigrations
             _ = try? await api.service.cancelMigrations(Set(running))
@@ -290,7 +288,6 @@ extension World {
     }
 
     private func steerMigrations(through node: SimNode, _ change: MigrationOptionsChange) {
-        guard node.process != nil else { return }
         spawn(on: node) { api in
             for job in api.service.view.state.runningMigrations {
                 try? await api.service.steerMigration(job, change)

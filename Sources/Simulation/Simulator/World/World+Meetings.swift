@@ -129,23 +129,21 @@ extension Plan {
     /// Makes nodes meet at nearly the same time. Each meets the next one, the previous one, the
     /// first one, or a random one.
     mutating func addMeetings(_ random: inout SplitMix64) {
-        var faults = schedule.faults
         let shape = random.below(6)
         for node in 0..<nodeCount {
             let at = Int64(random.below(random.chance(700) ? 20_000 : 400_000)) * 1_000
             let other = (node + 1 + random.below(nodeCount - 1)) % nodeCount
             switch shape {
-            case 0 where node > 0: faults.append(Fault(at: at, .meet(node, node - 1)))
-            case 1: faults.append(Fault(at: at, .meet(node, (node + 1) % nodeCount)))
-            case 2 where node > 0: faults.append(Fault(at: at, .meet(0, node)))
-            case 3: faults.append(Fault(at: at, .gather(node)))
+            case 0 where node > 0: schedule.add(Fault(at: at, .meet(node, node - 1)))
+            case 1: schedule.add(Fault(at: at, .meet(node, (node + 1) % nodeCount)))
+            case 2 where node > 0: schedule.add(Fault(at: at, .meet(0, node)))
+            case 3: schedule.add(Fault(at: at, .gather(node)))
             case 4:
-                faults.append(
+                schedule.add(
                     Fault(at: at, random.chance(300) ? .gather(node) : .meet(node, other)))
-            case 5: faults.append(Fault(at: at, .meet(node, other)))
+            case 5: schedule.add(Fault(at: at, .meet(node, other)))
             default: break
             }
         }
-        schedule = Schedule(faults)
     }
 }
