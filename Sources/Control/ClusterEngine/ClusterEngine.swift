@@ -328,7 +328,7 @@ package struct ClusterEngine: Sendable {
     }
 
     private mutating func endLateWaits(at now: Instant) {
-        endRounds(at: now)
+        endRounds(at: now, includingLate: true)
         endForwards(lateAt: now)
         if let job = importAccess?.job, state.jobs[job]?.status != .running { importAccess = nil }
         if participant.deadline <= now { resumeData(at: now) }

@@ -24,8 +24,8 @@ extension ClusterEngine {
     }
 
     /// Late rounds end with what has come: silent nodes must not hold up a call for ever.
-    mutating func endRounds(at now: Instant) {
-        for round in gather.takeEnded(at: now) { end(round, at: now) }
+    mutating func endRounds(at now: Instant, includingLate: Bool = false) {
+        for round in gather.takeEnded(at: now, includingLate: includingLate) { end(round, at: now) }
     }
 
     mutating func end(_ round: Gather.Round, at now: Instant) {

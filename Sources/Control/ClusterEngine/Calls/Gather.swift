@@ -94,9 +94,14 @@ struct Gather: Sendable {
         for index in rounds.indices { rounds[index].add(reply, to: id, from: node, at: now) }
     }
 
-    /// Removes the rounds that have all their answers, and those that are late.
-    mutating func takeEnded(at now: Instant) -> [Round] {
-        let ended = take { $0.awaited.isEmpty || $0.begunAt.advanced(by: $0.timeout) <= now }
+    /// Removes the rounds that have all their answers.
+    ///
+    /// - Parameter includingLate: Also those whose time is over. Only a tick says so, because
+    ///   after a stall the answers that wait in the queue still count.
+    mutating func takeEnded(at now: Instant, includingLate: Bool) -> [Round] {
+        let ended = take {
+            $0.awaited.isEmpty || includingLate && $0.begunAt.advanced(by: $0.timeout) <= now
+        }
         if let round = ended.last(where: \.tally.isOfReports) { lastReports = (round.tally, now) }
         return ended
     }

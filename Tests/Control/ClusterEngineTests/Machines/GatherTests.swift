@@ -26,9 +26,10 @@ import WireCodec
         var gather = asking(
             .confirmations, [.member(nodes[0]), .member(nodes[1])], absent: [.member(nodes[2])])
         gather.answered(7, by: nodes[0], with: .confirmation, at: time(1))
-        #expect(gather.takeEnded(at: time(1)).isEmpty)
+        #expect(gather.takeEnded(at: time(1), includingLate: true).isEmpty)
         gather.answered(7, by: nodes[1], with: .confirmation, at: time(2))
-        #expect(gather.takeEnded(at: time(2)).map(\.silentMembers) == [[nodes[2]]])
+        let ended = gather.takeEnded(at: time(2), includingLate: true)
+        #expect(ended.map(\.silentMembers) == [[nodes[2]]])
         #expect(gather.callerCount() == 0)
     }
 
@@ -37,8 +38,10 @@ import WireCodec
         gather.answered(8, by: nodes[0], with: .confirmation, at: time(1))
         gather.answered(7, by: nodes[0], with: .report(NodeReport(), wallTime: 0), at: time(1))
         gather.answered(7, by: nodes[1], with: .confirmation, at: time(1))
-        #expect(gather.takeEnded(at: time(999)).isEmpty)
-        #expect(gather.takeEnded(at: time(1_000)).map(\.silentMembers) == [[nodes[0]]])
+        #expect(gather.takeEnded(at: time(999), includingLate: true).isEmpty)
+        #expect(gather.takeEnded(at: time(1_000), includingLate: false).isEmpty)
+        let ended = gather.takeEnded(at: time(1_000), includingLate: true)
+        #expect(ended.map(\.silentMembers) == [[nodes[0]]])
     }
 
     @Test func `a repeated answer is merged once`() throws {
@@ -47,7 +50,7 @@ import WireCodec
             MemoryRoom(of: ShardID(ofFirstPrimary: nodes[0]), byteCount: 5)
         ])
         for _ in 0..<2 { gather.answered(7, by: nodes[0], with: .primary(rooms), at: time(1)) }
-        let tally = gather.takeEnded(at: time(1_000)).first?.tally
+        let tally = gather.takeEnded(at: time(1_000), includingLate: true).first?.tally
         let merged: PrimaryAnswer? = if case .primaries(let all) = tally { all } else { nil }
         #expect(merged == rooms)
     }
@@ -60,7 +63,7 @@ import WireCodec
         for id in [UInt64(6), 8, 9] {
             gather.answered(id, by: nodes[0], with: .report(report, wallTime: 10_000), at: time(40))
         }
-        #expect(gather.takeEnded(at: time(1_000)).count == 1)
+        #expect(gather.takeEnded(at: time(1_000), includingLate: true).count == 1)
         let answers = gather.recentReports(of: addresses, at: time(2_999))
         #expect(answers?.map { $0?.clockOffset } == [nil, 5_000...5_040])
         #expect(gather.recentReports(of: addresses, at: time(3_000)) == nil)
