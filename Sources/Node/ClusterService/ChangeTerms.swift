@@ -176,7 +176,7 @@ extension ClusterService {
     func commit(
         _ command: ClusterCommand, as summary: ChangeSummary? = nil
     ) async throws(ClusterError) -> ApplyOutcome {
-        precondition(!isDryRun, "a dry run of \(caller.action) commits")
+        guard !isDryRun else { throw .internal("a dry run of \(caller.action) tried to commit") }
         if let receipt { return receipt.outcome }
         try context?.checkKey(for: command)
         let state = await stableView().state

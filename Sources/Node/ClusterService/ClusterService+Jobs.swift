@@ -107,11 +107,11 @@ extension ClusterService {
         if let id = JobID(text), view.state.jobs[id] == nil { _ = try await planningView() }
         let job = try job(text)
         guard !job.status.isEnded else { return .unchanged(try await cancelled(job.id)) }
-        var end: ClusterCommand { .endJob(job.id, .cancelled, at: wallMilliseconds()) }
-        let first = job.kind.served?.stoppingPhase.map { .advanceJob(job.id, phase: $0) } ?? end
+        func end() -> ClusterCommand { .endJob(job.id, .cancelled, at: wallMilliseconds()) }
+        let first = job.kind.served?.stoppingPhase.map { .advanceJob(job.id, phase: $0) } ?? end()
         return PlannedChange(plan: entry(first).plan) { () throws(ClusterError) in
             try await job.kind.served?.stop(job.id, by: self)
-            if try !self.job(text).status.isEnded { try await commit(end) }
+            if try !self.job(text).status.isEnded { try await commit(end()) }
             return try await cancelled(job.id)
         }
     }

@@ -88,6 +88,7 @@ extension ClusterService {
         warnings: [ChangePlan.Warning] = []
     ) -> PlannedChange<AccessOutcome> {
         PlannedChange { view throws(ClusterError) in
+            try context?.checkKey(for: .changeFunctions(change))
             var plan = try Self.plan(entry: .changeFunctions(change), in: view)
             plan.warnings += warnings
             return plan
