@@ -51,6 +51,9 @@ package final class SocketOutput {
         if isQueueing { channel.flush() }
     }
 
+    /// Drops the buffer that waits here. Closing the channel drops the others.
+    package func discard() { single = nil }
+
     /// From now on everything goes through the channel, so that others may write to it too.
     package func share() {
         socket = nil

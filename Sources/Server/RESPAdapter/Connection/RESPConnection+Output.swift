@@ -131,6 +131,7 @@ extension RESPConnection {
     @inline(never)
     func closeWithoutReply(_ context: ChannelHandlerContext) {
         inbound.close()
+        socket.discard()
         server.logger.notice(
             "connection closed without a reply: the lease ended, or the write is not kept",
             metadata: ["client": "\(info.address)"])
