@@ -37,7 +37,7 @@ def fill(client):
             client("HPEXPIREAT", key("fields"), FAR, "FIELDS", 2, 0, 3)
         client("SET", key("string"), "".join(names))
         client("PFADD", key("counter"), *names)
-        client("GEOADD", key("places"), 13.4, 52.5, "Berlin", -0.1, 51.5, "London")
+        client("GEOADD", key("cities"), 13.4, 52.5, "Berlin", -0.1, 51.5, "London")
         for name in names:
             client("XADD", key("stream"), "*", "name", name)
         client("XGROUP", "CREATE", key("stream"), "group", 0)

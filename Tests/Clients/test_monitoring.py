@@ -13,7 +13,7 @@ import redis
 from Tests.Clients.prometheus import Prometheus
 from Tests.Harness.cluster import Cluster
 from Tests.Harness.processes import Repeater, end
-from Tests.Harness.resp import Client
+from Tests.Harness.resp import Client, Router
 from Tests.Harness.servers import credentials, with_tls, with_token
 from Tests.Harness.tools import REPOSITORY, run
 
@@ -67,6 +67,8 @@ def test_every_query_of_the_dashboards_gives_a_number():
         run("redis-benchmark", "--tls", "--cacert", credentials() / "ca.crt", "--user", "bootstrap",
             "-a", first.token, "-p", first.port, "--cluster", "-t", "set,get", "-n", 30_000,
             "-r", 100_000, "-d", 200, "-c", 6, "-q")
+        # Those keys are in few slots. With these, slots change hands all through the migration.
+        Router(cluster)(("SET", f"spread:{number}", "x" * 200) for number in range(30_000))
         with Repeater(lambda: use_some_keys(cluster), pause=0.1):
             time.sleep(8)
             cluster.begin_migration(range(4_000), cluster.nodes[1].shard_id,
@@ -83,5 +85,5 @@ def test_every_query_of_the_dashboards_gives_a_number():
             found = prometheus.ask("query_range", query=query, start=start, end=time.time(), step=1)
             return any(math.isfinite(float(value)) for each in found for _, value in each["values"])
 
-        results = [(title, query, gives_a_number(query)) for title, query in queries()]
-    assert results and [result for result in results if not result[2]] == []
+        assert list(queries())
+        assert [(title, query) for title, query in queries() if not gives_a_number(query)] == []
