@@ -2,7 +2,9 @@
 
 import collections
 import contextlib
+import os
 import signal
+import ssl
 
 import pytest
 
@@ -25,6 +27,12 @@ def pytest_addoption(parser):
         help="the applications run on redis-server, which checks the checks")
     add("--upgrade-from", default="e58169c5", metavar="COMMIT",
         help="the earlier version, by default 0.6.0; OLD_NODE=/path/to/ember-node skips its build")
+
+
+def pytest_configure():
+    """`Tests/long` has set the variable for this process alone. A context makes OpenSSL read it."""
+    ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    os.environ.pop("OPENSSL_CONF", None)
 
 
 @pytest.fixture
