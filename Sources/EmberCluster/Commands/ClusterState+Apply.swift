@@ -40,7 +40,7 @@ extension ClusterState {
         case .seal(let seal): return self.seal(seal)
         case .unseal(let nonce): return unseal(nonce)
         case .createJob(let job): return create(job, index)
-        case .advanceJob(let id, let phase): return advance(id, phase, index)
+        case .advanceJob(let id, let phase): return set(\.phase, of: id, to: phase, index)
         case .endJob(let id, let status, let time): return end(id, status, time, index)
         case .once(_, let change): return make(change, at: index)
         case .labelNode(let id, let zone): return label(id, zone, index)
@@ -61,7 +61,8 @@ extension ClusterState {
         case .admitNode(let admission): return admit(admission, index)
         case .withdrawNode(let id, let nonce): return withdraw(id, nonce, index)
         case .arriveNode(let id, let nonce): return arrive(id, nonce)
-        case .obstructJob(let id, let obstacles): return obstruct(id, obstacles, index)
+        case .obstructJob(let id, let obstacles):
+            return set(\.obstacles, of: id, to: obstacles, index)
         case .found(let founder, let address, let level, let lease):
             guard nodes.isEmpty else { return .unchanged }
             featureLevel = level

@@ -37,23 +37,13 @@ extension ClusterState {
         }
     }
 
-    mutating func advance(
-        _ id: JobID, _ phase: String, _ index: Revision
+    /// Changes one field of a job, unless the job has ended.
+    mutating func set<Value: Equatable>(
+        _ field: WritableKeyPath<Job, Value>, of id: JobID, to value: Value, _ index: Revision
     ) -> ApplyOutcome {
         guard var job = jobs[id] else { return .refused(.unknownJob(id.description)) }
-        guard !job.status.isEnded, job.phase != phase else { return .unchanged }
-        job.phase = phase
-        job.revision = index
-        jobs[id] = job
-        return .changed
-    }
-
-    mutating func obstruct(
-        _ id: JobID, _ obstacles: [JobObstacle], _ index: Revision
-    ) -> ApplyOutcome {
-        guard var job = jobs[id] else { return .refused(.unknownJob(id.description)) }
-        guard !job.status.isEnded, job.obstacles != obstacles else { return .unchanged }
-        job.obstacles = obstacles
+        guard !job.status.isEnded, job[keyPath: field] != value else { return .unchanged }
+        job[keyPath: field] = value
         job.revision = index
         jobs[id] = job
         return .changed

@@ -207,7 +207,8 @@ extension ClusterState {
         // A cancellation is not taken back.
         let isCancelling = job.phase == ImportOrder.cancelPhase
         switch step {
-        case .advance(let phase): return isCancelling ? .unchanged : advance(id, phase, index)
+        case .advance(let phase):
+            return isCancelling ? .unchanged : set(\.phase, of: id, to: phase, index)
         case .end(let status, let time): return end(id, status, time, index)
         case .move(let node, let newBoot):
             guard nodes[node] != nil else { return .refused(.unknownNode(node)) }

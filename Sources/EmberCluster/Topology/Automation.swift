@@ -137,10 +137,7 @@ extension ClusterState {
             }
             guard !hasRecorded(skipped) else { return .unchanged }
             skipped.id = index
-            skippedFailovers[index] = skipped
-            if skippedFailovers.count > Self.failoverLimit, let oldest = skippedFailovers.first {
-                skippedFailovers[oldest.id] = nil
-            }
+            skippedFailovers.insert(skipped, keepingLast: Self.failoverLimit)
         case .acknowledge(let id):
             guard
                 failovers.update(id, { $0.isAcknowledged = true }) != nil

@@ -16,7 +16,7 @@ package struct ClusterBackup: Hashable, Sendable {
         cluster = state.id
         revision = state.revision
         bytes = state.withoutRequests.wireBytes
-        checksum = Self.checksum(of: bytes)
+        checksum = crc32c(bytes)
     }
 
     /// Takes a backup that was kept, and has come back.
@@ -32,7 +32,7 @@ package struct ClusterBackup: Hashable, Sendable {
     /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` when something was lost or
     ///   changed, or another version wrote it.
     package func state() throws(ClusterError) -> ClusterState {
-        guard Self.checksum(of: bytes) == checksum else {
+        guard crc32c(bytes) == checksum else {
             throw .invalidArgument(
                 pointer: "/crc32c", message: "is not that of the state; the snapshot is damaged")
         }
@@ -48,12 +48,6 @@ package struct ClusterBackup: Hashable, Sendable {
                 pointer: "/state", message: "is of another cluster or revision than it says")
         }
         return state
-    }
-
-    private static func checksum(of bytes: [UInt8]) -> UInt32 {
-        var crc = CRC32C()
-        bytes.withUnsafeBytes { crc.add($0) }
-        return crc.value
     }
 }
 

@@ -5,27 +5,22 @@ import EmberCluster
 extension World {
     func startFunctionClients() {
         for number in 0..<plan.clients.functions {
-            let client = FunctionClient(
-                world: self, random: streams.stream("function client \(number)"))
-            spawn { await client.run() }
+            spawn { [self] in
+                var client = FunctionClient(
+                    world: self, random: streams.stream("function client \(number)"))
+                await client.run()
+            }
         }
     }
 }
 
 /// Loads and deletes function libraries through any node. The clients use few names, so their
 /// requests collide.
-///
-/// Confined to the thread that runs the world.
-final class FunctionClient: @unchecked Sendable {
-    private unowned let world: World
-    private var random: SplitMix64
+private struct FunctionClient {
+    let world: World
+    var random: SplitMix64
 
-    init(world: World, random: SplitMix64) {
-        self.world = world
-        self.random = random
-    }
-
-    func run() async {
+    mutating func run() async {
         while !world.isWorkloadOver {
             await world.sleep(random.exponential(mean: 2 * world.plan.clients.thinkTime))
             guard let (node, api) = world.drawContact(using: &random) else { continue }
@@ -35,7 +30,7 @@ final class FunctionClient: @unchecked Sendable {
         }
     }
 
-    private func send(to service: ClusterService) async throws(ClusterError) {
+    private mutating func send(to service: ClusterService) async throws(ClusterError) {
         switch random.below(20) {
         case 0: try await service.flushFunctions()
         case 1..<9: try await service.deleteFunctions(ofLibrary: drawName())
@@ -47,9 +42,9 @@ final class FunctionClient: @unchecked Sendable {
         }
     }
 
-    private func drawName() -> String { random.pick(["a", "b", "c"]) }
+    private mutating func drawName() -> String { random.pick(["a", "b", "c"]) }
 
-    private func drawLibrary() -> [UInt8] {
+    private mutating func drawLibrary() -> [UInt8] {
         let function = random.pick(["f", "F", "g", "h", "i", "j"])
         let code = """
             #!lua name=\(drawName())

@@ -38,28 +38,23 @@ extension World {
 
     func startTopologyClients() {
         for number in 0..<plan.clients.topology {
-            let client = TopologyClient(
-                number: number, world: self, random: streams.stream("topology client \(number)"))
-            spawn { await client.run() }
+            spawn { [self] in
+                var client = TopologyClient(
+                    number: number, world: self, random: streams.stream("topology client \(number)")
+                )
+                await client.run()
+            }
         }
     }
 }
 
 /// Moves slots about and reads who owns them, one request at a time, through any node.
-///
-/// Confined to the thread that runs the world.
-final class TopologyClient: @unchecked Sendable {
-    private let number: Int
-    private unowned let world: World
-    private var random: SplitMix64
+private struct TopologyClient {
+    let number: Int
+    let world: World
+    var random: SplitMix64
 
-    init(number: Int, world: World, random: SplitMix64) {
-        self.number = number
-        self.world = world
-        self.random = random
-    }
-
-    func run() async {
+    mutating func run() async {
         while !world.isWorkloadOver {
             await world.sleep(random.exponential(mean: 4 * world.plan.clients.thinkTime))
             guard let (node, api) = world.drawContact(using: &random) else { continue }
@@ -67,7 +62,7 @@ final class TopologyClient: @unchecked Sendable {
         }
     }
 
-    private func ask(_ api: ServiceAPI, _ node: SimNode, _ cluster: ClusterID) async {
+    private mutating func ask(_ api: ServiceAPI, _ node: SimNode, _ cluster: ClusterID) async {
         let view = api.service.view
         let slots = drawSlots()
         let request: History.Request
@@ -85,7 +80,7 @@ final class TopologyClient: @unchecked Sendable {
         world.history.end(position, result, at: world.time)
     }
 
-    private func drawSlots() -> SlotSet {
+    private mutating func drawSlots() -> SlotSet {
         var slots = SlotSet()
         slots.insert(random.pick(History.watchedSlots))
         if random.chance(300) { slots.insert(random.pick(History.watchedSlots)) }

@@ -5,9 +5,11 @@ import EmberCluster
 extension World {
     func startUserClients() {
         for number in 0..<plan.clients.users {
-            let client = UserClient(
-                number: number, world: self, random: streams.stream("user client \(number)"))
-            spawn { await client.run() }
+            spawn { [self] in
+                var client = UserClient(
+                    number: number, world: self, random: streams.stream("user client \(number)"))
+                await client.run()
+            }
         }
     }
 }
@@ -29,21 +31,13 @@ extension Plan {
 
 /// An admin that grants and revokes passwords and tokens through any node. The clients use few
 /// names, so their requests collide. No secret is granted twice.
-///
-/// Confined to the thread that runs the world.
-final class UserClient: @unchecked Sendable {
-    private let number: Int
-    private unowned let world: World
-    private var random: SplitMix64
-    private var requestCount = 0
+private struct UserClient {
+    let number: Int
+    let world: World
+    var random: SplitMix64
+    var requestCount = 0
 
-    init(number: Int, world: World, random: SplitMix64) {
-        self.number = number
-        self.world = world
-        self.random = random
-    }
-
-    func run() async {
+    mutating func run() async {
         guard let checker = world.accessChecker else { return }
         while !world.isWorkloadOver {
             await world.sleep(random.exponential(mean: 2 * world.plan.clients.thinkTime))
@@ -57,7 +51,7 @@ final class UserClient: @unchecked Sendable {
     }
 
     /// - Parameter request: A name that no other request has. The audit shows it as the action.
-    private func send(
+    private mutating func send(
         _ request: String, to service: ClusterService, _ checker: AccessChecker
     ) async throws(ClusterError) {
         let admin = Principal(name: "root", role: .admin)

@@ -5,6 +5,19 @@ import ClusterService
 import EmberCluster
 
 extension World {
+    /// Runs until the last fault of the plan is over.
+    ///
+    /// - Parameter observe: Called every 10 ms of simulated time.
+    func runSchedule(observe: () -> Void = {}) {
+        for (number, fault) in plan.schedule.faults.enumerated() {
+            schedule(.fault(number), at: time + fault.at)
+        }
+        run(for: max(plan.faultDuration, plan.schedule.end)) {
+            observe()
+            return false
+        }
+    }
+
     func begin(_ fault: Fault, number: Int) {
         counters.faults += 1
         log.add(.fault, node: 0, at: time, UInt64(number)) { "fault: \(fault)" }
@@ -100,10 +113,13 @@ extension World {
         }
     }
 
-    /// Ends every fault whose time has not run out.
-    func endAllFaults() {
+    /// Heals the network, and ends every fault whose time has not run out.
+    func beginHealing() {
+        enter("heal all")
+        healNetwork()
         for number in activeFaults.keys.sorted() { end(faultNumber: number) }
         activeFaults = [:]
+        network.unblockAll()
     }
 
     private func forEachPair(_ left: UInt64, _ right: UInt64, _ body: (Int, Int) -> Void) {

@@ -11,17 +11,8 @@ extension World {
     func runFounders() {
         enter("forming")
         for node in nodes { start(node) }
-        for (number, fault) in plan.schedule.faults.enumerated() {
-            schedule(.fault(number), at: time + fault.at)
-        }
-        run(for: max(plan.faultDuration, plan.schedule.end)) { [self] in
-            cluster = foundedCluster
-            return false
-        }
-        enter("heal all")
-        healNetwork()
-        endAllFaults()
-        network.unblockAll()
+        runSchedule { [self] in cluster = foundedCluster }
+        beginHealing()
         stopOneCoordinator()
         for node in nodes { heal(node) }
         releaseRemovedFounders()

@@ -21,14 +21,8 @@ extension World {
         }
         let slots = plan.spreadsSlots ? spreadSlots() : []
         enter("meetings")
-        for (number, fault) in plan.schedule.faults.enumerated() {
-            schedule(.fault(number), at: time + fault.at)
-        }
-        run(for: max(plan.faultDuration, plan.schedule.end))
-        enter("heal all")
-        healNetwork()
-        endAllFaults()
-        network.unblockAll()
+        runSchedule()
+        beginHealing()
         for node in nodes { heal(node) }
         isWorkloadOver = true
         // This is longer than any job or call can take.

@@ -97,10 +97,7 @@ extension World {
         startMessageClients()
         startScanClients()
         startSurveyClient()
-        for (number, fault) in plan.schedule.faults.enumerated() {
-            schedule(.fault(number), at: time + fault.at)
-        }
-        run(for: max(plan.faultDuration, plan.schedule.end))
+        runSchedule()
     }
 
     // MARK: 3) A core
@@ -213,10 +210,7 @@ extension World {
     // MARK: 4) Everybody
 
     private func healAll() {
-        enter("heal all")
-        healNetwork()
-        endAllFaults()
-        network.unblockAll()
+        beginHealing()
         for node in nodes { heal(node) }
         releaseMigrations()
         // The workload goes on for a moment, so that the healed nodes have something to follow.
