@@ -33,6 +33,7 @@ struct Command: Sendable {
         _ categories: CommandCategories, tips: CommandTips = [], mayTakeLong: Bool? = nil,
         diskUse: DiskUse? = nil, in container: StaticString? = nil, _ execute: @escaping OnKeys
     ) {
+        let categories = categories.withImplied(by: flags)
         var spec = CommandSpec(
             name, arity, flags, keys: keys, categories, tips: tips,
             mayTakeLong: mayTakeLong ?? categories.contains(.slow),
@@ -49,6 +50,7 @@ struct Command: Sendable {
         _ categories: CommandCategories, tips: CommandTips = [], touchesKeys: Bool = true,
         in container: StaticString? = nil, onKeyspace execute: @escaping OnKeyspace
     ) {
+        let categories = categories.withImplied(by: flags)
         spec = CommandSpec(
             name, arity, flags, categories, tips: tips, mayTakeLong: categories.contains(.slow),
             touchesAllKeys: touchesKeys, in: container)

@@ -272,3 +272,19 @@ package struct KeyAccess: NamedOptions {
         "variable_flags", "not_key",
     ]
 }
+
+extension CommandCategories {
+    /// These categories and those that follow from the flags, as in Redis'
+    /// `setImplicitACLCategories`. The row of a command names only the others.
+    package func withImplied(by flags: CommandFlags) -> Self {
+        var all = self
+        if flags.contains(.write) { all.insert(.write) }
+        if flags.contains(.readOnly), !contains(.scripting) { all.insert(.read) }
+        if flags.contains(.admin) { all.formUnion([.admin, .dangerous]) }
+        if flags.contains(.pubSub) { all.insert(.pubSub) }
+        if flags.contains(.blocking) { all.insert(.blocking) }
+        if flags.contains(.fast) { all.insert(.fast) }
+        if !all.contains(.fast) { all.insert(.slow) }
+        return all
+    }
+}

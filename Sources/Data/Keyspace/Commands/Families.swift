@@ -1,6 +1,6 @@
 // The commands that the keyspace executes: what `COMMAND` says about each, and what it does. Only
 // the rows of a family name them. The descriptions are those of Redis 7.0.15. Positional: name,
-// arity (negative: at least), flags, keys, ACL categories, tips.
+// arity (negative: at least), flags, keys, the ACL categories that the flags do not imply, tips.
 
 import RESPCodec
 
@@ -25,34 +25,32 @@ extension Command {
     /// Commands that visit all keys, or those of a slot that they name by number.
     private static let keyspace = [
         Command(
-            "dbsize", 1, [.readOnly, .fast], [.keyspace, .read, .fast],
-            tips: [.requestAllShards, .responseSum], touchesKeys: false,
-            onKeyspace: { $2.integer($0.totalKeyCount()) }),
+            "dbsize", 1, [.readOnly, .fast], .keyspace, tips: [.requestAllShards, .responseSum],
+            touchesKeys: false, onKeyspace: { $2.integer($0.totalKeyCount()) }),
         Command(
-            "scan", -2, [.readOnly], [.keyspace, .read, .slow],
-            tips: [.nondeterministicOutput, .requestSpecial], onKeyspace: { $0.scan($1, into: &$2) }
-        ),
+            "scan", -2, [.readOnly], .keyspace, tips: [.nondeterministicOutput, .requestSpecial],
+            onKeyspace: { $0.scan($1, into: &$2) }),
         Command(
-            "keys", 2, [.readOnly], [.keyspace, .read, .slow, .dangerous],
+            "keys", 2, [.readOnly], [.keyspace, .dangerous],
             tips: [.requestAllShards, .nondeterministicOrder],
             onKeyspace: { $0.keys($1, into: &$2) }),
         Command(
-            "randomkey", 1, [.readOnly], [.keyspace, .read, .slow],
+            "randomkey", 1, [.readOnly], .keyspace,
             tips: [.requestAllShards, .nondeterministicOutput],
             onKeyspace: { $0.randomKey($1, into: &$2) }),
         Command(
-            "flushall", -1, [.write], [.keyspace, .write, .slow, .dangerous],
+            "flushall", -1, [.write], [.keyspace, .dangerous],
             tips: [.requestAllShards, .responseAllSucceeded],
             onKeyspace: { $0.flush($1, into: &$2) }),
         Command(
-            "flushdb", -1, [.write], [.keyspace, .write, .slow, .dangerous],
+            "flushdb", -1, [.write], [.keyspace, .dangerous],
             tips: [.requestAllShards, .responseAllSucceeded],
             onKeyspace: { $0.flush($1, into: &$2) }),
         Command(
-            "countkeysinslot", 3, [.stale], [.slow], touchesKeys: false, in: "cluster",
+            "countkeysinslot", 3, [.stale], [], touchesKeys: false, in: "cluster",
             onKeyspace: { $0.countKeysInSlot($1, into: &$2) }),
         Command(
-            "getkeysinslot", 4, [.stale], [.slow], tips: [.nondeterministicOutput],
-            touchesKeys: false, in: "cluster", onKeyspace: { $0.getKeysInSlot($1, into: &$2) }),
+            "getkeysinslot", 4, [.stale], [], tips: [.nondeterministicOutput], touchesKeys: false,
+            in: "cluster", onKeyspace: { $0.getKeysInSlot($1, into: &$2) }),
     ]
 }

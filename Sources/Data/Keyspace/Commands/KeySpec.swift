@@ -127,3 +127,17 @@ extension StaticString {
         return bytes.count == word.count && zip(bytes, word).allSatisfy { $0 | 0x20 == $1 | 0x20 }
     }
 }
+
+/// What most commands do with their only key, which is their first argument.
+extension [KeySpec] {
+    /// Looks at the key, but returns none of its data.
+    static let inspects: Self = [.at(1, .readOnly)]
+    static let reads: Self = [.at(1, [.readOnly, .access])]
+    static let inserts: Self = [.at(1, [.readWrite, .insert])]
+    static let updates: Self = [.at(1, [.readWrite, .update])]
+    static let readsAndUpdates: Self = [.at(1, [.readWrite, .access, .update])]
+    static let deletes: Self = [.at(1, [.readWrite, .delete])]
+    /// Returns what it deletes.
+    static let pops: Self = [.at(1, [.readWrite, .access, .delete])]
+    static let overwrites: Self = [.at(1, [.overwrite, .update])]
+}

@@ -9,9 +9,6 @@ import RESPCodec
 /// The subcommands of `CLUSTER` that only read. They answer at once, from this node's view (DESIGN
 /// D8).
 enum ClusterQueries {
-    static func help(_: Request, into reply: inout ReplyWriter) {
-        writeHelp(of: "CLUSTER", clusterHelp, into: &reply)
-    }
 
     static func info(_ request: Request, into reply: inout ReplyWriter) {
         let server = request.server
@@ -77,7 +74,7 @@ enum ClusterQueries {
     }
 }
 
-private let clusterHelp = [
+let clusterHelp = [
     "ADDSLOTS slot [slot ...]", "    Gives unowned slots to this node.",
     "ADDSLOTSRANGE start end [start end ...]", "    The same for ranges.",
     "BUMPEPOCH", "    Makes the config epoch of this node the highest.",

@@ -9,7 +9,7 @@ enum NodeCommands {
     /// `CLUSTER MEET host port [bus-port]`. Other than in Redis, OK means that both are in one
     /// cluster.
     static func meet(_ request: Request) throws(CommandError) -> PendingReply {
-        guard request.count <= 5 else { throw tooManyArguments(request) }
+        guard request.count <= 5 else { throw request.subcommandError }
         guard let port = parseDecimal(request.frame[3]) else {
             throw .quoting("ERR Invalid TCP base port specified: ", Array(request.frame[3]))
         }
@@ -43,7 +43,7 @@ enum NodeCommands {
 
     /// `CLUSTER RESET [SOFT|HARD]`
     static func reset(_ request: Request) throws(CommandError) -> PendingReply {
-        guard request.count <= 3 else { throw tooManyArguments(request) }
+        guard request.count <= 3 else { throw request.subcommandError }
         if request.count == 3, request.has("hard", at: 2) {
             throw .line(
                 """
@@ -74,9 +74,4 @@ enum NodeCommands {
         reply.ok()
     }
 
-    private static func tooManyArguments(_ request: Request) -> CommandError {
-        .line(
-            "ERR unknown subcommand or wrong number of arguments for '\(request.text(at: 1))'. "
-                + "Try CLUSTER HELP.")
-    }
 }

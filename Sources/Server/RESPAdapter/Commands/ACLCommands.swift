@@ -11,9 +11,6 @@ import SecretHashing
 import Synchronization
 
 enum ACLCommands {
-    static func help(_: Request, into reply: inout ReplyWriter) {
-        writeHelp(of: "ACL", aclHelp, into: &reply)
-    }
 
     // MARK: Changing users
 
@@ -214,14 +211,9 @@ extension Request {
         String(decoding: frame[position].prefix(128), as: UTF8.self)
     }
 
-    fileprivate var subcommandError: CommandError {
-        .line(
-            "ERR unknown subcommand or wrong number of arguments for '\(text(at: 1))'. "
-                + "Try ACL HELP.")
-    }
 }
 
-private let aclHelp = [
+let aclHelp = [
     "CAT [category]", "    The categories, or the commands of one.",
     "DELUSER name [name ...]", "    Deletes users on all nodes, and closes their connections.",
     "DRYRUN name command [arg ...]", "    Whether the rules of a user allow a command.",

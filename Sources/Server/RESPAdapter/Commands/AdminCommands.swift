@@ -11,35 +11,33 @@ enum AdminCommands {
 
     static let rows: [ServerCommand] = [
         Row(
-            "shutdown", -1, [.admin, .noScript, .loading, .stale, .noMulti, .allowBusy], admin,
+            "shutdown", -1, [.admin, .noScript, .loading, .stale, .noMulti, .allowBusy],
             .client(shutDown)),
         Row(
-            "debug", -2, [.admin, .noScript, .loading, .stale], admin,
+            "debug", -2, [.admin, .noScript, .loading, .stale],
             refusal("ERR DEBUG command not allowed. This server has no option that enables it.")),
         Row(
-            "failover", -1, [.admin, .noScript, .stale], admin,
+            "failover", -1, [.admin, .noScript, .stale],
             refusal(
                 "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.")),
-        Row("replicaof", 3, [.admin, .noScript, .stale, .noAsyncLoading], admin, noReplicaOf),
-        Row("slaveof", 3, [.admin, .noScript, .stale, .noAsyncLoading], admin, noReplicaOf),
+        Row("replicaof", 3, [.admin, .noScript, .stale, .noAsyncLoading], noReplicaOf),
+        Row("slaveof", 3, [.admin, .noScript, .stale, .noAsyncLoading], noReplicaOf),
         Row(
-            "swapdb", 3, [.write, .fast], [.keyspace, .write, .fast, .dangerous],
+            "swapdb", 3, [.write, .fast], acl: [.keyspace, .dangerous],
             refusal("ERR SWAPDB is not allowed in cluster mode")),
-        Row("lolwut", -1, [.readOnly, .fast], [.read, .fast], .now(showVersion)),
-        Row("module", -2, [], .slow, .container),
+        Row("lolwut", -1, [.readOnly, .fast], .now(showVersion)),
+        Row("module", -2, [], .container),
     ]
 
     static let moduleSubcommands: [ServerCommand] = [
-        Row("help", 2, [.loading, .stale], .slow, .now(moduleHelp)),
-        Row(
-            "list", 2, [.admin, .noScript], admin, tips: [.nondeterministicOrder],
-            .now { $1.array(0) }),
-        Row("load", -3, [.admin, .noScript, .noAsyncLoading], admin, noModules),
-        Row("loadex", -3, [.admin, .noScript, .noAsyncLoading], admin, noModules),
-        Row("unload", 3, [.admin, .noScript, .noAsyncLoading], admin, noModules),
+        Row("help", 2, [.loading, .stale], .help("MODULE", moduleHelp)),
+        Row("list", 2, [.admin, .noScript], tips: [.nondeterministicOrder], .now { $1.array(0) }),
+        Row("load", -3, [.admin, .noScript, .noAsyncLoading], noModules),
+        Row("loadex", -3, [.admin, .noScript, .noAsyncLoading], noModules),
+        Row("unload", 3, [.admin, .noScript, .noAsyncLoading], noModules),
     ]
 
-    private static let admin: CommandCategories = [.admin, .slow, .dangerous]
+    private static let moduleHelp = ["LIST", "    Empty: this server loads no modules."]
     private static let noReplicaOf = refusal("ERR REPLICAOF not allowed in cluster mode.")
     private static let noModules = refusal(
         "ERR MODULE command not allowed. This server loads no modules.")
@@ -84,7 +82,4 @@ enum AdminCommands {
         reply.verbatim("Redis ver. \(ServerContext.redisVersion)\n")
     }
 
-    private static func moduleHelp(_: Request, into reply: inout ReplyWriter) {
-        writeHelp(of: "MODULE", ["LIST", "    Empty: this server loads no modules."], into: &reply)
-    }
 }

@@ -6,9 +6,6 @@ import Synchronization
 
 /// The subcommands of `CLIENT`.
 enum ClientCommands {
-    static func help(_: Request, into reply: inout ReplyWriter) {
-        writeHelp(of: "CLIENT", clientHelp, into: &reply)
-    }
 
     static func getName(_ request: Request, into reply: inout ReplyWriter) {
         let name = request.sender.details.withLock { $0.name }
@@ -134,7 +131,7 @@ extension Request {
     }
 }
 
-private let clientHelp = [
+let clientHelp = [
     "CACHING (YES|NO)",
     "    Whether the keys of the next command are tracked, with OPTIN or OPTOUT.",
     "GETNAME", "    The name of this connection.",

@@ -7,9 +7,6 @@ import Synchronization
 
 /// The subcommands of `CONFIG`.
 enum ConfigCommands {
-    static func help(_: Request, into reply: inout ReplyWriter) {
-        writeHelp(of: "CONFIG", configHelp, into: &reply)
-    }
 
     static func resetStatistics(_ request: Request, into reply: inout ReplyWriter) {
         request.server.statistics.reset(request.server)
@@ -133,7 +130,7 @@ enum ConfigCommands {
     }
 }
 
-private let configHelp = [
+let configHelp = [
     "GET pattern [pattern ...]", "    Parameters and their values.",
     "SET name value [name value ...]",
     "    Changes parameters like maxmemory on this node until it restarts, or requirepass on all",

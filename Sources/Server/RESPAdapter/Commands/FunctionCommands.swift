@@ -26,7 +26,7 @@ enum FunctionCommands {
     /// `FUNCTION RESTORE payload [FLUSH | APPEND | REPLACE]`
     static func restore(_ request: Request) throws(CommandError) -> PendingReply {
         try checkMemory(request)
-        guard request.count <= 4 else { throw syntaxError(request) }
+        guard request.count <= 4 else { throw request.subcommandError }
         let policy = try policy(of: request)
         let sources: [[UInt8]]
         do throws(FunctionPayload.Fault) {
@@ -56,7 +56,7 @@ enum FunctionCommands {
 
     /// `FUNCTION FLUSH [ASYNC | SYNC]`
     static func flush(_ request: Request) throws(CommandError) -> PendingReply {
-        guard request.count <= 3 else { throw syntaxError(request) }
+        guard request.count <= 3 else { throw request.subcommandError }
         guard request.count == 2 || request.has("async", at: 2) || request.has("sync", at: 2) else {
             throw .line("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
         }
@@ -88,12 +88,6 @@ enum FunctionCommands {
         guard request.server.keyspace.makeRoom(for: 0) != .exhausted else {
             throw .line("OOM command not allowed when used memory > 'maxmemory'.")
         }
-    }
-
-    private static func syntaxError(_ request: Request) -> CommandError {
-        .line(
-            "ERR unknown subcommand or wrong number of arguments for "
-                + "'\(request.text(at: 1))'. Try FUNCTION HELP.")
     }
 
     // MARK: Reads
@@ -163,26 +157,24 @@ enum FunctionCommands {
         library.code.withUnsafeBytes { reply.bulk($0) }
     }
 
-    static func help(_: Request, into reply: inout ReplyWriter) {
-        let lines = [
-            "LOAD [REPLACE] <code>",
-            "    Loads a library on all nodes. Its first line is `#!lua name=<library>`.",
-            "DELETE <library>",
-            "    Deletes a library on all nodes.",
-            "FLUSH [ASYNC|SYNC]",
-            "    Deletes all libraries on all nodes. Both modes do the same.",
-            "LIST [LIBRARYNAME <pattern>] [WITHCODE]",
-            "    Shows the libraries and their functions.",
-            "DUMP",
-            "    Returns all libraries as a payload for FUNCTION RESTORE.",
-            "RESTORE <payload> [APPEND|REPLACE|FLUSH]",
-            "    Loads the libraries of a payload, all or none. APPEND, the default, replaces",
-            "    no library, and FLUSH deletes all others.",
-            "STATS",
-            "    Shows the function that is running, and counts libraries and functions.",
-            "KILL",
-            "    Stops the function that is running, unless it has written.",
-        ]
-        writeHelp(of: "FUNCTION", lines, into: &reply)
-    }
 }
+
+let functionHelp = [
+    "LOAD [REPLACE] <code>",
+    "    Loads a library on all nodes. Its first line is `#!lua name=<library>`.",
+    "DELETE <library>",
+    "    Deletes a library on all nodes.",
+    "FLUSH [ASYNC|SYNC]",
+    "    Deletes all libraries on all nodes. Both modes do the same.",
+    "LIST [LIBRARYNAME <pattern>] [WITHCODE]",
+    "    Shows the libraries and their functions.",
+    "DUMP",
+    "    Returns all libraries as a payload for FUNCTION RESTORE.",
+    "RESTORE <payload> [APPEND|REPLACE|FLUSH]",
+    "    Loads the libraries of a payload, all or none. APPEND, the default, replaces",
+    "    no library, and FLUSH deletes all others.",
+    "STATS",
+    "    Shows the function that is running, and counts libraries and functions.",
+    "KILL",
+    "    Stops the function that is running, unless it has written.",
+]

@@ -6,10 +6,6 @@ import RESPCodec
 enum IntrospectionCommands {
     private static var table: CommandTable { ServerCommand.table }
 
-    static func help(_: Request, into reply: inout ReplyWriter) {
-        writeHelp(of: "COMMAND", commandHelp, into: &reply)
-    }
-
     /// The command of a name such as `get` or `cluster|nodes`.
     private static func command(named name: UnsafeRawBufferPointer) -> CommandID? {
         guard let bar = name.firstIndex(of: UInt8(ascii: "|")) else {
@@ -109,7 +105,7 @@ enum IntrospectionCommands {
     }
 }
 
-private let commandHelp = [
+let commandHelp = [
     "(no subcommand)", "    Describes every command.",
     "COUNT", "    The number of commands.",
     "DOCS [command ...]", "    Empty: see the documentation of Redis.",

@@ -6,10 +6,6 @@ import RESPCodec
 enum LatencyCommands {
     private typealias Event = LatencyMonitor.Event
 
-    static func help(_: Request, into reply: inout ReplyWriter) {
-        writeHelp(of: "LATENCY", latencyHelp, into: &reply)
-    }
-
     static func latest(_ request: Request, into reply: inout ReplyWriter) {
         let histories = request.server.latency.histories
         reply.array(histories.count)
@@ -142,7 +138,7 @@ enum LatencyCommands {
     }
 }
 
-private let latencyHelp = [
+let latencyHelp = [
     "DOCTOR", "    A report about the events, with advice.",
     "GRAPH event", "    Draws the latest samples of the event.",
     "HISTOGRAM [command ...]",

@@ -80,20 +80,6 @@ enum MemoryCommands {
     /// Memory that the doctor does not speak of: the program, its threads and their buffers.
     private static let slack = 64 << 20
 
-    static func help(_: Request, into reply: inout ReplyWriter) {
-        writeHelp(of: "MEMORY", memoryHelp, into: &reply)
-    }
-
-    static func objectHelp(_: Request, into reply: inout ReplyWriter) {
-        let lines = [
-            "ENCODING <key>", "    The name that Redis has for the layout of the value.",
-            "FREQ <key>", "    The logarithmic counter of accesses, under an LFU policy.",
-            "IDLETIME <key>", "    Seconds since the last access to the key.",
-            "REFCOUNT <key>", "    Always 1: keys share no values.",
-        ]
-        writeHelp(of: "OBJECT", lines, into: &reply)
-    }
-
     static func stats(_ request: Request, into reply: inout ReplyWriter) {
         let report = MemoryReport(request.server)
         let (store, keyCount) = (report.store, request.server.keyspace.storedKeyCount())
@@ -165,10 +151,17 @@ enum MemoryCommands {
     }
 }
 
-private let memoryHelp = [
+let memoryHelp = [
     "DOCTOR", "    A report about problems of the memory, with advice.",
     "MALLOC-STATS", "    The report of the allocator.",
     "PURGE", "    Gives free pages back to the kernel.",
     "STATS", "    What the memory is used for.",
     "USAGE key [SAMPLES count]", "    The bytes that the key and its value take.",
+]
+
+let objectHelp = [
+    "ENCODING <key>", "    The name that Redis has for the layout of the value.",
+    "FREQ <key>", "    The logarithmic counter of accesses, under an LFU policy.",
+    "IDLETIME <key>", "    Seconds since the last access to the key.",
+    "REFCOUNT <key>", "    Always 1: keys share no values.",
 ]

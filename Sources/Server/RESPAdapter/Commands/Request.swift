@@ -27,6 +27,13 @@ struct Request {
 
     var arityError: CommandError { .line("ERR wrong number of arguments for '\(name)' command") }
 
+    /// For a subcommand with more arguments than it takes.
+    var subcommandError: CommandError {
+        .line(
+            "ERR unknown subcommand or wrong number of arguments for '\(text(at: 1))'. "
+                + "Try \(text(at: 0).uppercased()) HELP.")
+    }
+
     /// For a read of what the log holds. A node that was reset answers for itself, as in Redis:
     /// `redis-cli` asks it before it adds it to a cluster.
     func requireMembership() throws(CommandError) {
@@ -123,15 +130,6 @@ enum CommandError: Error {
         case .quoting(let text, let bytes): bytes.withUnsafeBytes { reply.error(text, $0) }
         }
     }
-}
-
-/// Writes the help of a command with subcommands, in the form of Redis.
-func writeHelp(of command: String, _ lines: [String], into reply: inout ReplyWriter) {
-    reply.array(lines.count + 3)
-    reply.simple(text: "\(command) <subcommand> [<arg> [value] [opt] ...]. Subcommands are:")
-    for line in lines { reply.simple(text: line) }
-    reply.simple("HELP")
-    reply.simple("    Prints this help.")
 }
 
 extension ReplyWriter {

@@ -20,6 +20,17 @@ struct ServerCommand: Sendable {
 
         /// For a command that has only subcommands. Its arity keeps requests from coming here.
         static let container = now { request, _ throws(CommandError) in throw request.arityError }
+
+        /// For the subcommand `HELP`, in the form of Redis.
+        static func help(_ command: String, _ lines: [String]) -> Self {
+            .now { _, reply in
+                reply.array(lines.count + 3)
+                let head = "\(command) <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"
+                for line in [head] + lines + ["HELP", "    Prints this help."] {
+                    reply.simple(text: line)
+                }
+            }
+        }
     }
 
     typealias SlotChangeParser = @Sendable (Request) throws(CommandError) -> SlotChange
@@ -39,17 +50,19 @@ struct ServerCommand: Sendable {
 
     /// - Parameters:
     ///   - arity: Number of arguments with the name; negative: at least that many.
+    ///   - categories: Those that the flags do not imply.
     ///   - isListed: See `CommandSpec.isListed`. Unless it is `.immediate`, an unlisted command is
     ///     unknown in a transaction.
     ///   - carriesData: Whether the arguments are keys or values, which may have any size.
     ///   - slotChange: Reads the request as one step of a transaction of slot changes.
     init(
         _ name: StaticString, _ arity: Int, _ flags: CommandFlags, keys: [KeySpec] = [],
-        _ categories: CommandCategories, tips: CommandTips = [], channels: ChannelSpec = .none,
-        script: ScriptNaming? = nil,
+        acl categories: CommandCategories = [], tips: CommandTips = [],
+        channels: ChannelSpec = .none, script: ScriptNaming? = nil,
         inTransaction: TransactionRule = .queued, isListed: Bool = true, carriesData: Bool = false,
         slotChange: SlotChangeParser? = nil, _ handler: Handler
     ) {
+        let categories = categories.withImplied(by: flags)
         spec = CommandSpec(name, arity, flags, keys: keys, categories, tips: tips)
         spec.inTransaction = slotChange == nil ? inTransaction : .slotChange
         spec.isListed = isListed

@@ -2,9 +2,6 @@ import RESPCodec
 
 /// The subcommands of `SLOWLOG`.
 enum SlowLogCommands {
-    static func help(_: Request, into reply: inout ReplyWriter) {
-        writeHelp(of: "SLOWLOG", slowLogHelp, into: &reply)
-    }
 
     /// `SLOWLOG GET [count]`
     static func get(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
@@ -30,7 +27,7 @@ enum SlowLogCommands {
     }
 }
 
-private let slowLogHelp = [
+let slowLogHelp = [
     "GET [count]",
     "    The newest entries: 10 by default, all with -1. Each has its id, the Unix time, the",
     "    duration in microseconds, the arguments, and the address and the name of the client.",

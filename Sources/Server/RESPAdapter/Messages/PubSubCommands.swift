@@ -14,12 +14,12 @@ enum PubSubCommands {
         row("punsubscribe", -1, unsubscribe(.pattern)),
         row("sunsubscribe", -1, keys: [shardChannels], unsubscribe(.shardChannel)),
         ServerCommand(
-            "publish", 3, [.pubSub, .loading, .stale, .fast], [.pubSub, .fast], channels: .first,
-            carriesData: true, publish(isSharded: false)),
+            "publish", 3, [.pubSub, .loading, .stale, .fast], channels: .first, carriesData: true,
+            publish(isSharded: false)),
         ServerCommand(
             "spublish", 3, [.pubSub, .loading, .stale, .fast], keys: [.at(1, .notKey)],
-            [.pubSub, .fast], channels: .first, carriesData: true, publish(isSharded: true)),
-        ServerCommand("pubsub", -2, [], .slow, .container),
+            channels: .first, carriesData: true, publish(isSharded: true)),
+        ServerCommand("pubsub", -2, [], .container),
     ]
 
     static let subcommands: [ServerCommand] = [
@@ -28,9 +28,7 @@ enum PubSubCommands {
         query("numpat", 2, .now { $1.integer($0.server.broker.topicCount(of: .pattern)) }),
         query("shardchannels", -2, channels(.shardChannel)),
         query("shardnumsub", -2, subscriberCounts(.shardChannel)),
-        ServerCommand(
-            "help", 2, [.loading, .stale], .slow,
-            .now { writeHelp(of: "PUBSUB", pubSubHelp, into: &$1) }),
+        ServerCommand("help", 2, [.loading, .stale], .help("PUBSUB", pubSubHelp)),
     ]
 
     private static let shardChannels = KeySpec.at(1, through: -1, .notKey)
@@ -40,14 +38,14 @@ enum PubSubCommands {
         _ handler: ServerCommand.Handler
     ) -> ServerCommand {
         ServerCommand(
-            name, arity, [.pubSub, .noScript, .loading, .stale], keys: keys, [.pubSub, .slow],
-            channels: channels, carriesData: true, handler)
+            name, arity, [.pubSub, .noScript, .loading, .stale], keys: keys, channels: channels,
+            carriesData: true, handler)
     }
 
     private static func query(
         _ name: StaticString, _ arity: Int, _ handler: ServerCommand.Handler
     ) -> ServerCommand {
-        ServerCommand(name, arity, [.pubSub, .loading, .stale], [.pubSub, .slow], handler)
+        ServerCommand(name, arity, [.pubSub, .loading, .stale], handler)
     }
 
     // MARK: Handlers
@@ -98,11 +96,7 @@ enum PubSubCommands {
     /// `PUBSUB CHANNELS [pattern]` and `PUBSUB SHARDCHANNELS [pattern]`
     private static func channels(_ kind: Topic.Kind) -> ServerCommand.Handler {
         .now { request, reply throws(CommandError) in
-            guard request.count <= 3 else {
-                throw .line(
-                    "ERR unknown subcommand or wrong number of arguments for "
-                        + "'\(request.text(at: 1))'. Try PUBSUB HELP.")
-            }
+            guard request.count <= 3 else { throw request.subcommandError }
             var matcher = GlobMatcher()
             let names = request.server.broker.names(of: kind).filter { name in
                 request.count == 2 || name.withUnsafeBytes { matcher.matches(request.frame[2], $0) }

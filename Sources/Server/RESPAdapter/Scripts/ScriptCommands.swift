@@ -15,7 +15,6 @@ enum ScriptCommands {
         "We cannot tell how the keys will be used so we assume the worst, RW and UPDATE"
     private static let readingNotes: StaticString =
         "We cannot tell how the keys will be used so we assume the worst, RO and ACCESS"
-    private static let categories: CommandCategories = [.slow, .scripting]
 
     static let rows: [ServerCommand] = [
         running("eval", .source, isReadOnly: false), running("eval_ro", .source, isReadOnly: true),
@@ -23,22 +22,23 @@ enum ScriptCommands {
         running("evalsha_ro", .digest, isReadOnly: true),
         running("fcall", .function, isReadOnly: false),
         running("fcall_ro", .function, isReadOnly: true),
-        Row("script", -2, [], .slow, .container),
+        Row("script", -2, [], .container),
     ]
 
     /// The subcommands of `SCRIPT`. A transaction changes the cache in order with its scripts.
     static let subcommands: [ServerCommand] = [
-        Row("debug", 3, .noScript, categories, .now(debug)),
+        Row("debug", 3, .noScript, acl: .scripting, .now(debug)),
         Row(
-            "exists", -3, .noScript, categories, tips: [.requestAllShards, .responseAnd],
+            "exists", -3, .noScript, acl: .scripting, tips: [.requestAllShards, .responseAnd],
             inTransaction: .inUnit, .now(exists)),
         Row(
-            "flush", -2, .noScript, categories, tips: [.requestAllNodes, .responseAllSucceeded],
-            inTransaction: .inUnit, .client(flush)),
-        Row("help", 2, [.loading, .stale], categories, .now(help)),
+            "flush", -2, .noScript, acl: .scripting,
+            tips: [.requestAllNodes, .responseAllSucceeded], inTransaction: .inUnit,
+            .client(flush)),
+        Row("help", 2, [.loading, .stale], acl: .scripting, .help("SCRIPT", scriptHelp)),
         killing(functions: false),
         Row(
-            "load", 3, [.noScript, .stale], categories,
+            "load", 3, [.noScript, .stale], acl: .scripting,
             tips: [.requestAllNodes, .responseAllSucceeded], inTransaction: .inUnit,
             carriesData: true, .client { $1.scriptRunner.load($0.frame, $1, into: &$2) }),
     ]
@@ -47,7 +47,7 @@ enum ScriptCommands {
     static let functionSubcommands: [ServerCommand] = [
         killing(functions: true),
         Row(
-            "stats", 2, [.noScript, .allowBusy], categories,
+            "stats", 2, [.noScript, .allowBusy], acl: .scripting,
             tips: [.nondeterministicOutput, .requestAllShards, .responseSpecial], .now(stats)),
     ]
 
@@ -74,13 +74,13 @@ enum ScriptCommands {
             at: 2, isReadOnly ? [.readOnly, .access] : [.readWrite, .access, .update],
             notes: naming == .digest ? nil : notes)
         return Row(
-            name, -3, flags, keys: [keys], categories, script: naming, inTransaction: .inUnit,
+            name, -3, flags, keys: [keys], acl: .scripting, script: naming, inTransaction: .inUnit,
             carriesData: true, .client { $1.runScript($0.id, $0.frame, into: &$2) })
     }
 
     private static func killing(functions: Bool) -> ServerCommand {
         Row(
-            "kill", 2, [.noScript, .allowBusy], categories,
+            "kill", 2, [.noScript, .allowBusy], acl: .scripting,
             tips: [.requestAllShards, .responseOneSucceeded],
             .now { request, reply throws(CommandError) in
                 if let error = request.server.scripts.slow.kill(functions: functions) {
@@ -123,17 +123,6 @@ enum ScriptCommands {
         }
         client.scriptRunner.flush()
         reply.ok()
-    }
-
-    private static func help(_: Request, into reply: inout ReplyWriter) {
-        let lines = [
-            "DEBUG NO", "    Does nothing: there is no debugger.",
-            "EXISTS <sha1> [<sha1> ...]", "    Whether this node has these scripts.",
-            "FLUSH [ASYNC|SYNC]", "    Removes all scripts from this node.",
-            "KILL", "    Stops a slow script that has not written.",
-            "LOAD <script>", "    Compiles a script, and keeps it for EVALSHA.",
-        ]
-        writeHelp(of: "SCRIPT", lines, into: &reply)
     }
 
     /// `FUNCTION STATS`
@@ -185,3 +174,11 @@ enum ScriptCommands {
         info.field("used_memory_scripts_human", humanBytes: cache.byteCount + functionBytes)
     }
 }
+
+private let scriptHelp = [
+    "DEBUG NO", "    Does nothing: there is no debugger.",
+    "EXISTS <sha1> [<sha1> ...]", "    Whether this node has these scripts.",
+    "FLUSH [ASYNC|SYNC]", "    Removes all scripts from this node.",
+    "KILL", "    Stops a slow script that has not written.",
+    "LOAD <script>", "    Compiles a script, and keeps it for EVALSHA.",
+]

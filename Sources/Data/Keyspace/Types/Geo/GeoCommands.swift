@@ -2,49 +2,38 @@ import RESPCodec
 
 extension Command {
     static let geo = [
-        Command(
-            "geoadd", -5, [.write, .denyOOM], keys: [.at(1, [.readWrite, .update])],
-            [.write, .geo, .slow]
-        ) { $0.geoadd($1, into: &$2) },
-        Command(
-            "geodist", -4, [.readOnly], keys: [.at(1, [.readOnly, .access])], [.read, .geo, .slow]
-        ) { $0.geodist($1, into: &$2) },
-        Command(
-            "geohash", -2, [.readOnly], keys: [.at(1, [.readOnly, .access])], [.read, .geo, .slow]
-        ) { $0.geohash($1, into: &$2) },
-        Command(
-            "geopos", -2, [.readOnly], keys: [.at(1, [.readOnly, .access])], [.read, .geo, .slow]
-        ) { $0.geopos($1, into: &$2) },
+        Command("geoadd", -5, [.write, .denyOOM], keys: .updates, .geo) {
+            $0.geoadd($1, into: &$2)
+        },
+        Command("geodist", -4, [.readOnly], keys: .reads, .geo) { $0.geodist($1, into: &$2) },
+        Command("geohash", -2, [.readOnly], keys: .reads, .geo) { $0.geohash($1, into: &$2) },
+        Command("geopos", -2, [.readOnly], keys: .reads, .geo) { $0.geopos($1, into: &$2) },
         Command(
             "georadius", -6, [.write, .denyOOM],
             keys: [
                 .at(1, [.readOnly, .access]), destination("STORE", from: 6),
                 destination("STOREDIST", from: 6),
-            ], [.write, .geo, .slow]
+            ], .geo
         ) { $0.geosearch($1, .radius, into: &$2) },
-        Command(
-            "georadius_ro", -6, [.readOnly], keys: [.at(1, [.readOnly, .access])],
-            [.read, .geo, .slow]
-        ) { $0.geosearch($1, .radius, into: &$2) },
+        Command("georadius_ro", -6, [.readOnly], keys: .reads, .geo) {
+            $0.geosearch($1, .radius, into: &$2)
+        },
         Command(
             "georadiusbymember", -5, [.write, .denyOOM],
             keys: [
                 .at(1, [.readOnly, .access]), destination("STORE", from: 5),
                 destination("STOREDIST", from: 5),
-            ], [.write, .geo, .slow]
+            ], .geo
         ) { $0.geosearch($1, .radiusByMember, into: &$2) },
-        Command(
-            "georadiusbymember_ro", -5, [.readOnly], keys: [.at(1, [.readOnly, .access])],
-            [.read, .geo, .slow]
-        ) { $0.geosearch($1, .radiusByMember, into: &$2) },
-        Command(
-            "geosearch", -7, [.readOnly], keys: [.at(1, [.readOnly, .access])],
-            [.read, .geo, .slow]
-        ) { $0.geosearch($1, .search, into: &$2) },
+        Command("georadiusbymember_ro", -5, [.readOnly], keys: .reads, .geo) {
+            $0.geosearch($1, .radiusByMember, into: &$2)
+        },
+        Command("geosearch", -7, [.readOnly], keys: .reads, .geo) {
+            $0.geosearch($1, .search, into: &$2)
+        },
         Command(
             "geosearchstore", -8, [.write, .denyOOM],
-            keys: [.at(1, [.overwrite, .update]), .at(2, [.readOnly, .access])],
-            [.write, .geo, .slow]
+            keys: [.at(1, [.overwrite, .update]), .at(2, [.readOnly, .access])], .geo
         ) { $0.geosearch($1, .searchAndStore, into: &$2) },
     ]
 

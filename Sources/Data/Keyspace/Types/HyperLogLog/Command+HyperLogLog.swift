@@ -2,10 +2,9 @@ import RESPCodec
 
 extension Command {
     static let hyperLogLogs = [
-        Command(
-            "pfadd", -2, [.write, .denyOOM, .fast], keys: [.at(1, [.readWrite, .insert])],
-            [.write, .hyperLogLog, .fast]
-        ) { $0.pfadd($1, into: &$2) },
+        Command("pfadd", -2, [.write, .denyOOM, .fast], keys: .inserts, .hyperLogLog) {
+            $0.pfadd($1, into: &$2)
+        },
         Command(
             "pfcount", -2, [.readOnly],
             keys: [
@@ -15,21 +14,21 @@ extension Command {
                         RW because it may change the internal representation of the key, and \
                         propagate to replicas
                         """)
-            ], [.read, .hyperLogLog, .slow]
+            ], .hyperLogLog
         ) { $0.pfcount($1, into: &$2) },
         Command(
             "pfmerge", -2, [.write, .denyOOM],
             keys: [
                 .at(1, [.readWrite, .access, .insert]), .at(2, through: -1, [.readOnly, .access]),
-            ], [.write, .hyperLogLog, .slow]
+            ], .hyperLogLog
         ) { $0.pfmerge($1, into: &$2) },
         Command(
             "pfdebug", 3, [.write, .denyOOM, .admin], keys: [.at(2, [.readWrite, .access])],
-            [.write, .hyperLogLog, .admin, .slow, .dangerous]
+            .hyperLogLog
         ) { $0.pfdebug($1, into: &$2) },
         Command(
-            "pfselftest", 1, [.admin], [.hyperLogLog, .admin, .slow, .dangerous],
-            touchesKeys: false, onKeyspace: { _, _, reply in selfTest(into: &reply) }),
+            "pfselftest", 1, [.admin], .hyperLogLog, touchesKeys: false,
+            onKeyspace: { _, _, reply in selfTest(into: &reply) }),
     ]
 }
 

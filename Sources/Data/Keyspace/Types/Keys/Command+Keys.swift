@@ -4,97 +4,83 @@ extension Command {
     /// Commands on keys of any type.
     static let keys = [
         Command(
-            "del", -2, [.write], keys: [.at(1, through: -1, [.remove, .delete])],
-            [.keyspace, .write, .slow], tips: [.requestMultiShard, .responseSum], mayTakeLong: false
+            "del", -2, [.write], keys: [.at(1, through: -1, [.remove, .delete])], .keyspace,
+            tips: [.requestMultiShard, .responseSum], mayTakeLong: false
         ) { $0.del($1, into: &$2) },
         Command(
             "unlink", -2, [.write, .fast], keys: [.at(1, through: -1, [.remove, .delete])],
-            [.keyspace, .write, .fast], tips: [.requestMultiShard, .responseSum]
+            .keyspace, tips: [.requestMultiShard, .responseSum]
         ) { $0.del($1, into: &$2) },
         Command(
-            "exists", -2, [.readOnly, .fast], keys: [.at(1, through: -1, [.readOnly])],
-            [.keyspace, .read, .fast], tips: [.requestMultiShard, .responseSum]
+            "exists", -2, [.readOnly, .fast], keys: [.at(1, through: -1, [.readOnly])], .keyspace,
+            tips: [.requestMultiShard, .responseSum]
         ) { $0.exists($1, into: &$2) },
+        Command("type", 2, [.readOnly, .fast], keys: .inspects, .keyspace) {
+            $0.type($1, into: &$2)
+        },
+        Command("expire", -3, [.write, .fast], keys: .updates, .keyspace) {
+            $0.expire($1, unit: .seconds, isAbsolute: false, into: &$2)
+        },
+        Command("pexpire", -3, [.write, .fast], keys: .updates, .keyspace) {
+            $0.expire($1, unit: .milliseconds, isAbsolute: false, into: &$2)
+        },
+        Command("expireat", -3, [.write, .fast], keys: .updates, .keyspace) {
+            $0.expire($1, unit: .seconds, isAbsolute: true, into: &$2)
+        },
+        Command("pexpireat", -3, [.write, .fast], keys: .updates, .keyspace) {
+            $0.expire($1, unit: .milliseconds, isAbsolute: true, into: &$2)
+        },
         Command(
-            "type", 2, [.readOnly, .fast], keys: [.at(1, [.readOnly])], [.keyspace, .read, .fast]
-        ) { $0.type($1, into: &$2) },
-        Command(
-            "expire", -3, [.write, .fast], keys: [.at(1, [.readWrite, .update])],
-            [.keyspace, .write, .fast]
-        ) { $0.expire($1, unit: .seconds, isAbsolute: false, into: &$2) },
-        Command(
-            "pexpire", -3, [.write, .fast], keys: [.at(1, [.readWrite, .update])],
-            [.keyspace, .write, .fast]
-        ) { $0.expire($1, unit: .milliseconds, isAbsolute: false, into: &$2) },
-        Command(
-            "expireat", -3, [.write, .fast], keys: [.at(1, [.readWrite, .update])],
-            [.keyspace, .write, .fast]
-        ) { $0.expire($1, unit: .seconds, isAbsolute: true, into: &$2) },
-        Command(
-            "pexpireat", -3, [.write, .fast], keys: [.at(1, [.readWrite, .update])],
-            [.keyspace, .write, .fast]
-        ) { $0.expire($1, unit: .milliseconds, isAbsolute: true, into: &$2) },
-        Command(
-            "ttl", 2, [.readOnly, .fast], keys: [.at(1, [.readOnly, .access])],
-            [.keyspace, .read, .fast], tips: [.nondeterministicOutput]
+            "ttl", 2, [.readOnly, .fast], keys: .reads, .keyspace, tips: [.nondeterministicOutput]
         ) { $0.ttl($1, unit: .seconds, into: &$2) },
         Command(
-            "pttl", 2, [.readOnly, .fast], keys: [.at(1, [.readOnly, .access])],
-            [.keyspace, .read, .fast], tips: [.nondeterministicOutput]
+            "pttl", 2, [.readOnly, .fast], keys: .reads, .keyspace, tips: [.nondeterministicOutput]
         ) { $0.ttl($1, unit: .milliseconds, into: &$2) },
+        Command("persist", 2, [.write, .fast], keys: .updates, .keyspace) {
+            $0.persist($1, into: &$2)
+        },
         Command(
-            "persist", 2, [.write, .fast], keys: [.at(1, [.readWrite, .update])],
-            [.keyspace, .write, .fast]
-        ) { $0.persist($1, into: &$2) },
-        Command(
-            "dump", 2, [.readOnly], keys: [.at(1, [.readOnly, .access])],
-            [.keyspace, .read, .slow], tips: [.nondeterministicOutput], mayTakeLong: false
+            "dump", 2, [.readOnly], keys: .reads, .keyspace, tips: [.nondeterministicOutput],
+            mayTakeLong: false
         ) { $0.dump($1, into: &$2) },
         Command(
-            "usage", -3, [.readOnly], keys: [.at(2, [.readOnly])], [.read, .slow],
-            mayTakeLong: false, in: "memory"
+            "usage", -3, [.readOnly], keys: [.at(2, [.readOnly])], [], mayTakeLong: false,
+            in: "memory"
         ) { $0.memoryUsage($1, into: &$2) },
-        Command(
-            "restore", -4, [.write, .denyOOM], keys: [.at(1, [.overwrite, .update])],
-            [.keyspace, .write, .slow, .dangerous]
-        ) { $0.restore($1, into: &$2) },
+        Command("restore", -4, [.write, .denyOOM], keys: .overwrites, [.keyspace, .dangerous]) {
+            $0.restore($1, into: &$2)
+        },
         // The target of an open slot takes it without `ASKING`.
         Command(
-            "restore-asking", -4, [.write, .denyOOM, .asking],
-            keys: [.at(1, [.overwrite, .update])],
-            [.keyspace, .write, .slow, .dangerous]
+            "restore-asking", -4, [.write, .denyOOM, .asking], keys: .overwrites,
+            [.keyspace, .dangerous]
         ) { $0.restore($1, into: &$2) },
         Command(
             "rename", 3, [.write],
-            keys: [.at(1, [.readWrite, .access, .delete]), .at(2, [.overwrite, .update])],
-            [.keyspace, .write, .slow]
+            keys: [.at(1, [.readWrite, .access, .delete]), .at(2, [.overwrite, .update])], .keyspace
         ) { $0.rename($1, replaces: true, into: &$2) },
         Command(
             "renamenx", 3, [.write, .fast],
             keys: [.at(1, [.readWrite, .access, .delete]), .at(2, [.overwrite, .insert])],
-            [.keyspace, .write, .fast], mayTakeLong: true
+            .keyspace, mayTakeLong: true
         ) { $0.rename($1, replaces: false, into: &$2) },
         Command(
             "copy", -3, [.write, .denyOOM],
-            keys: [.at(1, [.readOnly, .access]), .at(2, [.overwrite, .update])],
-            [.keyspace, .write, .slow]
+            keys: [.at(1, [.readOnly, .access]), .at(2, [.overwrite, .update])], .keyspace
         ) { $0.copyKey($1, into: &$2) },
+        Command("move", 3, [.write, .fast], keys: .readsAndUpdates, .keyspace) { _, _, reply in
+            reply.error("ERR MOVE is not allowed in cluster mode")
+        },
         Command(
-            "move", 3, [.write, .fast], keys: [.at(1, [.readWrite, .access, .update])],
-            [.keyspace, .write, .fast]
-        ) { _, _, reply in reply.error("ERR MOVE is not allowed in cluster mode") },
-        Command(
-            "touch", -2, [.readOnly, .fast], keys: [.at(1, through: -1, [.readOnly])],
-            [.keyspace, .read, .fast], tips: [.requestMultiShard, .responseSum]
+            "touch", -2, [.readOnly, .fast], keys: [.at(1, through: -1, [.readOnly])], .keyspace,
+            tips: [.requestMultiShard, .responseSum]
         ) { $0.exists($1, touches: true, into: &$2) },
-        Command(
-            "expiretime", 2, [.readOnly, .fast], keys: [.at(1, [.readOnly, .access])],
-            [.keyspace, .read, .fast]
-        ) { $0.ttl($1, unit: .seconds, isAbsolute: true, into: &$2) },
-        Command(
-            "pexpiretime", 2, [.readOnly, .fast], keys: [.at(1, [.readOnly, .access])],
-            [.keyspace, .read, .fast]
-        ) { $0.ttl($1, unit: .milliseconds, isAbsolute: true, into: &$2) },
+        Command("expiretime", 2, [.readOnly, .fast], keys: .reads, .keyspace) {
+            $0.ttl($1, unit: .seconds, isAbsolute: true, into: &$2)
+        },
+        Command("pexpiretime", 2, [.readOnly, .fast], keys: .reads, .keyspace) {
+            $0.ttl($1, unit: .milliseconds, isAbsolute: true, into: &$2)
+        },
         object("encoding") { entry, _, reply in
             reply.bulk(
                 entry.isObject
@@ -127,7 +113,7 @@ extension Command {
         _ write: @escaping @Sendable (Entry, AccessClock, inout ReplyWriter) -> Void
     ) -> Command {
         Command(
-            name, 3, [.readOnly], keys: [.at(2, [.readOnly])], [.keyspace, .read, .slow],
+            name, 3, [.readOnly], keys: [.at(2, [.readOnly])], .keyspace,
             tips: [.nondeterministicOutput], in: "object"
         ) { $0.inspect($1, into: &$2, write) }
     }

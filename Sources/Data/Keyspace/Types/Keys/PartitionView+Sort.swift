@@ -183,11 +183,10 @@ extension Command {
                         keyword can appear anywhere in the argument array
                         """
                 ).found { (SortOptions.destination(in: $0), .update) }
-            ], [.write, .set, .sortedSet, .list, .slow, .dangerous]
+            ], [.set, .sortedSet, .list, .dangerous]
         ) { $0.sort($1, into: &$2) },
         Command(
-            "sort_ro", -2, [.readOnly], keys: sortSources,
-            [.read, .set, .sortedSet, .list, .slow, .dangerous]
+            "sort_ro", -2, [.readOnly], keys: sortSources, [.set, .sortedSet, .list, .dangerous]
         ) { $0.sort($1, into: &$2) },
     ]
 
