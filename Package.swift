@@ -259,7 +259,7 @@ let node: [Target] = [
 
 /// The real ports: sockets, disks, threads and clocks.
 let server: [Target] = [
-    Layer.server.target("APIDocuments", ["EmberCluster"]),
+    Layer.server.target("APIDocuments", ["EmberCluster", "HostSystem"]),
     // Embeds the contract, and the files of /docs and of the console.
     Layer.server.cTarget("CStaticFiles"),
     Layer.server.target(

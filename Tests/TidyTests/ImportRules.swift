@@ -72,7 +72,7 @@ enum ImportRules {
         ],
         "JSONCoding": ["HostSystem", "CJansson", "CSodium", "Glibc"],
         // Clients use the documents too, so these know neither a server nor a coder.
-        "APIDocuments": ["EmberCluster"],
+        "APIDocuments": ["EmberCluster", "HostSystem"],
 
         // An adapter knows its protocol and the service; of the machines it knows only the words
         // that the service's view is written in.

@@ -88,14 +88,12 @@ extension ClusterView {
             let advice =
                 state.provisionalShards.isEmpty
                 ? "add a node first" : "wait until the new nodes have their roles"
-            throw .blocked([
-                Blocker(
-                    code: .lastNode, subject: "node:\(id)",
-                    message: preview.isPrimaryPresent
-                        ? "no replica and no other shard can take over; \(advice)"
-                        : "the node does not answer, and its keys are nowhere else; if it is gone "
-                            + "for good, take its slots away with DELETE /v1/slots/assignments")
-            ])
+            throw .blocked(
+                by: .lastNode, of: "node:\(id)",
+                message: preview.isPrimaryPresent
+                    ? "no replica and no other shard can take over; \(advice)"
+                    : "the node does not answer, and its keys are nowhere else; if it is gone "
+                        + "for good, take its slots away with DELETE /v1/slots/assignments")
         }
         return .migrate(MigrationPlan(moves).draining([shard.id]))
     }

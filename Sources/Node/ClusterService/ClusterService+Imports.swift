@@ -285,7 +285,7 @@ extension ChangePlan.ImportBlocker {
     fileprivate var refusal: ClusterError {
         guard case .noMemory(let shortage) = reason else { return .notReady("\(reason)") }
         let subject = "address:\(shortage.address)"
-        return .blocked([Blocker(code: .noMemory, subject: subject, message: "\(reason)")])
+        return .blocked(by: .noMemory, of: subject, message: "\(reason)")
     }
 }
 

@@ -31,7 +31,7 @@ extension ClusterService {
         plan.warnings = view.obstacles(of: order, in: .all).map { .waits("\($0.reason)") }
         guard case .primaries(.preview(let found)) = try await control.call(.query(.preview(order)))
         else { throw .internal("the primaries have answered another question") }
-        plan.matches = ChangePlan.Matches(found, slotCount: state.slots.assignedCount)
+        plan.matches = ChangePlan.Matches(found: found, slotCount: state.slots.assignedCount)
         return plan
     }
 
@@ -94,10 +94,5 @@ extension ChangePlan {
         package let found: KeyJobPreview
         /// Slots that have an owner.
         package let slotCount: Int
-
-        init(_ found: KeyJobPreview, slotCount: Int) {
-            self.found = found
-            self.slotCount = slotCount
-        }
     }
 }

@@ -71,11 +71,9 @@ extension ClusterService {
         let untouched = view.shardsLeftOut(ofRebalanceBy: weights)
         let takers = state.shards.filter { !excluded.union(untouched).contains($0.id) }
         guard takers.contains(where: { weights[$0.id] != 0 }) else {
-            throw .blocked([
-                Blocker(
-                    code: .lastNode, subject: "cluster:\(state.id)",
-                    message: "no shard is left to take the slots")
-            ])
+            throw .blocked(
+                by: .lastNode, of: "cluster:\(state.id)",
+                message: "no shard is left to take the slots")
         }
         if let load {
             let silent = state.shards.first { shard in

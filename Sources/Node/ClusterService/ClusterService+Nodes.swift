@@ -91,11 +91,9 @@ extension ClusterService {
         let isReplica = view.state.role(of: node.id) == .replica
         let keyCount = isReplica ? 0 : keys.totalKeyCount
         guard keyCount == 0 else {
-            throw .blocked([
-                Blocker(
-                    code: .holdsKeys, subject: "node:\(node.id)",
-                    message: "it holds \(keyCount) keys; move or delete them first")
-            ])
+            throw .blocked(
+                by: .holdsKeys, of: "node:\(node.id)",
+                message: "it holds \(keyCount) keys; move or delete them first")
         }
         // Before the slots go, because the removal would be refused after that.
         if !isReplica, let blocker = view.state.blockerOfReplicas(in: node.shard) {

@@ -113,11 +113,9 @@ extension ClusterView {
             let others = voters.filter { $0 != leader?.id }
             if let best = others.first(where: { health(of: $0) == .alive }) { return best }
             guard others.isEmpty else { throw .notReady("no other voter is alive") }
-            throw .blocked([
-                Blocker(
-                    code: .lastNode, subject: "node:\(leader?.id ?? selfID)",
-                    message: "no other node has a vote")
-            ])
+            throw .blocked(
+                by: .lastNode, of: "node:\(leader?.id ?? selfID)",
+                message: "no other node has a vote")
         }
         guard let record = state.nodes[named] else { throw .unknownNode(named) }
         guard voters.contains(named) else {

@@ -116,8 +116,7 @@ extension ChangePlan {
         if let job = state.lastImport, job.status == .succeeded, job.importOrder?.upload == upload {
             message = "operation \(job.id) has finished this upload, and " + message
         }
-        let blocker = Blocker(code: .holdsKeys, subject: "cluster:\(state.id)", message: message)
-        blockers.append(.blocked([blocker]))
+        blockers.append(.blocked(by: .holdsKeys, of: "cluster:\(state.id)", message: message))
     }
 }
 
@@ -126,7 +125,7 @@ extension ClusterError {
         let message =
             "shard \(shard.short) would refuse the keys: durability is sync, and no replica is in "
             + "sync; add one, or set sync_without_replicas to degrade"
-        return .blocked([Blocker(code: .noCandidate, subject: "shard:\(shard)", message: message)])
+        return .blocked(by: .noCandidate, of: "shard:\(shard)", message: message)
     }
 }
 

@@ -207,6 +207,11 @@ package struct ClusterService: Sendable {
 }
 
 extension ClusterError {
+    /// The refusal of a guard that has one reason.
+    static func blocked(by code: Blocker.Code, of subject: String, message: String) -> Self {
+        .blocked([Blocker(code: code, subject: subject, message: message)])
+    }
+
     fileprivate var isOfKey: Bool { if case .idempotencyKeyReused = self { true } else { false } }
 }
 

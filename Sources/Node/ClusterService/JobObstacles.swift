@@ -35,8 +35,8 @@ extension ClusterView {
         } else {
             return nil
         }
-        let blocker = Blocker(
-            code: .primaryUnreachable, subject: "shard:\(shard.id)", message: message)
-        return JobObstacle(address: address, reason: .blocked([blocker]))
+        return JobObstacle(
+            address: address,
+            reason: .blocked(by: .primaryUnreachable, of: "shard:\(shard.id)", message: message))
     }
 }

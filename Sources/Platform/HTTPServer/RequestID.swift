@@ -41,11 +41,7 @@ package struct RequestID: Hashable, Sendable, CustomStringConvertible {
 /// Draws request ids: a counter, scrambled by a bijection with a random start, so that ids are
 /// distinct within a process and almost surely across processes.
 final class RequestIDGenerator: Sendable {
-    private let counter: Atomic<UInt64>
-
-    init() {
-        counter = Atomic(UInt64.random(in: .min ... .max))
-    }
+    private let counter = Atomic(UInt64.random(in: .min ... .max))
 
     func next() -> RequestID {
         // Weyl sequence and the finaliser of SplitMix64 (Steele, Lea, Flood 2014).

@@ -68,18 +68,12 @@ package struct HTTPRouter<Failure: HTTPFailure>: HTTPApplication {
                 }
             }
         }
-        add(method, operationID, endpoint)
-    }
-
-    private mutating func add(
-        _ method: HTTPMethod, _ operationID: String, _ endpoint: HTTPEndpoint
-    ) {
         precondition(
             !routes.contains { $0.operationID == operationID }, "\(operationID) is routed twice")
-        let template = RouteTemplate(endpoint.template)
-        tree.add(method, template, endpoint)
+        let parsed = RouteTemplate(template)
+        tree.add(method, parsed, endpoint)
         routes.append(
-            Route(method: method, template: template, operationID: operationID, endpoint: endpoint))
+            Route(method: method, template: parsed, operationID: operationID, endpoint: endpoint))
     }
 
     // MARK: Matching

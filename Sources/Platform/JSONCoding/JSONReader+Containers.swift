@@ -62,10 +62,6 @@ struct JSONUnkeyedReader: UnkeyedDecodingContainer {
     let node: JSONReaderNode
     private(set) var currentIndex = 0
 
-    init(node: JSONReaderNode) {
-        self.node = node
-    }
-
     var codingPath: [any CodingKey] { node.codingPath }
     var count: Int? { json_array_size(node.json) }
     var isAtEnd: Bool { currentIndex >= json_array_size(node.json) }

@@ -87,11 +87,7 @@ final class JSONReaderNode: Decoder {
         (parent?.codingPath ?? []) + (step.codingKey.map { [$0] } ?? [])
     }
 
-    var pointer: String {
-        guard let parent else { return "" }
-        if case .root = step { return parent.pointer }
-        return parent.pointer + "/" + step.token
-    }
+    var pointer: String { Self.pointer(parent, step) }
 
     // MARK: Containers
 

@@ -1,3 +1,6 @@
+package import EmberCluster
+import HostSystem
+
 /// A user of both ports. It never shows a password or its hash.
 public struct UserDocument: Codable, Hashable, Sendable {
     /// Unique in the cluster.
@@ -14,19 +17,6 @@ public struct UserDocument: Codable, Hashable, Sendable {
     public var rules: [String]
     /// 0 for the user `default` while the log says nothing about it.
     public var revision: UInt64
-
-    package init(
-        name: String, role: String, is_enabled: Bool, needs_password: Bool, password_count: Int,
-        rules: [String], revision: UInt64
-    ) {
-        self.name = name
-        self.role = role
-        self.is_enabled = is_enabled
-        self.needs_password = needs_password
-        self.password_count = password_count
-        self.rules = rules
-        self.revision = revision
-    }
 }
 
 /// One page of users.
@@ -92,20 +82,6 @@ public struct TokenDocument: Codable, Hashable, Sendable {
     public var is_expired: Bool
     /// Index of the entry that made it.
     public var revision: UInt64
-
-    package init(
-        name: String, user: String, role: String, created_by: String, created_at: String,
-        expires_at: String?, is_expired: Bool, revision: UInt64
-    ) {
-        self.name = name
-        self.user = user
-        self.role = role
-        self.created_by = created_by
-        self.created_at = created_at
-        self.expires_at = expires_at
-        self.is_expired = is_expired
-        self.revision = revision
-    }
 }
 
 /// One page of tokens.
@@ -186,5 +162,30 @@ public struct IdentityDocument: Codable, Hashable, Sendable {
         self.credential = credential
         self.token_name = token_name
         self.expires_at = expires_at
+    }
+}
+
+extension UserDocument {
+    package init(_ user: User) {
+        self.init(
+            name: user.name, role: user.role.nameOrNone, is_enabled: user.isEnabled,
+            needs_password: !user.needsNoPassword, password_count: user.passwordHashes.count,
+            rules: user.rules, revision: user.revision)
+    }
+}
+
+extension AccessRole? {
+    /// The name of the role in JSON, where `none` stands for nil.
+    package var nameOrNone: String { self?.name ?? "none" }
+}
+
+extension TokenDocument {
+    /// - Parameter now: Milliseconds since 1970, which say whether it has expired.
+    package init(_ token: Token, at now: Int64) {
+        self.init(
+            name: token.name, user: token.user, role: token.role.name, created_by: token.createdBy,
+            created_at: RFC3339.string(milliseconds: token.createdAt),
+            expires_at: token.expiresAt.map { RFC3339.string(milliseconds: $0) },
+            is_expired: token.isExpired(at: now), revision: token.revision)
     }
 }

@@ -1,3 +1,6 @@
+package import EmberCluster
+import HostSystem
+
 /// A page of the audit: the reply of `GET /v1/audit`.
 public struct AuditRecordListDocument: Codable, Hashable, Sendable {
     /// The newest first.
@@ -43,23 +46,25 @@ public struct AuditRecordDocument: Codable, Hashable, Sendable {
     public var detail: String
     /// The number of like refusals that the record stands for; 1 for a change.
     public var count: UInt64
+}
 
-    package init(
-        id: UInt64, kind: String, occurred_at: String, revision: UInt64, node_id: String,
-        user: String, client_address: String, action: String, reason: String, subject: String,
-        detail: String, count: UInt64
-    ) {
-        self.id = id
-        self.kind = kind
-        self.occurred_at = occurred_at
-        self.revision = revision
-        self.node_id = node_id
-        self.user = user
-        self.client_address = client_address
-        self.action = action
-        self.reason = reason
-        self.subject = subject
-        self.detail = detail
-        self.count = count
+extension AuditRecordDocument {
+    package init(_ record: AuditRecord) {
+        self.init(
+            id: record.id, kind: record.kind.name.rawValue,
+            occurred_at: RFC3339.string(milliseconds: record.time), revision: record.revision,
+            node_id: record.node.description, user: record.user, client_address: record.address,
+            action: record.action, reason: record.reason, subject: record.subject,
+            detail: record.detail, count: record.count)
+    }
+}
+
+extension AuditRecord.Kind {
+    /// Its name in JSON.
+    package var name: AuditRecordDocument.Kind {
+        switch self {
+        case .change: .change
+        case .refusal: .refusal
+        }
     }
 }

@@ -1,3 +1,6 @@
+package import EmberCluster
+import HostSystem
+
 /// Request: pause an automation of the leader.
 public struct PauseRequestDocument: Codable, Hashable, Sendable {
     /// Shown to other operators.
@@ -24,16 +27,6 @@ public struct PauseDocument: Codable, Hashable, Sendable {
     public var created_at: String
     /// RFC 3339. The automation resumes by itself then.
     public var expires_at: String
-
-    package init(
-        scope: String, reason: String, created_by: String, created_at: String, expires_at: String
-    ) {
-        self.scope = scope
-        self.reason = reason
-        self.created_by = created_by
-        self.created_at = created_at
-        self.expires_at = expires_at
-    }
 }
 
 /// A page of the pauses that are in force.
@@ -46,5 +39,14 @@ public struct PauseListDocument: Codable, Hashable, Sendable {
     package init(pauses: [PauseDocument], next_page_token: String?) {
         self.pauses = pauses
         self.next_page_token = next_page_token
+    }
+}
+
+extension PauseDocument {
+    package init(_ pause: AutomationPause) {
+        self.init(
+            scope: pause.id.name, reason: pause.reason, created_by: pause.createdBy,
+            created_at: RFC3339.string(milliseconds: pause.createdAt),
+            expires_at: RFC3339.string(milliseconds: pause.expiresAt))
     }
 }

@@ -200,12 +200,6 @@ public struct RestoreRequestDocument: Codable, Hashable, Sendable {
     public var snapshot: SnapshotDocument
     /// One for each shard of the snapshot that has slots.
     public var nodes: [NodeTargetDocument]
-
-    /// The body of `POST /v1/cluster/restore`.
-    public init(snapshot: SnapshotDocument, nodes: [NodeTargetDocument]) {
-        self.snapshot = snapshot
-        self.nodes = nodes
-    }
 }
 
 /// The committed state, to be kept as it is.

@@ -1,3 +1,6 @@
+package import EmberCluster
+import HostSystem
+
 /// Request: another primary for a shard.
 public struct FailoverRequestDocument: Codable, Hashable, Sendable {
     /// A shard id, or a unique prefix of one.
@@ -57,32 +60,6 @@ public struct FailoverDocument: Codable, Hashable, Sendable {
     public var is_acknowledged: Bool
     /// A ``LossAccuracy``.
     public var lost_bytes_accuracy: String
-
-    package init(
-        shard_id: String, skip_reason: String?,
-        former_primary_id: String, primary_id: String?, mode: String, cause: String,
-        fence: String?, candidates: [FailoverCandidateDocument],
-        began_at: String, detection_ms: UInt64? = nil, fencing_ms: UInt64, collecting_ms: UInt64,
-        lost_bytes: UInt64, writes_kept_until: String? = nil, is_acknowledged: Bool,
-        lost_bytes_accuracy: String
-    ) {
-        self.shard_id = shard_id
-        self.skip_reason = skip_reason
-        self.former_primary_id = former_primary_id
-        self.primary_id = primary_id
-        self.mode = mode
-        self.cause = cause
-        self.fence = fence
-        self.candidates = candidates
-        self.began_at = began_at
-        self.detection_ms = detection_ms
-        self.fencing_ms = fencing_ms
-        self.collecting_ms = collecting_ms
-        self.lost_bytes = lost_bytes
-        self.writes_kept_until = writes_kept_until
-        self.is_acknowledged = is_acknowledged
-        self.lost_bytes_accuracy = lost_bytes_accuracy
-    }
 }
 
 /// How well the loss of a failover is known.
@@ -105,13 +82,6 @@ public struct FailoverCandidateDocument: Codable, Hashable, Sendable {
     @Nullable public var history: UInt64?
     /// Bytes of the replication stream that the node has; null without a position.
     @Nullable public var offset: UInt64?
-
-    package init(node_id: String, verdict: String, history: UInt64?, offset: UInt64?) {
-        self.node_id = node_id
-        self.verdict = verdict
-        self.history = history
-        self.offset = offset
-    }
 }
 
 /// The expected result of a failover of a shard now.
@@ -160,3 +130,118 @@ public struct PreviewedCandidateDocument: Codable, Hashable, Sendable {
 }
 
 extension FailoverDocument: OperationDetails {}
+
+extension FailoverDocument {
+    /// Nil if the operation has decided nothing, or the log no longer has the record.
+    package init?(of operation: JobID, in state: ClusterState) {
+        guard let revision = state.failoverRevision(of: operation) else { return nil }
+        if let record = state.failovers[revision] {
+            self.init(record, state.failoverEstimates[revision])
+        } else if let skipped = state.skippedFailovers[revision] {
+            self.init(skipped)
+        } else {
+            return nil
+        }
+    }
+
+    private init(_ record: FailoverRecord, _ estimate: FailoverEstimate?) {
+        let account = record.account
+        let estimated = record.estimatedLostBytes(by: estimate)
+        let accuracy: LossAccuracy =
+            account.lostBytes != nil ? .exact : estimated != nil ? .estimate : .lowerBound
+        self.init(
+            shard_id: record.shard.description, skip_reason: nil,
+            former_primary_id: record.formerPrimary.description,
+            primary_id: record.primary.description, mode: account.mode.name,
+            cause: record.cause.name, fence: account.fence.name,
+            candidates: account.candidates.map { FailoverCandidateDocument($0) },
+            began_at: RFC3339.string(milliseconds: account.beganAt),
+            detection_ms: estimate?.silenceMilliseconds, fencing_ms: account.fencingMilliseconds,
+            collecting_ms: account.collectingMilliseconds,
+            lost_bytes: estimated ?? record.knownLostBytes,
+            writes_kept_until: account.lostBytes == 0
+                ? nil : estimate?.keptUntil.map { RFC3339.string(milliseconds: $0) },
+            is_acknowledged: record.isAcknowledged, lost_bytes_accuracy: accuracy.rawValue)
+    }
+
+    private init(_ skipped: SkippedFailover) {
+        self.init(
+            shard_id: skipped.shard.description, skip_reason: skipped.reason.name,
+            former_primary_id: skipped.primary.description, primary_id: nil,
+            mode: FailoverAccount.Mode.forced.name, cause: skipped.cause.name, fence: nil,
+            candidates: skipped.candidates.map { FailoverCandidateDocument($0) },
+            began_at: RFC3339.string(milliseconds: skipped.at), fencing_ms: 0, collecting_ms: 0,
+            lost_bytes: 0, is_acknowledged: skipped.isAcknowledged,
+            lost_bytes_accuracy: LossAccuracy.lowerBound.rawValue)
+    }
+}
+
+extension FailoverCandidateDocument {
+    fileprivate init(_ candidate: FailoverCandidate) {
+        self.init(
+            node_id: candidate.node.description, verdict: candidate.verdict.name,
+            history: candidate.position?.history, offset: candidate.position?.offset)
+    }
+}
+
+extension SkippedFailover.Reason {
+    /// Its name in JSON.
+    package var name: String {
+        switch self {
+        case .turnedOff: "turned_off"
+        case .paused: "paused"
+        case .blocked: "blocked"
+        case .noCandidate: "no_candidate"
+        }
+    }
+}
+
+extension FailoverAccount.Mode {
+    /// Its name in JSON.
+    package var name: String {
+        switch self {
+        case .graceful: "graceful"
+        case .forced: "forced"
+        case .unsafe: "unsafe"
+        }
+    }
+}
+
+extension FailoverAccount.Cause {
+    /// Its name in JSON.
+    package var name: String {
+        switch self {
+        case .requested: "requested"
+        case .leaseExpired: "lease_expired"
+        case .processEnded: "process_ended"
+        case .restarted: "restarted"
+        }
+    }
+}
+
+extension FailoverAccount.Fence {
+    fileprivate var name: String {
+        switch self {
+        case .expired: "lease_expired"
+        case .released: "lease_released"
+        case .ended: "process_ended"
+        }
+    }
+}
+
+extension FailoverCandidate.Verdict {
+    /// Its name in JSON.
+    package var name: String {
+        switch self {
+        case .fit: "fit"
+        case .silent: "silent"
+        case .incomplete: "incomplete"
+        case .otherHistory: "other_history"
+        case .notInSync: "not_in_sync"
+        case .notNamed: "not_named"
+        case .forbidden: "forbidden"
+        case .restarted: "restarted"
+        case .lagging: "lagging"
+        }
+    }
+}

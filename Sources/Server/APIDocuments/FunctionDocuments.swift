@@ -1,3 +1,5 @@
+package import EmberCluster
+
 /// A function that `FCALL` can call.
 public struct FunctionDocument: Codable, Hashable, Sendable {
     /// Unique in the cluster, whatever its case.
@@ -6,12 +8,6 @@ public struct FunctionDocument: Codable, Hashable, Sendable {
     @Nullable public var description: String?
     /// The flags of Redis, such as `no-writes`.
     public var flags: [String]
-
-    package init(name: String, description: String?, flags: [String]) {
-        self.name = name
-        self.description = description
-        self.flags = flags
-    }
 }
 
 /// A function library. Every node has it.
@@ -26,13 +22,6 @@ public struct LibraryDocument: Codable, Hashable, Sendable {
     public var revision: UInt64
     /// Only `GET /v1/functions/{name}` has it. Bytes that are not UTF-8 are replaced.
     public var code: String?
-
-    package init(name: String, functions: [FunctionDocument], byte_count: Int, revision: UInt64) {
-        self.name = name
-        self.functions = functions
-        self.byte_count = byte_count
-        self.revision = revision
-    }
 }
 
 /// One page of function libraries.
@@ -77,4 +66,15 @@ public struct FunctionRestoreRequestDocument: Codable, Hashable, Sendable {
 
     /// A request for the libraries in this snapshot.
     public init(snapshot: SnapshotDocument) { self.snapshot = snapshot }
+}
+
+extension LibraryDocument {
+    package init(_ library: FunctionLibrary) {
+        let functions = library.functions.map {
+            FunctionDocument(name: $0.name, description: $0.description, flags: $0.flags.names)
+        }
+        self.init(
+            name: library.name, functions: functions, byte_count: library.code.count,
+            revision: library.revision)
+    }
 }

@@ -1,3 +1,5 @@
+package import EmberCluster
+
 /// The body of `POST /v1/key_operations`.
 public struct KeyOperationRequestDocument: Codable, Hashable, Sendable {
     /// The effect of the operation on the keys that match.
@@ -85,22 +87,6 @@ public struct KeyOperationDocument: Codable, Hashable, Sendable {
     public var keys_changed: UInt64
     /// Of the keys that have matched.
     public var memory_bytes: UInt64
-
-    package init(
-        is_paused: Bool, keys_per_second: UInt64, slots_done: Int, slots_total: Int,
-        percent: Double, keys_visited: UInt64, keys_matched: UInt64, keys_changed: UInt64,
-        memory_bytes: UInt64
-    ) {
-        self.is_paused = is_paused
-        self.keys_per_second = keys_per_second
-        self.slots_done = slots_done
-        self.slots_total = slots_total
-        self.percent = percent
-        self.keys_visited = keys_visited
-        self.keys_matched = keys_matched
-        self.keys_changed = keys_changed
-        self.memory_bytes = memory_bytes
-    }
 }
 
 /// The keys that a key operation or its dry run has found so far.
@@ -140,5 +126,19 @@ extension KeyOperationDocument: OperationDetails {
             Self.bar(percent),
             "\(keys_visited) keys visited, \(keys_matched) matched, \(keys_changed) changed",
         ]
+    }
+}
+
+extension KeyOperationDocument {
+    package init(_ record: KeyJobRecord, of job: Job, in state: ClusterState) {
+        let done = HashSlot.count - record.pending.count
+        let total =
+            done + (job.status == .succeeded ? 0 : state.remainingSlots(ofKeyJob: job.id).count)
+        let result = record.result
+        self.init(
+            is_paused: record.isPaused, keys_per_second: record.rateLimit, slots_done: done,
+            slots_total: total, percent: total == 0 ? 100 : Double(done * 1_000 / total) / 10,
+            keys_visited: result.visitedCount, keys_matched: result.matchedCount,
+            keys_changed: result.changedCount, memory_bytes: result.memoryBytes)
     }
 }

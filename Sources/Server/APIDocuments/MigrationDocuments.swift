@@ -1,3 +1,6 @@
+package import EmberCluster
+import HostSystem
+
 /// Request: slots that go to another shard, with their keys.
 public struct MigrationRequestDocument: Codable, Hashable, Sendable {
     /// At least one range. Slots that the target has already are skipped.
@@ -214,16 +217,6 @@ public struct MigrationSlotsDocument: Codable, Hashable, Sendable {
     public var source_shard_id: String
     /// The shard that gets the slots.
     public var target_shard_id: String
-
-    package init(
-        start: Int, end: Int, state: String, source_shard_id: String, target_shard_id: String
-    ) {
-        self.start = start
-        self.end = end
-        self.state = state
-        self.source_shard_id = source_shard_id
-        self.target_shard_id = target_shard_id
-    }
 }
 
 /// The present step of a move.
@@ -259,21 +252,6 @@ public struct MoveProgressDocument: Codable, Hashable, Sendable {
     public var retries: Int64
     /// RFC 3339, by the clock of the answering node.
     public var observed_at: String
-
-    package init(
-        state: String, bytes_copied: Int64, bytes_per_second: Int64?, bytes_left: Int64,
-        backlog_bytes: Int64, pauses: Int64, paused_ms: Int64, retries: Int64, observed_at: String
-    ) {
-        self.state = state
-        self.bytes_copied = bytes_copied
-        self.bytes_per_second = bytes_per_second
-        self.bytes_left = bytes_left
-        self.backlog_bytes = backlog_bytes
-        self.pauses = pauses
-        self.paused_ms = paused_ms
-        self.retries = retries
-        self.observed_at = observed_at
-    }
 }
 
 /// Request: other nodes serve what this one serves.
@@ -315,5 +293,83 @@ extension SlotMoveDocument {
 
     private func megabytes(_ count: Int64) -> String {
         "\((Double(count) / 100_000).rounded() / 10) MB"
+    }
+}
+
+extension MigrationSlotsDocument {
+    /// The slots of the job, in no order. None, unless it moves slots.
+    package static func all(of job: Job, in state: ClusterState) -> [MigrationSlotsDocument] {
+        let paused = state.pausedSlots.filter { $0.job == job.id }
+            .reduce(SlotSet()) { $0.union($1.move.slots) }
+        guard case .migration(let plan) = job.kind else { return [] }
+        return plan.moves.flatMap { move in
+            let rest = state.remaining(of: move)
+            let parts: [(MigrationSlotsDocument.State, SlotSet)] = [
+                (.at_source, rest.subtracting(paused)), (.handing_over, rest.intersection(paused)),
+                (.at_target, move.slots.intersection(state.slots.slots(of: move.target))),
+                (.elsewhere, state.diverted(of: move)),
+            ]
+            return parts.flatMap { slotState, slots in
+                slots.ranges.map {
+                    MigrationSlotsDocument(
+                        start: $0.start.index, end: $0.end.index, state: slotState.rawValue,
+                        source_shard_id: move.source.description,
+                        target_shard_id: move.target.description)
+                }
+            }
+        }
+    }
+}
+
+extension MigrationDocument {
+    /// Adds the answers of the sources, and estimates the end from their present rates.
+    package mutating func add(_ statuses: [MoveStatus], observedAt time: Int64) {
+        for status in statuses {
+            let index = moves.firstIndex {
+                $0.source_shard_id == status.source.description
+                    && $0.target_shard_id == status.target.description
+            }
+            if let index { moves[index].progress = MoveProgressDocument(status, observedAt: time) }
+        }
+        guard options.cutover == CutOver.automatic.rawValue, !is_paused else { return }
+        // A source makes one move after the other. All sources work at the same time.
+        var times: [String: Double] = [:]
+        for move in moves where !move.remaining_slots.isEmpty {
+            guard let progress = move.progress else {
+                eta_ms = nil
+                return
+            }
+            let rate = moves.first {
+                $0.source_shard_id == move.source_shard_id
+                    && $0.progress?.state == MoveState.copying.rawValue
+            }?.progress?.bytes_per_second
+            // Without a rate, the estimate from the log stays.
+            guard let rate, rate > 0 else { return }
+            let time = Double(progress.bytes_left) * 1_000 / Double(rate)
+            times[move.source_shard_id, default: 0] += time
+        }
+        eta_ms = times.values.max().map { Int64(min($0, Double(Int32.max) * 1_000)) }
+    }
+}
+
+extension MoveProgressDocument {
+    fileprivate init(_ status: MoveStatus, observedAt time: Int64) {
+        let phase: MoveState =
+            switch status.phase {
+            case .waiting: .waiting
+            case .copying: .copying
+            case .securing: .securing
+            case .ready: .ready
+            case .handingOver: .handing_over
+            }
+        self.init(
+            state: phase.rawValue, bytes_copied: Int64(clamping: status.copiedBytes),
+            bytes_per_second: status.bytesPerSecond.map { Int64(clamping: $0) },
+            bytes_left: Int64(clamping: status.remainingBytes),
+            backlog_bytes: Int64(clamping: status.backlogBytes),
+            pauses: Int64(clamping: status.pauseCount),
+            paused_ms: Int64(clamping: status.pausedMilliseconds),
+            retries: Int64(clamping: status.retryCount),
+            observed_at: RFC3339.string(milliseconds: time))
     }
 }

@@ -122,12 +122,6 @@ public struct NodeDescriptionDocument: Codable, Hashable, Sendable {
     public var zone: String?
     /// `neutral`, `prefer`, `prefer_not` or `must_not`.
     public var promotion_rule: String?
-
-    /// The body of `PATCH /v1/nodes/{id}`.
-    public init(zone: String? = nil, promotion_rule: String? = nil) {
-        self.zone = zone
-        self.promotion_rule = promotion_rule
-    }
 }
 
 /// Request: whom a node replicates.

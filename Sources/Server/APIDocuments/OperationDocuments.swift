@@ -150,17 +150,6 @@ public struct OperationErrorDocument: Codable, Hashable, Sendable {
     public var code: String
     /// Whether the same request may succeed later.
     public var retryable: Bool
-
-    package init(
-        type: String, title: String, status: Int, detail: String, code: String, retryable: Bool
-    ) {
-        self.type = type
-        self.title = title
-        self.status = status
-        self.detail = detail
-        self.code = code
-        self.retryable = retryable
-    }
 }
 
 /// A page of operations, the newest first.
@@ -252,5 +241,13 @@ public struct PlanStepDocument: Codable, Hashable, Sendable {
         self.action = action
         self.subject = subject
         self.slots = slots
+    }
+}
+
+extension OperationErrorDocument {
+    package init(_ code: ProblemCode, detail: String, isRetryable: Bool) {
+        self.init(
+            type: code.type, title: code.summary.title, status: code.summary.status, detail: detail,
+            code: code.rawValue, retryable: isRetryable)
     }
 }

@@ -93,6 +93,9 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
     /// operation.
     case outcomeUnknown = "outcome_unknown"
 
+    /// The `type` of a problem with this code.
+    package var type: String { "urn:ember-cluster:problem:" + rawValue }
+
     /// The HTTP status and the summary, which is the same for every problem of a code.
     public var summary: (status: Int, title: String) {
         switch self {

@@ -1,3 +1,5 @@
+package import EmberCluster
+
 /// `{"start":0,"end":5460}`, both ends included.
 public struct SlotRangeDocument: Codable, Hashable, Sendable {
     /// The first slot, from 0 to 16383.
@@ -57,18 +59,6 @@ public struct SlotOwnerRangeDocument: Codable, Hashable, Sendable {
     @Nullable public var primary_id: String?
     /// The former owner of unassigned slots, while it may still serve them.
     @Nullable public var quarantine_shard_id: String?
-
-    package init(
-        start: Int, end: Int, state: String, shard_id: String?, primary_id: String?,
-        quarantine_shard_id: String?
-    ) {
-        self.start = start
-        self.end = end
-        self.state = state
-        self.shard_id = shard_id
-        self.primary_id = primary_id
-        self.quarantine_shard_id = quarantine_shard_id
-    }
 }
 
 /// One slot, with what the node that answers stores of it.
@@ -91,21 +81,6 @@ public struct SlotDocument: Codable, Hashable, Sendable {
     public var key_count_here: Int
     /// Log index of the last change of nodes, shards or slots.
     public var revision: UInt64
-
-    package init(
-        slot: Int, state: String, shard_id: String?, primary_id: String?, primary_address: String?,
-        quarantine_shard_id: String?, is_owned_here: Bool, key_count_here: Int, revision: UInt64
-    ) {
-        self.slot = slot
-        self.state = state
-        self.shard_id = shard_id
-        self.primary_id = primary_id
-        self.primary_address = primary_address
-        self.quarantine_shard_id = quarantine_shard_id
-        self.is_owned_here = is_owned_here
-        self.key_count_here = key_count_here
-        self.revision = revision
-    }
 }
 
 /// Keys of one slot.
@@ -174,16 +149,6 @@ public struct KeySlotDocument: Codable, Hashable, Sendable {
     @Nullable public var primary_id: String?
     /// `host:port` for Redis clients; an IPv6 address in brackets.
     @Nullable public var primary_address: String?
-
-    package init(
-        key: String?, slot: Int, shard_id: String?, primary_id: String?, primary_address: String?
-    ) {
-        self.key = key
-        self.slot = slot
-        self.shard_id = shard_id
-        self.primary_id = primary_id
-        self.primary_address = primary_address
-    }
 }
 
 /// The shards that gained or lost slots, in their new state.
@@ -219,12 +184,6 @@ public struct AssignedShardDocument: Codable, Hashable, Sendable {
     public var shard_epoch: UInt64
     /// Ascending.
     public var slots: [SlotRangeDocument]
-
-    package init(shard_id: String, shard_epoch: UInt64, slots: [SlotRangeDocument]) {
-        self.shard_id = shard_id
-        self.shard_epoch = shard_epoch
-        self.slots = slots
-    }
 }
 
 /// Keys that stay on a node after their slots have moved.
@@ -288,16 +247,88 @@ public struct SlotStatisticsDocument: Codable, Hashable, Sendable {
     public var sent_bytes: UInt64
     /// In both directions, on average over about a minute.
     public var bytes_per_second: UInt64
+}
 
-    package init(
-        slot: Int, key_count: Int, memory_bytes: Int, received_bytes: UInt64, sent_bytes: UInt64,
-        bytes_per_second: UInt64
-    ) {
-        self.slot = slot
-        self.key_count = key_count
-        self.memory_bytes = memory_bytes
-        self.received_bytes = received_bytes
-        self.sent_bytes = sent_bytes
-        self.bytes_per_second = bytes_per_second
+extension SlotStatisticsDocument {
+    package init(_ statistics: SlotStatistics) {
+        let load = statistics.load
+        self.init(
+            slot: statistics.slot.index, key_count: load.keyCount, memory_bytes: load.memoryBytes,
+            received_bytes: load.receivedBytes, sent_bytes: load.sentBytes,
+            bytes_per_second: load.bytesPerSecond)
+    }
+}
+
+extension SlotRangeDocument {
+    package init(_ range: SlotRange) {
+        self.init(start: range.start.index, end: range.end.index)
+    }
+}
+
+extension SlotListDocument {
+    /// The ranges that have an owner, ascending.
+    package static func assigned(_ state: ClusterState) -> [SlotOwnerRangeDocument] {
+        state.slots.runs.map { run in
+            SlotOwnerRangeDocument(
+                start: run.range.start.index, end: run.range.end.index,
+                state: SlotStateName.assigned.rawValue, shard_id: run.shard.description,
+                primary_id: state.shards[run.shard]?.primary.description, quarantine_shard_id: nil)
+        }
+    }
+
+    /// The ranges without an owner, split by the shard that may still serve them.
+    package static func unassigned(_ state: ClusterState) -> [SlotOwnerRangeDocument] {
+        var free = state.slots.unassigned
+        var ranges: [SlotOwnerRangeDocument] = []
+        for entry in state.quarantine {
+            let slots = entry.slots.intersection(free)
+            free = free.subtracting(slots)
+            ranges += slots.ranges.map { unassigned($0, quarantine: entry.shard) }
+        }
+        return ranges + free.ranges.map { unassigned($0, quarantine: nil) }
+    }
+
+    private static func unassigned(
+        _ range: SlotRange, quarantine: ShardID?
+    ) -> SlotOwnerRangeDocument {
+        SlotOwnerRangeDocument(
+            start: range.start.index, end: range.end.index,
+            state: SlotStateName.unassigned.rawValue, shard_id: nil, primary_id: nil,
+            quarantine_shard_id: quarantine?.description)
+    }
+}
+
+extension SlotDocument {
+    package init(_ slot: HashSlot, in state: ClusterState, at node: NodeID, keyCount: Int) {
+        let owner = state.slots.owner(of: slot)
+        let primary = state.primary(of: slot)
+        let quarantine =
+            owner == nil ? state.quarantine.first { $0.slots.contains(slot) } : nil
+        self.init(
+            slot: slot.index, state: (owner == nil ? SlotStateName.unassigned : .assigned).rawValue,
+            shard_id: owner?.description, primary_id: primary?.id.description,
+            primary_address: primary?.address.respAuthority,
+            quarantine_shard_id: quarantine?.shard.description,
+            is_owned_here: primary?.id == node, key_count_here: keyCount,
+            revision: state.revision)
+    }
+}
+
+extension KeySlotDocument {
+    package init(_ key: [UInt8], in state: ClusterState) {
+        let slot = keySlot(key)
+        let primary = state.primary(of: slot)
+        self.init(
+            key: String(validating: key, as: UTF8.self), slot: slot.index,
+            shard_id: state.slots.owner(of: slot)?.description,
+            primary_id: primary?.id.description, primary_address: primary?.address.respAuthority)
+    }
+}
+
+extension AssignedShardDocument {
+    package init(_ shard: Shard, _ ownership: SlotOwnership) {
+        self.init(
+            shard_id: shard.id.description, shard_epoch: shard.epoch.rawValue,
+            slots: ownership.ranges(of: shard.id))
     }
 }

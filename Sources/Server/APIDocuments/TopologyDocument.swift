@@ -1,3 +1,5 @@
+package import EmberCluster
+
 /// Nodes, shards and slots at one revision.
 public struct TopologyDocument: Codable, Hashable, Sendable {
     /// 40 hexadecimal digits, drawn when the cluster was founded.
@@ -43,17 +45,6 @@ public struct OpenSlotDocument: Codable, Hashable, Sendable {
     public var target_shard_id: String
     /// Keys move only to the target while this number stays the same. Null while they return.
     @Nullable public var open_revision: UInt64?
-
-    package init(
-        slot: Int, operation_id: String, source_shard_id: String, target_shard_id: String,
-        open_revision: UInt64?
-    ) {
-        self.slot = slot
-        self.operation_id = operation_id
-        self.source_shard_id = source_shard_id
-        self.target_shard_id = target_shard_id
-        self.open_revision = open_revision
-    }
 }
 
 /// A node as the topology shows it.
@@ -80,21 +71,6 @@ public struct TopologyNodeDocument: Codable, Hashable, Sendable {
     public var health: String
     /// Log index of the last change to this record.
     public var revision: UInt64
-
-    package init(
-        id: String, host: String, resp_port: UInt16, http_port: UInt16, bus_port: UInt16,
-        shard_id: String, role: String, health: String, revision: UInt64
-    ) {
-        self.id = id
-        self.host = host
-        self.resp_port = resp_port
-        self.http_port = http_port
-        self.bus_port = bus_port
-        self.shard_id = shard_id
-        self.role = role
-        self.health = health
-        self.revision = revision
-    }
 }
 
 /// A primary, its replicas, and the slots they serve.
@@ -119,23 +95,6 @@ public struct ShardDocument: Codable, Hashable, Sendable {
     public var slots: [SlotRangeDocument]
     /// Log index of the last change to this record.
     public var revision: UInt64
-
-    package init(
-        id: String, epoch: UInt64, config_epoch: UInt64, primary_id: String, health: String,
-        replica_ids: [String], in_sync_replica_ids: [String], slot_count: Int,
-        slots: [SlotRangeDocument], revision: UInt64
-    ) {
-        self.id = id
-        self.epoch = epoch
-        self.config_epoch = config_epoch
-        self.primary_id = primary_id
-        self.health = health
-        self.replica_ids = replica_ids
-        self.in_sync_replica_ids = in_sync_replica_ids
-        self.slot_count = slot_count
-        self.slots = slots
-        self.revision = revision
-    }
 }
 
 /// All shards at one revision.
@@ -151,5 +110,38 @@ public struct ShardListDocument: Codable, Hashable, Sendable {
         self.revision = revision
         self.shards = shards
         self.next_page_token = next_page_token
+    }
+}
+
+extension TopologyNodeDocument {
+    package init(_ node: ClusterNode, in state: ClusterState, health: String) {
+        self.init(
+            id: node.id.description, host: node.address.host, resp_port: node.address.respPort,
+            http_port: node.address.httpPort, resp_tls_port: node.tls?.resp,
+            http_tls_port: node.tls?.http, bus_port: node.address.busPort,
+            shard_id: node.shard.description, role: (state.role(of: node.id) ?? .replica).rawValue,
+            health: health, revision: node.revision)
+    }
+}
+
+extension OpenSlotDocument {
+    package init(_ open: OpenSlot, revision: Revision?) {
+        self.init(
+            slot: open.slot.index, operation_id: open.job.description,
+            source_shard_id: open.source.description, target_shard_id: open.target.description,
+            open_revision: revision)
+    }
+}
+
+extension ShardDocument {
+    package init(_ shard: Shard, health: String, _ ownership: SlotOwnership) {
+        self.init(
+            id: shard.id.description, epoch: shard.epoch.rawValue, config_epoch: shard.configEpoch,
+            primary_id: shard.primary.description, health: health,
+            replica_ids: shard.replicas.map(\.description),
+            in_sync_replica_ids: shard.replicas.filter { shard.isInSync(anyOf: [$0]) }
+                .map(\.description),
+            slot_count: ownership.count(of: shard.id), slots: ownership.ranges(of: shard.id),
+            revision: shard.revision)
     }
 }

@@ -16,60 +16,37 @@ struct Emberctl: ParsableCommand {
             """,
         version: "emberctl \(FeatureLevel.highest.release)",
         groupedSubcommands: [
-            CommandGroup(name: "Inspecting", subcommands: inspecting),
-            CommandGroup(name: "Changing", subcommands: changing),
-            CommandGroup(name: "Data", subcommands: data),
-            CommandGroup(name: "Access", subcommands: access),
-            CommandGroup(name: "Local", subcommands: local),
-        ].filter { !$0.subcommands.isEmpty })
-
-    /// Commands that show the cluster.
-    private static var inspecting: [any ParsableCommand.Type] {
-        [
-            StatusCommand.self,
-            ProblemsCommand.self,
-            WaitCommand.self,
-            EventsCommand.self,
-            DebugCommand.self,
-        ]
-    }
-
-    /// Commands that change its nodes, slots and settings.
-    private static var changing: [any ParsableCommand.Type] {
-        [
-            FormationCommand.self,
-            NodeCommand.self,
-            SlotsCommand.self,
-            RebalanceCommand.self,
-            FailoverCommand.self,
-            OperationCommand.self,
-            ConfigCommand.self,
-            PauseCommand.self,
-            UpgradeCommand.self,
-        ]
-    }
-
-    /// Commands that work on keys and functions, or copy them in or out.
-    private static var data: [any ParsableCommand.Type] {
-        [
-            KeysCommand.self, FunctionCommand.self, ImportCommand.self, Backup.self, Restore.self,
-        ]
-    }
-
-    /// Commands about users and their rights.
-    private static var access: [any ParsableCommand.Type] {
-        [UserCommand.self, TokenCommand.self, WhoamiCommand.self, AuditCommand.self]
-    }
-
-    /// Commands that concern this machine.
-    private static var local: [any ParsableCommand.Type] {
-        [
-            ContextCommand.self,
-            DevCommand.self,
-            CompletionCommand.self,
-            ManualCommand.self,
-        ]
-    }
+            CommandGroup(
+                name: "Inspecting",
+                subcommands: [
+                    StatusCommand.self, ProblemsCommand.self, WaitCommand.self, EventsCommand.self,
+                    DebugCommand.self,
+                ]),
+            CommandGroup(
+                name: "Changing",
+                subcommands: [
+                    FormationCommand.self, NodeCommand.self, SlotsCommand.self,
+                    RebalanceCommand.self, FailoverCommand.self, OperationCommand.self,
+                    ConfigCommand.self, PauseCommand.self, UpgradeCommand.self,
+                ]),
+            CommandGroup(
+                name: "Data",
+                subcommands: [
+                    KeysCommand.self, FunctionCommand.self, ImportCommand.self, Backup.self,
+                    Restore.self,
+                ]),
+            CommandGroup(
+                name: "Access",
+                subcommands: [
+                    UserCommand.self, TokenCommand.self, WhoamiCommand.self, AuditCommand.self,
+                ]),
+            CommandGroup(
+                name: "Local",
+                subcommands: [
+                    ContextCommand.self, DevCommand.self, CompletionCommand.self,
+                    ManualCommand.self,
+                ]),
+        ])
 
     /// They stand here too, so that they may come before the name of a command.
     @OptionGroup var options: GlobalOptions

@@ -44,7 +44,7 @@ extension ClusterService {
         var commands: [ClusterCommand] = []
         let sources = backup.functions.libraries.map(\.code)
         if !sources.isEmpty {
-            let libraries = try await compile(sources, .replace, for: currentFunctions())
+            let libraries = try await compile(sources, .replace, for: stableState().functions)
             commands.append(.changeFunctions(.load(libraries, .replace)))
         }
         if !backup.access.users.isEmpty {
@@ -129,7 +129,7 @@ extension ClusterService {
         let message =
             "the backup's user '\(user.name)' would lock you out; send the token of "
             + "--bootstrap-token-file, or one of an admin with another name"
-        throw .blocked([Blocker(code: .locksOut, subject: "user:\(user.name)", message: message)])
+        throw .blocked(by: .locksOut, of: "user:\(user.name)", message: message)
     }
 }
 

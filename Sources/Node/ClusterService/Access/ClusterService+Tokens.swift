@@ -65,9 +65,7 @@ extension ClusterService {
         let highest = user.role ?? .viewer
         guard request.role ?? highest <= highest else {
             let message = "a token has at most the role of its user; raise that first"
-            throw .blocked([
-                Blocker(code: .roleTooHigh, subject: "user:\(user.name)", message: message)
-            ])
+            throw .blocked(by: .roleTooHigh, of: "user:\(user.name)", message: message)
         }
         try requireClusterSecret()
         let token = Token(

@@ -160,9 +160,7 @@ extension ClusterService {
         let message =
             "users need a protected bus; start every node with --cluster-secret-file, in the "
             + "phase 'required'"
-        throw .blocked([
-            Blocker(code: .noClusterSecret, subject: "node:\(view.selfID)", message: message)
-        ])
+        throw .blocked(by: .noClusterSecret, of: "node:\(view.selfID)", message: message)
     }
 
     /// A request that changes nothing waits for the other members too, and shows who still lags.

@@ -43,7 +43,7 @@ extension ClusterService {
         _ sources: [[UInt8]], _ policy: FunctionChange.Policy
     ) async throws(ClusterError) -> [String] {
         try authorize(.admin)
-        let table = try await currentFunctions()
+        let table = try await stableState().functions
         let libraries = try await compile(sources, policy, for: table)
         let names = libraries.map(\.name)
         for name in names where policy == .append && table.libraries[name] != nil {

@@ -18,7 +18,7 @@ extension ClusterService {
         guard own.hasSameBytes(as: name) else {
             throw .invalidLibrary("its first line names the library '\(own)', and not '\(name)'")
         }
-        let table = try await currentFunctions()
+        let table = try await stableState().functions
         let libraries = try await compile([source], .replace, for: table)
         return make(
             .load(libraries, .replace), of: table, count: table.libraries[name] == nil ? 1 : 0)
@@ -50,16 +50,11 @@ extension ClusterService {
         _ sources: [[UInt8]]
     ) async throws(ClusterError) -> PlannedChange<AccessOutcome> {
         guard !sources.isEmpty else { return .unchanged(AccessOutcome(count: 0, pending: [])) }
-        let table = try await currentFunctions()
+        let table = try await stableState().functions
         let libraries = try await compile(sources, .replace, for: table)
         return make(
             .load(libraries, .replace), of: table, count: sources.count,
             warnings: table.warnings(replacingBy: sources))
-    }
-
-    /// The table with every change that was committed before the call.
-    func currentFunctions() async throws(ClusterError) -> FunctionTable {
-        try await stableState().functions
     }
 
     /// A source that the table has already is not compiled again.

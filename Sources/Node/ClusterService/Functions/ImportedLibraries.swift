@@ -83,7 +83,7 @@ extension ClusterService {
     func refusal(ofLibraries sources: [[UInt8]]) async -> LeftOut? {
         guard !sources.isEmpty else { return nil }
         do throws(ClusterError) {
-            let table = try await currentFunctions()
+            let table = try await stableState().functions
             let libraries = try await compile(sources, .replace, for: table)
             _ = try table.applying(.load(libraries, .replace), at: table.revision + 1)
             return nil

@@ -5,7 +5,6 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 import HTTPServer
-import HostSystem
 
 extension ControlHandlers {
     func listAuditRecords(_ request: HTTPRequest, _ reading: Reading) throws(Problem)
@@ -25,25 +24,5 @@ extension ControlHandlers {
             AuditRecordListDocument(
                 records: page.items.map { AuditRecordDocument($0) },
                 next_page_token: page.nextToken), from: reading)
-    }
-}
-
-extension AuditRecord.Kind {
-    fileprivate var name: AuditRecordDocument.Kind {
-        switch self {
-        case .change: .change
-        case .refusal: .refusal
-        }
-    }
-}
-
-extension AuditRecordDocument {
-    fileprivate init(_ record: AuditRecord) {
-        self.init(
-            id: record.id, kind: record.kind.name.rawValue,
-            occurred_at: RFC3339.string(milliseconds: record.time), revision: record.revision,
-            node_id: record.node.description, user: record.user, client_address: record.address,
-            action: record.action, reason: record.reason, subject: record.subject,
-            detail: record.detail, count: record.count)
     }
 }

@@ -62,12 +62,8 @@ extension FeatureLevelDocument {
 extension ClusterManifestDocument {
     fileprivate func manifest(_ service: ClusterService) throws(Problem) -> BootstrapManifest {
         let targets = try nodes.targets(service)
-        do throws(ClusterError) {
-            return try ClusterService.manifest(
-                of: targets, replicasPerShard: replicas_per_shard ?? 0)
-        } catch {
-            throw Problem(error)
-        }
+        return try validated(
+            ClusterService.manifest(of: targets, replicasPerShard: replicas_per_shard ?? 0))
     }
 }
 
@@ -77,11 +73,7 @@ extension RestoreRequestDocument {
     ) throws(Problem) -> (ClusterState, BootstrapManifest) {
         let targets = try nodes.targets(service)
         let state = try snapshot.restoredState
-        do throws(ClusterError) {
-            return (state, try ClusterService.manifest(restoring: state, on: targets))
-        } catch {
-            throw Problem(error)
-        }
+        return (state, try validated(ClusterService.manifest(restoring: state, on: targets)))
     }
 }
 
@@ -92,9 +84,7 @@ extension [NodeTargetDocument] {
         for (position, node) in enumerated() {
             targets.append(try node.target(service, at: "/nodes/\(position)"))
         }
-        do throws(ClusterError) { try ClusterService.check(manifestNodes: targets) } catch {
-            throw Problem(error)
-        }
+        try validated(ClusterService.check(manifestNodes: targets))
         return targets
     }
 }

@@ -1,5 +1,6 @@
 // Makes an endpoint of each row of the route table.
 
+import APIDocuments
 import ClusterEngine
 import ClusterService
 import EmberCluster
@@ -26,6 +27,14 @@ extension ControlHandlers {
             }
         case .read(let read): handler = reading(read)
         case .waitingRead(let read): handler = reading(read)
+        case .operations(let kind):
+            handler = reading { request, reading throws(Problem) in
+                try list(kind, request, reading)
+            }
+        case .operation(let kind):
+            handler = reading { request, reading throws(Problem) in
+                try read(kind, request, reading)
+            }
         case .prepared(let read):
             let cache = PreparedRead(row.path, of: service, read)
             prepared = cache.plainResponse

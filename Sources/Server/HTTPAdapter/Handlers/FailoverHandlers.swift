@@ -1,22 +1,12 @@
-// Failovers over REST: order one, preview one, and read or acknowledge those on record. The names
-// of their modes, causes and verdicts in JSON are here too.
+// Failovers over REST: order one, preview one, and read or acknowledge those on record.
 
 import APIDocuments
 import ClusterEngine
 import ClusterService
 import EmberCluster
 import HTTPServer
-import HostSystem
 
 extension ControlHandlers {
-    func listFailovers(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
-        try list(.failover, request, reading)
-    }
-
-    func getFailover(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> Route.Answer {
-        try read(.failover, request, reading)
-    }
-
     func acknowledgeFailover(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         let id = try jobID(in: request)
@@ -76,117 +66,6 @@ extension FailoverRequestDocument {
             shard_id: order.shard.description, mode: order.mode.name,
             target_node_id: order.successor?.description,
             expected_primary_id: order.expectedPrimary?.description)
-    }
-}
-
-extension FailoverDocument {
-    /// Nil if the operation has decided nothing, or the log no longer has the record.
-    init?(of operation: JobID, in state: ClusterState) {
-        guard let revision = state.failoverRevision(of: operation) else { return nil }
-        if let record = state.failovers[revision] {
-            self.init(record, state.failoverEstimates[revision])
-        } else if let skipped = state.skippedFailovers[revision] {
-            self.init(skipped)
-        } else {
-            return nil
-        }
-    }
-
-    private init(_ record: FailoverRecord, _ estimate: FailoverEstimate?) {
-        let account = record.account
-        let estimated = record.estimatedLostBytes(by: estimate)
-        let accuracy: LossAccuracy =
-            account.lostBytes != nil ? .exact : estimated != nil ? .estimate : .lowerBound
-        self.init(
-            shard_id: record.shard.description, skip_reason: nil,
-            former_primary_id: record.formerPrimary.description,
-            primary_id: record.primary.description, mode: account.mode.name,
-            cause: record.cause.name, fence: account.fence.name,
-            candidates: account.candidates.map { FailoverCandidateDocument($0) },
-            began_at: RFC3339.string(milliseconds: account.beganAt),
-            detection_ms: estimate?.silenceMilliseconds, fencing_ms: account.fencingMilliseconds,
-            collecting_ms: account.collectingMilliseconds,
-            lost_bytes: estimated ?? record.knownLostBytes,
-            writes_kept_until: account.lostBytes == 0
-                ? nil : estimate?.keptUntil.map { RFC3339.string(milliseconds: $0) },
-            is_acknowledged: record.isAcknowledged, lost_bytes_accuracy: accuracy.rawValue)
-    }
-
-    private init(_ skipped: SkippedFailover) {
-        self.init(
-            shard_id: skipped.shard.description, skip_reason: skipped.reason.name,
-            former_primary_id: skipped.primary.description, primary_id: nil,
-            mode: FailoverAccount.Mode.forced.name, cause: skipped.cause.name, fence: nil,
-            candidates: skipped.candidates.map { FailoverCandidateDocument($0) },
-            began_at: RFC3339.string(milliseconds: skipped.at), fencing_ms: 0, collecting_ms: 0,
-            lost_bytes: 0, is_acknowledged: skipped.isAcknowledged,
-            lost_bytes_accuracy: LossAccuracy.lowerBound.rawValue)
-    }
-}
-
-extension FailoverCandidateDocument {
-    fileprivate init(_ candidate: FailoverCandidate) {
-        self.init(
-            node_id: candidate.node.description, verdict: candidate.verdict.name,
-            history: candidate.position?.history, offset: candidate.position?.offset)
-    }
-}
-
-extension SkippedFailover.Reason {
-    var name: String {
-        switch self {
-        case .turnedOff: "turned_off"
-        case .paused: "paused"
-        case .blocked: "blocked"
-        case .noCandidate: "no_candidate"
-        }
-    }
-}
-
-extension FailoverAccount.Mode {
-    fileprivate var name: String {
-        switch self {
-        case .graceful: "graceful"
-        case .forced: "forced"
-        case .unsafe: "unsafe"
-        }
-    }
-}
-
-extension FailoverAccount.Cause {
-    var name: String {
-        switch self {
-        case .requested: "requested"
-        case .leaseExpired: "lease_expired"
-        case .processEnded: "process_ended"
-        case .restarted: "restarted"
-        }
-    }
-}
-
-extension FailoverAccount.Fence {
-    fileprivate var name: String {
-        switch self {
-        case .expired: "lease_expired"
-        case .released: "lease_released"
-        case .ended: "process_ended"
-        }
-    }
-}
-
-extension FailoverCandidate.Verdict {
-    fileprivate var name: String {
-        switch self {
-        case .fit: "fit"
-        case .silent: "silent"
-        case .incomplete: "incomplete"
-        case .otherHistory: "other_history"
-        case .notInSync: "not_in_sync"
-        case .notNamed: "not_named"
-        case .forbidden: "forbidden"
-        case .restarted: "restarted"
-        case .lagging: "lagging"
-        }
     }
 }
 

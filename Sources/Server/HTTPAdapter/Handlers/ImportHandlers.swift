@@ -28,14 +28,6 @@ extension ControlHandlers {
                 .at(view)
         }
     }
-
-    func listImports(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
-        try list(.keyImport, request, reading)
-    }
-
-    func getImport(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> Route.Answer {
-        try read(.keyImport, request, reading)
-    }
 }
 
 extension ImportRequestDocument {

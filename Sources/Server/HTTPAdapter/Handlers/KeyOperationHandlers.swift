@@ -14,18 +14,6 @@ extension ControlHandlers {
             .keyJob(request.json(KeyOperationRequestDocument.self).checked()), by: request)
     }
 
-    func listKeyOperations(_ request: HTTPRequest, _ reading: Reading) throws(Problem)
-        -> HTTPResponse
-    {
-        try list(.keyOperation, request, reading)
-    }
-
-    func getKeyOperation(_ request: HTTPRequest, _ reading: Reading) throws(Problem)
-        -> Route.Answer
-    {
-        try read(.keyOperation, request, reading)
-    }
-
     func updateKeyOperation(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         let rate = try checkedRate(request.json(KeyOperationChangeDocument.self).keys_per_second)
@@ -160,20 +148,6 @@ extension KeyJobOrder.ExpiryCondition {
 }
 
 // MARK: Replies
-
-extension KeyOperationDocument {
-    init(_ record: KeyJobRecord, of job: Job, in state: ClusterState) {
-        let done = HashSlot.count - record.pending.count
-        let total =
-            done + (job.status == .succeeded ? 0 : state.remainingSlots(ofKeyJob: job.id).count)
-        let result = record.result
-        self.init(
-            is_paused: record.isPaused, keys_per_second: record.rateLimit, slots_done: done,
-            slots_total: total, percent: total == 0 ? 100 : Double(done * 1_000 / total) / 10,
-            keys_visited: result.visitedCount, keys_matched: result.matchedCount,
-            keys_changed: result.changedCount, memory_bytes: result.memoryBytes)
-    }
-}
 
 extension KeyOperationResultDocument {
     init(_ result: KeyJobResult, slotsDone: Int, of slotCount: Int) {

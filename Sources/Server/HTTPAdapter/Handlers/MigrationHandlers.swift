@@ -34,15 +34,6 @@ extension ControlHandlers {
         return .migration(migration)
     }
 
-    func listMigrations(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse
-    {
-        try list(.migration, request, reading)
-    }
-
-    func getMigration(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> Route.Answer {
-        try read(.migration, request, reading)
-    }
-
     /// Has other nodes serve what this one serves.
     func startDrain(_ request: HTTPRequest) async throws -> Change {
         let node = try request.json(DrainRequestDocument.self).node_id
@@ -51,14 +42,6 @@ extension ControlHandlers {
 
     func nodeToDrain(_ request: HTTPRequest) throws(Problem) -> Precondition.Subject {
         .node(try nodeID(request.json(DrainRequestDocument.self).node_id, at: "/node_id"))
-    }
-
-    func listDrains(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
-        try list(.drain, request, reading)
-    }
-
-    func getDrain(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> Route.Answer {
-        try read(.drain, request, reading)
     }
 
     func listOperationSlots(_ request: HTTPRequest, _ reading: Reading) throws(Problem)

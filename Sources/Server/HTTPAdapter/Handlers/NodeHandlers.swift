@@ -100,14 +100,8 @@ extension NodeTargetDocument {
                 fault: "must be host:port, as in 127.0.0.1:7001 or [::1]:7001",
                 at: location + "/address")
         }
-        do throws(ClusterError) {
-            return try service.joinTarget(host: host, respPort: port, busPort: bus_port)
-        } catch {
-            guard case .invalidArgument(let pointer, let message) = error else {
-                throw Problem(error)
-            }
-            throw Problem(fault: message, at: location + pointer)
-        }
+        return try validated(
+            service.joinTarget(host: host, respPort: port, busPort: bus_port), at: location)
     }
 
     var parts: (host: String, port: Int)? {

@@ -133,7 +133,9 @@ extension OperationDocument {
             created_by: job.createdBy,
             created_at: RFC3339.string(milliseconds: job.createdAt),
             ended_at: job.endedAt.map(RFC3339.string(milliseconds:)), revision: job.revision,
-            error: problem.map(OperationErrorDocument.init),
+            error: problem.map {
+                OperationErrorDocument($0.code, detail: $0.detail, isRetryable: $0.isRetryable)
+            },
             blockers: problem?.blockers ?? view.obstacles(of: job).map(BlockerDocument.init),
             is_cancellable: !job.status.isEnded)
     }
@@ -148,15 +150,5 @@ extension BlockerDocument {
         self.init(
             code: first?.code ?? BlockerCode.nodeUnreachable.rawValue,
             subject: "address:\(obstacle.address)", message: first?.message ?? problem.detail)
-    }
-}
-
-extension OperationErrorDocument {
-    fileprivate init(_ problem: Problem) {
-        let summary = problem.code.summary
-        self.init(
-            type: "urn:ember-cluster:problem:" + problem.code.rawValue, title: summary.title,
-            status: summary.status, detail: problem.detail, code: problem.code.rawValue,
-            retryable: problem.isRetryable)
     }
 }

@@ -8,15 +8,6 @@ import EmberCluster
 import HTTPServer
 
 extension ControlHandlers {
-    func listRebalances(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse
-    {
-        try list(.rebalance, request, reading)
-    }
-
-    func getRebalance(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> Route.Answer {
-        try read(.rebalance, request, reading)
-    }
-
     func startRebalance(_ request: HTTPRequest) async throws -> Change {
         try await submit(rebalanceJob(in: request), by: request)
     }

@@ -39,13 +39,6 @@ extension ControlHandlers {
 
 extension ShardDocument {
     init(_ shard: Shard, _ view: ClusterView, _ ownership: SlotOwnership) {
-        self.init(
-            id: shard.id.description, epoch: shard.epoch.rawValue, config_epoch: shard.configEpoch,
-            primary_id: shard.primary.description, health: view.service(of: shard).name,
-            replica_ids: shard.replicas.map(\.description),
-            in_sync_replica_ids: shard.replicas.filter { shard.isInSync(anyOf: [$0]) }
-                .map(\.description),
-            slot_count: ownership.count(of: shard.id), slots: ownership.ranges(of: shard.id),
-            revision: shard.revision)
+        self.init(shard, health: view.service(of: shard).name, ownership)
     }
 }

@@ -42,10 +42,11 @@ extension ControlHandlers {
     func getSlot(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> Route.Answer {
         let slot = try slot(in: request)
         _ = try request.query("consistency")
+        let view = reading.view
         return .later { () async throws(Problem) in
             let count = try await result(
                 of: await service.withKeys(isShort: true) { service.keys.keyCount(in: slot) })
-            let document = SlotDocument(slot, reading.view, keyCount: count)
+            let document = SlotDocument(slot, in: view.state, at: view.selfID, keyCount: count)
             return try reply(document, from: reading, taggedBy: reading.view.state.revision)
         }
     }
@@ -55,7 +56,7 @@ extension ControlHandlers {
         guard let key = query.bytes("key") else {
             throw Problem(parameter: "key", "is required")
         }
-        return try reply(KeySlotDocument(key, reading.view), from: reading)
+        return try reply(KeySlotDocument(key, in: reading.view.state), from: reading)
     }
 
     func assignSlots(_ request: HTTPRequest) async throws -> Change {
@@ -132,64 +133,6 @@ extension ControlHandlers {
 
 // MARK: Replies
 
-extension SlotListDocument {
-    fileprivate static func assigned(_ state: ClusterState) -> [SlotOwnerRangeDocument] {
-        state.slots.runs.map { run in
-            SlotOwnerRangeDocument(
-                start: run.range.start.index, end: run.range.end.index,
-                state: SlotStateName.assigned.rawValue, shard_id: run.shard.description,
-                primary_id: state.shards[run.shard]?.primary.description, quarantine_shard_id: nil)
-        }
-    }
-
-    fileprivate static func unassigned(_ state: ClusterState) -> [SlotOwnerRangeDocument] {
-        var free = state.slots.unassigned
-        var ranges: [SlotOwnerRangeDocument] = []
-        for entry in state.quarantine {
-            let slots = entry.slots.intersection(free)
-            free = free.subtracting(slots)
-            ranges += slots.ranges.map { unassigned($0, quarantine: entry.shard) }
-        }
-        return ranges + free.ranges.map { unassigned($0, quarantine: nil) }
-    }
-
-    private static func unassigned(
-        _ range: SlotRange, quarantine: ShardID?
-    ) -> SlotOwnerRangeDocument {
-        SlotOwnerRangeDocument(
-            start: range.start.index, end: range.end.index,
-            state: SlotStateName.unassigned.rawValue, shard_id: nil, primary_id: nil,
-            quarantine_shard_id: quarantine?.description)
-    }
-}
-
-extension SlotDocument {
-    fileprivate init(_ slot: HashSlot, _ view: ClusterView, keyCount: Int) {
-        let owner = view.state.slots.owner(of: slot)
-        let primary = view.state.primary(of: slot)
-        let quarantine =
-            owner == nil ? view.state.quarantine.first { $0.slots.contains(slot) } : nil
-        self.init(
-            slot: slot.index, state: (owner == nil ? SlotStateName.unassigned : .assigned).rawValue,
-            shard_id: owner?.description, primary_id: primary?.id.description,
-            primary_address: primary?.address.respAuthority,
-            quarantine_shard_id: quarantine?.shard.description,
-            is_owned_here: primary?.id == view.selfID, key_count_here: keyCount,
-            revision: view.state.revision)
-    }
-}
-
-extension KeySlotDocument {
-    fileprivate init(_ key: [UInt8], _ view: ClusterView) {
-        let slot = keySlot(key)
-        let primary = view.state.primary(of: slot)
-        self.init(
-            key: String(validating: key, as: UTF8.self), slot: slot.index,
-            shard_id: view.state.slots.owner(of: slot)?.description,
-            primary_id: primary?.id.description, primary_address: primary?.address.respAuthority)
-    }
-}
-
 extension AssignedSlotsDocument {
     fileprivate init(_ report: SlotReport, _ state: ClusterState) {
         let ownership = SlotOwnership(state.slots)
@@ -200,14 +143,6 @@ extension AssignedSlotsDocument {
                 AssignedShardDocument($0, ownership)
             },
             left_behind: report.leftBehind.map(LeftBehindDocument.init))
-    }
-}
-
-extension AssignedShardDocument {
-    fileprivate init(_ shard: Shard, _ ownership: SlotOwnership) {
-        self.init(
-            shard_id: shard.id.description, shard_epoch: shard.epoch.rawValue,
-            slots: ownership.ranges(of: shard.id))
     }
 }
 

@@ -70,16 +70,6 @@ extension SlotStatistics {
     }
 }
 
-extension SlotStatisticsDocument {
-    fileprivate init(_ statistics: SlotStatistics) {
-        let load = statistics.load
-        self.init(
-            slot: statistics.slot.index, key_count: load.keyCount, memory_bytes: load.memoryBytes,
-            received_bytes: load.receivedBytes, sent_bytes: load.sentBytes,
-            bytes_per_second: load.bytesPerSecond)
-    }
-}
-
 extension SlotKeyDocument {
     fileprivate init(_ bytes: [UInt8], _ value: ValueDescription) {
         let name = KeyNameDocument(bytes)

@@ -29,12 +29,7 @@ extension SnapshotDocument {
     var restoredState: ClusterState {
         get throws(Problem) {
             let backup = try backup
-            do throws(ClusterError) { return try backup.state() } catch {
-                guard case .invalidArgument(let pointer, let message) = error else {
-                    throw Problem(error)
-                }
-                throw Problem(fault: message, at: "/snapshot" + pointer)
-            }
+            return try validated(backup.state(), at: "/snapshot")
         }
     }
 

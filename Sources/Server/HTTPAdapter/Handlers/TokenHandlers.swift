@@ -58,16 +58,12 @@ extension ControlHandlers {
         return token
     }
 
-    private var missingToken: Problem {
-        missing("There is no token of that name; GET /v1/tokens lists them.")
+    private func document(of token: Token) -> TokenDocument {
+        TokenDocument(token, at: service.wallMilliseconds())
     }
 
-    private func document(of token: Token) -> TokenDocument {
-        TokenDocument(
-            name: token.name, user: token.user, role: token.role.name, created_by: token.createdBy,
-            created_at: RFC3339.string(milliseconds: token.createdAt),
-            expires_at: token.expiresAt.map { RFC3339.string(milliseconds: $0) },
-            is_expired: token.isExpired(at: service.wallMilliseconds()), revision: token.revision)
+    private var missingToken: Problem {
+        missing("There is no token of that name; GET /v1/tokens lists them.")
     }
 }
 

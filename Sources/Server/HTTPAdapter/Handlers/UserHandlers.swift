@@ -136,21 +136,8 @@ extension UserRequestDocument {
     }
 }
 
-extension UserDocument {
-    fileprivate init(_ user: User) {
-        self.init(
-            name: user.name, role: user.role.nameOrNone, is_enabled: user.isEnabled,
-            needs_password: !user.needsNoPassword, password_count: user.passwordHashes.count,
-            rules: user.rules, revision: user.revision)
-    }
-}
-
 extension AccessOutcome {
     var pendingIDs: [String] { pending.map(\.description) }
-}
-
-extension AccessRole? {
-    fileprivate var nameOrNone: String { self?.name ?? "none" }
 }
 
 extension String {

@@ -34,3 +34,15 @@ extension Comparable {
         return self
     }
 }
+
+/// The value of a check by the service, whose refusal becomes a problem.
+///
+/// - Parameter location: Where the checked object stands in the body.
+func validated<Value>(
+    _ check: @autoclosure () throws(ClusterError) -> Value, at location: String = ""
+) throws(Problem) -> Value {
+    do { return try check() } catch {
+        guard case .invalidArgument(let pointer, let message) = error else { throw Problem(error) }
+        throw Problem(fault: message, at: location + pointer)
+    }
+}

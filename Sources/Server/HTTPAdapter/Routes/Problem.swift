@@ -80,8 +80,8 @@ extension ProblemDocument {
     fileprivate init(_ problem: Problem, _ requestID: RequestID) {
         let summary = problem.code.summary
         self.init(
-            type: "urn:ember-cluster:problem:" + problem.code.rawValue, title: summary.title,
-            status: summary.status, detail: problem.detail,
+            type: problem.code.type, title: summary.title, status: summary.status,
+            detail: problem.detail,
             instance: "urn:ember-cluster:request:" + requestID.description,
             code: problem.code.rawValue, retryable: problem.isRetryable,
             retry_after_ms: problem.retryAfter?.wholeMilliseconds, revision: problem.revision,

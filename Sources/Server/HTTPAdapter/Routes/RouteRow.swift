@@ -1,3 +1,4 @@
+import APIDocuments
 import ClusterService
 import EmberCluster
 import HTTPServer
@@ -55,6 +56,10 @@ struct RouteRow: Sendable {
         /// A read that grows with the cluster, and shows only the content of the view. Its reply
         /// is reused; see ``PreparedRead``.
         case prepared(ControlHandlers.Read)
+        /// Lists the operations of one kind.
+        case operations(OperationKind)
+        /// Shows the operation in `{id}`, which must be of this kind.
+        case operation(OperationKind)
         /// Runs under the client's terms; see `Changes.swift`.
         case change(ControlHandlers.ChangeHandler, of: Subject, body: HTTPEndpoint.Body = .none)
     }

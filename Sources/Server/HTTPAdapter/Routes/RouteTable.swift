@@ -189,42 +189,40 @@ extension ControlHandlers {
             Row(
                 .post, "/v1/imports", "startImport", .admin,
                 .change(Self.startImport, of: .topology, body: .slotRanges), .waits),
-            Row(.get, "/v1/imports", "listImports", .viewer, .read(listImports), .polls),
-            Row(.get, "/v1/imports/{id}", "getImport", .viewer, .waitingRead(getImport), .waits),
+            Row(.get, "/v1/imports", "listImports", .viewer, .operations(.keyImport), .polls),
+            Row(.get, "/v1/imports/{id}", "getImport", .viewer, .operation(.keyImport), .waits),
             Row(
                 .put, "/v1/imports/{id}/data", "uploadImportData", .admin,
                 .change(Self.uploadImportData, of: .job, body: .uploadPiece)),
             Row(
                 .post, "/v1/drains", "startDrain", .operator,
                 .change(Self.startDrain, of: .inBody(nodeToDrain), body: .small), .waits),
-            Row(.get, "/v1/drains", "listDrains", .viewer, .read(listDrains), .polls),
-            Row(.get, "/v1/drains/{id}", "getDrain", .viewer, .waitingRead(getDrain), .waits),
+            Row(.get, "/v1/drains", "listDrains", .viewer, .operations(.drain), .polls),
+            Row(.get, "/v1/drains/{id}", "getDrain", .viewer, .operation(.drain), .waits),
             Row(
                 .post, "/v1/failovers", "startFailover", .operator,
                 .change(Self.startFailover, of: .inBody(shardToFailOver), body: .small), .waits),
-            Row(.get, "/v1/failovers", "listFailovers", .viewer, .read(listFailovers), .polls),
-            Row(
-                .get, "/v1/failovers/{id}", "getFailover", .viewer, .waitingRead(getFailover),
-                .waits),
+            Row(.get, "/v1/failovers", "listFailovers", .viewer, .operations(.failover), .polls),
+            Row(.get, "/v1/failovers/{id}", "getFailover", .viewer, .operation(.failover), .waits),
             Row(
                 .post, "/v1/failovers/{id}/acknowledge", "acknowledgeFailover", .operator,
                 .change(Self.acknowledgeFailover, of: .job)),
             Row(
                 .post, "/v1/migrations", "startMigration", .operator,
                 .change(Self.startMigration, of: .topology, body: .slotRanges), .waits),
-            Row(.get, "/v1/migrations", "listMigrations", .viewer, .read(listMigrations), .polls),
+            Row(.get, "/v1/migrations", "listMigrations", .viewer, .operations(.migration), .polls),
             Row(
-                .get, "/v1/migrations/{id}", "getMigration", .viewer, .waitingRead(getMigration),
+                .get, "/v1/migrations/{id}", "getMigration", .viewer, .operation(.migration),
                 .waits),
             Row(
                 .post, "/v1/key_operations", "startKeyOperation", .admin,
                 .change(Self.startKeyOperation, of: .topology, body: .keyPattern), .waits),
             Row(
-                .get, "/v1/key_operations", "listKeyOperations", .viewer, .read(listKeyOperations),
-                .polls),
+                .get, "/v1/key_operations", "listKeyOperations", .viewer,
+                .operations(.keyOperation), .polls),
             Row(
                 .get, "/v1/key_operations/{id}", "getKeyOperation", .viewer,
-                .waitingRead(getKeyOperation), .waits),
+                .operation(.keyOperation), .waits),
             Row(
                 .patch, "/v1/key_operations/{id}", "updateKeyOperation", .admin,
                 .change(Self.updateKeyOperation, of: .job, body: .keyPattern)),
@@ -234,9 +232,9 @@ extension ControlHandlers {
             Row(
                 .post, "/v1/rebalances", "startRebalance", .operator,
                 .change(Self.startRebalance, of: .topology, body: .slotRanges), .waits),
-            Row(.get, "/v1/rebalances", "listRebalances", .viewer, .read(listRebalances), .polls),
+            Row(.get, "/v1/rebalances", "listRebalances", .viewer, .operations(.rebalance), .polls),
             Row(
-                .get, "/v1/rebalances/{id}", "getRebalance", .viewer, .waitingRead(getRebalance),
+                .get, "/v1/rebalances/{id}", "getRebalance", .viewer, .operation(.rebalance),
                 .waits),
         ]
     }

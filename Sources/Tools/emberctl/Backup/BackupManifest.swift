@@ -124,7 +124,5 @@ extension SlotSet {
         self.init(documents.compactMap { SlotRange(start: $0.start, end: $0.end) })
     }
 
-    var documents: [SlotRangeDocument] {
-        ranges.map { SlotRangeDocument(start: $0.start.index, end: $0.end.index) }
-    }
+    var documents: [SlotRangeDocument] { ranges.map(SlotRangeDocument.init) }
 }

@@ -111,14 +111,7 @@ final class BackupWriter {
     }
 
     private static func names(in path: String) throws -> [String] {
-        guard let stream = opendir(path) else { throw BackupFile.error("read", path) }
-        defer { closedir(stream) }
-        var names: [String] = []
-        while let entry = readdir(stream) {
-            guard let name = entry.pointer(to: \.d_name) else { continue }
-            names.append(
-                String(cString: UnsafeRawPointer(name).assumingMemoryBound(to: CChar.self)))
-        }
+        guard let names = Directory.list(path) else { throw BackupFile.error("read", path) }
         return names
     }
 }

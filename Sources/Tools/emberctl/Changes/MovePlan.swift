@@ -16,12 +16,14 @@ final class MovePlan {
         var table = Table(
             ["FROM", "TO", "SLOTS", "RANGES", "KEYS", "SIZE"],
             rightAligned: ["SLOTS", "KEYS", "SIZE"])
-        let owners = topology.shards.map { (primary: $0.primary_id, slots: Self.set($0.slots)) }
+        let owners = topology.shards.map {
+            (primary: $0.primary_id, slots: SlotSet(documents: $0.slots))
+        }
         var moves: [(source: String, target: String, slots: SlotSet)] = []
         for step in plan.plan {
             let target = topology.shard(withID: String(step.subject.dropFirst("shard:".count)))
             let name = target.map { topology.name(ofNode: $0.primary_id) } ?? step.subject
-            let wanted = Self.set(step.slots)
+            let wanted = SlotSet(documents: step.slots)
             for owner in owners {
                 let slots = wanted.intersection(owner.slots)
                 if !slots.isEmpty {
@@ -30,9 +32,7 @@ final class MovePlan {
             }
         }
         for move in moves.sorted(by: { $0.slots.ranges[0] < $1.slots.ranges[0] }) {
-            let ranges = move.slots.ranges.map {
-                SlotRangeDocument(start: $0.start.index, end: $0.end.index)
-            }
+            let ranges = move.slots.documents
             let cells = [
                 move.source, move.target, Format.count(move.slots.count), Format.slots(ranges),
                 Self.sum(keys, of: move.slots).map { Format.count($0) } ?? "-",
@@ -51,13 +51,9 @@ final class MovePlan {
     /// Nil unless all of the slots were reported.
     private static func sum(_ document: SlotWeightsDocument?, of slots: SlotSet) -> UInt64? {
         guard let document, document.weights.count == HashSlot.count,
-            set(document.unreported_slots).intersection(slots).isEmpty
+            SlotSet(documents: document.unreported_slots).intersection(slots).isEmpty
         else { return nil }
         return slots.slots.reduce(0) { $0 &+ document.weights[$1.index] }
-    }
-
-    private static func set(_ ranges: [SlotRangeDocument]) -> SlotSet {
-        SlotSet(ranges.compactMap { SlotRange(start: $0.start, end: $0.end) })
     }
 }
 

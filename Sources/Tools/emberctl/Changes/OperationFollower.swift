@@ -22,15 +22,6 @@ struct OperationFollower {
     /// Whether following ends when only the cut-over is missing.
     var stopsAtCutOver = true
 
-    /// Follows the operation unless the options say otherwise, and prints its result.
-    static func finish(
-        _ operation: OperationDocument, with client: APIClient, _ options: FollowOptions,
-        output: OutputFormat
-    ) throws {
-        let follower = Self(client: client, output: output, timeout: options.timeout?.duration)
-        try follower.report(options.noWait ? operation : follower.follow(operation))
-    }
-
     /// Returns the operation when it has ended, in whatever state, or waits for its cut-over.
     ///
     /// - Throws: After Ctrl-C, at the timeout, or without a node: with the way back as its hint.
@@ -130,6 +121,9 @@ extension Change {
         output: OutputFormat
     ) throws {
         guard let response = try apply(with: client, options, output: output) else { return }
-        try OperationFollower.finish(response.decode(), with: client, follow, output: output)
+        let operation: OperationDocument = try response.decode()
+        let follower = OperationFollower(
+            client: client, output: output, timeout: follow.timeout?.duration)
+        try follower.report(follow.noWait ? operation : follower.follow(operation))
     }
 }

@@ -20,10 +20,6 @@ struct DevLauncher {
         try launcher.form()
     }
 
-    private init(cluster: DevCluster) {
-        self.cluster = cluster
-    }
-
     private mutating func startMissingNodes() throws {
         let running = DevNode.processes()
         let missing = cluster.nodes.filter { running[$0.dataDirectory] == nil }

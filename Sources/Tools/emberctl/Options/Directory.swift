@@ -16,8 +16,11 @@ enum Directory {
     }
 
     /// The names in it, in no order. It is empty if it cannot be read.
-    static func names(in path: String) -> [String] {
-        guard let stream = opendir(path) else { return [] }
+    static func names(in path: String) -> [String] { list(path) ?? [] }
+
+    /// Nil if the directory cannot be opened; `errno` then says why.
+    static func list(_ path: String) -> [String]? {
+        guard let stream = opendir(path) else { return nil }
         defer { closedir(stream) }
         var names: [String] = []
         while let entry = readdir(stream) {

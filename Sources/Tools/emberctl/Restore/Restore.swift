@@ -90,7 +90,7 @@ struct Restore: ParsableCommand {
         }
         guard try plan.review(change, options.output) else { return }
         let sender = UploadSender(
-            upload, startedBy: try plan.apply(reason: change.reason), client: client)
+            upload: upload, start: try plan.apply(reason: change.reason), client: client)
         let operation = try sender.send()
         if operation.state == OperationState.succeeded.rawValue {
             try checkKeyCounts(against: upload.tally, with: client)

@@ -14,15 +14,9 @@ struct UploadSender {
     private static let silenceLimit = Duration.seconds(45)
     private static let pollInterval = Duration.milliseconds(50)
 
-    private let upload: BackupUpload
-    private let start: APIRequest
-    private let client: APIClient
-
-    init(_ upload: BackupUpload, startedBy start: APIRequest, client: APIClient) {
-        self.upload = upload
-        self.start = start
-        self.client = client
-    }
+    let upload: BackupUpload
+    let start: APIRequest
+    let client: APIClient
 
     /// Returns the last import when it has ended, in whatever state.
     func send() throws -> OperationDocument {

@@ -1,5 +1,6 @@
 // Lets alerts find shards without a primary or a successor, and shows what failovers cost.
 
+import APIDocuments
 import ClusterEngine
 import ClusterService
 import EmberCluster
