@@ -6,6 +6,17 @@ import Testing
             SourceFile(path: "Sources/Control/RaftConsensus/Sample.swift", text: text))
     }
 
+    @Test func `a planned change that is thrown away is found`() {
+        let text = """
+            func cancelJob(_ id: String) throws -> PlannedChange<Job> { .unchanged(job) }
+            _ = try await service.cancelJob(id)
+            _ = try? await service.cancelJob(id).commit()
+            _ = try await service.planningView()
+            """
+        let file = SourceFile(path: "Sources/Node/ClusterService/A.swift", text: text)
+        #expect(CallRules.uncommittedChanges(in: [file]).map(\.line) == [2])
+    }
+
     @Test func `the service layer may lock, but has no dice of its own`() {
         let text = "let lock = Mutex(0)\nvar dice = SystemRandomNumberGenerator()\n"
         let file = SourceFile(path: "Sources/Node/ClusterService/A.swift", text: text)

@@ -117,6 +117,28 @@ enum CallRules {
         }
     }
 
+    /// A use case only prepares its change. The compiler warns of an unused result, but not of one
+    /// that is assigned to `_`.
+    static func uncommittedChanges(in files: [SourceFile]) -> [Finding] {
+        let declaration = /func (\w+)[^{]*?-> PlannedChange</
+        let names = files.filter { $0.sourceTarget == "ClusterService" }.flatMap { file in
+            String(decoding: file.code, as: UTF8.self).matches(of: declaration).map { String($0.1) }
+        }
+        // `perform` takes a use case, and commits it.
+        let useCases = Set(names).subtracting(["perform"])
+        return files.filter(\.isSwift).flatMap { file in
+            file.code(has: "_ = try").compactMap { offset -> Finding? in
+                let text = file.text(ofLine: file.line(at: offset))
+                guard let call = text.firstMatch(of: /[sS]ervice(?:\(\w+\))?\.(\w+)\(/),
+                    useCases.contains(String(call.1)), !text.contains(".commit()")
+                else { return nil }
+                return file.finding(
+                    at: offset, "`\(call.1)` changes nothing by itself",
+                    "call `commit()` on its result, which needs no `_ =`")
+            }
+        }
+    }
+
     /// What the compiler is told to believe needs a reason that a reader can check.
     static func uncheckedClaims(_ file: SourceFile) -> [Finding] {
         guard file.isSwift else { return [] }

@@ -90,6 +90,10 @@ import Testing
         expectNone(of: CallRules.closuresInMutexes)
     }
 
+    @Test func `no planned change is thrown away`() {
+        expectNone(CallRules.uncommittedChanges(in: repository.files))
+    }
+
     @Test func `unchecked claims carry a reason`() {
         expectNone(of: CallRules.uncheckedClaims)
     }
