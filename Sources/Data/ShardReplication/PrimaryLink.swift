@@ -153,8 +153,7 @@ package struct PrimaryLink: Identifiable, Sendable {
     }
 
     mutating func takeDigests() -> [(slot: HashSlot, digest: SlotDigest)] {
-        defer { digests = [] }
-        return digests
+        exchange(&digests, with: [])
     }
 
     // MARK: What the replica gets

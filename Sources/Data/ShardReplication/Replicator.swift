@@ -106,10 +106,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     }
 
     /// Returns the actions since the last call. Call this after each input.
-    package func takeActions() -> [ReplicatorAction] {
-        defer { actions = [] }
-        return actions
-    }
+    package func takeActions() -> [ReplicatorAction] { exchange(&actions, with: []) }
 
     // MARK: The log
 

@@ -64,10 +64,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     }
 
     /// Returns the actions since the last call. Call this after each input.
-    package func takeActions() -> [MoverAction] {
-        defer { actions = [] }
-        return actions
-    }
+    package func takeActions() -> [MoverAction] { exchange(&actions, with: []) }
 
     /// Whether ``tick(at:)`` has work.
     package var isBusy: Bool {

@@ -68,8 +68,5 @@ package struct SlotReceiver: Identifiable, Sendable {
 
     mutating func heartbeat() { output.add(.heartbeat) }
 
-    mutating func takeOutput() -> [UInt8] {
-        defer { output = [] }
-        return output
-    }
+    mutating func takeOutput() -> [UInt8] { exchange(&output, with: []) }
 }

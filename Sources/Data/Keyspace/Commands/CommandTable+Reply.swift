@@ -19,20 +19,16 @@ extension CommandTable {
         reply.array(10)
         reply.bulk(text: spec.fullName)
         reply.integer(spec.arity)
-        describe(
-            spec.hasMovableKeys ? spec.flags.union(.movableKeys) : spec.flags, into: &reply)
+        let flags = spec.hasMovableKeys ? spec.flags.union(.movableKeys) : spec.flags
+        flags.describe(into: &reply)
         reply.integer(range?.first ?? 0)
         reply.integer(range?.last ?? 0)
         reply.integer(range?.step ?? 0)
-        describe(spec.categories, into: &reply)
+        spec.categories.describe(into: &reply)
         describe(tips: spec.tips, into: &reply)
         reply.set(spec.keys.count)
         for keys in spec.keys { keys.describe(into: &reply) }
         describeSubcommands(of: id, into: &reply)
-    }
-
-    private func describe(_ options: some NamedOptions, into reply: inout ReplyWriter) {
-        options.describe(into: &reply)
     }
 
     private func describe(tips: CommandTips, into reply: inout ReplyWriter) {

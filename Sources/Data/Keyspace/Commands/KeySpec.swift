@@ -130,7 +130,7 @@ extension StaticString {
 
 /// What most commands do with their only key, which is their first argument.
 extension [KeySpec] {
-    /// Looks at the key, but returns none of its data.
+    /// Returns none of the data of the key.
     static let inspects: Self = [.at(1, .readOnly)]
     static let reads: Self = [.at(1, [.readOnly, .access])]
     static let inserts: Self = [.at(1, [.readWrite, .insert])]

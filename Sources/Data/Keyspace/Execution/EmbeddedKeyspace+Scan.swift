@@ -12,7 +12,7 @@ import RESPCodec
 extension EmbeddedKeyspace {
     func scan(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let cursor = ScanOptions.cursor(call.arguments[1], into: &reply),
-            var options = ScanOptions(call.arguments, over: nil, into: &reply)
+            var options = reply.parse(try ScanOptions(call.arguments, over: nil))
         else { return }
         let mark = reply.count
         var position = ScanPosition(cursor: cursor)
@@ -85,10 +85,8 @@ struct ScanOptions {
         return cursor
     }
 
-    /// Writes the error and is nil when the arguments are wrong.
-    ///
     /// - Parameter scanned: The type of the value whose elements are scanned; nil for keys.
-    init?(_ frame: CommandFrame, over scanned: ValueType?, into reply: inout ReplyWriter) {
+    init(_ frame: CommandFrame, over scanned: ValueType?) throws(ArgumentError) {
         isOverKeys = scanned == nil
         includesValues = scanned != .set
         var position = isOverKeys ? 2 : 3
@@ -98,35 +96,26 @@ struct ScanOptions {
                 position += 1
                 continue
             }
-            guard position + 1 < frame.count else {
-                reply.error("ERR syntax error")
-                return nil
-            }
-            guard take(frame[position], frame[position + 1], into: &reply) else { return nil }
+            guard position + 1 < frame.count else { throw .syntax }
+            try take(frame[position], frame[position + 1])
             position += 2
         }
     }
 
     private mutating func take(
-        _ option: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer,
-        into reply: inout ReplyWriter
-    ) -> Bool {
+        _ option: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer
+    ) throws(ArgumentError) {
         if equalsIgnoringCase(option, "match") {
             pattern = value
         } else if isOverKeys, equalsIgnoringCase(option, "type") {
             type = value
         } else if equalsIgnoringCase(option, "count") {
-            guard let asked = integerArgument(value, into: &reply) else { return false }
-            guard asked >= 1 else {
-                reply.error("ERR syntax error")
-                return false
-            }
+            let asked = try integerArgument(value)
+            guard asked >= 1 else { throw .syntax }
             count = Int(asked)
         } else {
-            reply.error("ERR syntax error")
-            return false
+            throw .syntax
         }
-        return true
     }
 
     mutating func allow(_ entry: Entry) -> Bool {

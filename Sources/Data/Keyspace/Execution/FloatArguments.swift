@@ -1,11 +1,10 @@
 import CNumbers
 import RESPCodec
 
-/// Reads a floating-point argument; writes Redis' error and returns nil when it is none.
-func doubleArgument(_ text: UnsafeRawBufferPointer, into reply: inout ReplyWriter) -> Double? {
+/// Reads a floating-point argument.
+func doubleArgument(_ text: UnsafeRawBufferPointer) throws(ArgumentError) -> Double {
     guard let value = parseDouble(text) else {
-        reply.error("ERR value is not a valid float")
-        return nil
+        throw ArgumentError("ERR value is not a valid float")
     }
     return value
 }

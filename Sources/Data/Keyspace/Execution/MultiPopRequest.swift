@@ -8,37 +8,26 @@ struct MultiPopRequest {
     let isFirstEnd: Bool
     private(set) var count = 1
 
-    /// Writes Redis' error and fails if the arguments are not valid.
-    ///
     /// - Parameters:
     ///   - start: The position of `numkeys`.
     ///   - ends: The two words for an end, in lower case.
-    init?(
-        _ arguments: CommandFrame, at start: Int, ends: (StaticString, StaticString),
-        into reply: inout ReplyWriter
-    ) {
+    init(
+        _ arguments: CommandFrame, at start: Int, ends: (StaticString, StaticString)
+    ) throws(ArgumentError) {
         guard let keyCount = parseDecimal(arguments[start]), keyCount > 0 else {
-            reply.error("ERR numkeys should be greater than 0")
-            return nil
+            throw ArgumentError("ERR numkeys should be greater than 0")
         }
-        guard keyCount < arguments.count - start - 1 else {
-            reply.error("ERR syntax error")
-            return nil
-        }
+        guard keyCount < arguments.count - start - 1 else { throw .syntax }
         keys = start + 1..<start + 1 + Int(keyCount)
         isFirstEnd = equalsIgnoringCase(arguments[keys.upperBound], ends.0)
         let hasEnd = isFirstEnd || equalsIgnoringCase(arguments[keys.upperBound], ends.1)
         var next = keys.upperBound + 1
         if hasEnd, next + 1 < arguments.count, equalsIgnoringCase(arguments[next], "count") {
             guard let number = parseDecimal(arguments[next + 1]), number > 0 else {
-                reply.error("ERR count should be greater than 0")
-                return nil
+                throw ArgumentError("ERR count should be greater than 0")
             }
             (count, next) = (Int(number), next + 2)
         }
-        guard hasEnd, next == arguments.count else {
-            reply.error("ERR syntax error")
-            return nil
-        }
+        guard hasEnd, next == arguments.count else { throw .syntax }
     }
 }

@@ -20,8 +20,9 @@ extension StorePartition {
 }
 
 extension ReplyWriter {
+    @inline(never)
     mutating func refuseWrongType() {
-        error("WRONGTYPE Operation against a key holding the wrong kind of value")
+        error(text: ArgumentError.wrongType.line)
     }
 }
 
@@ -30,10 +31,40 @@ func integerArgument(
     _ text: UnsafeRawBufferPointer, into reply: inout ReplyWriter
 ) -> Int64? {
     guard let value = parseDecimal(text) else {
-        reply.error("ERR value is not an integer or out of range")
+        reply.error(text: ArgumentError.notInteger.line)
         return nil
     }
     return value
+}
+
+/// Reads an integer argument.
+func integerArgument(_ text: UnsafeRawBufferPointer) throws(ArgumentError) -> Int64 {
+    guard let value = parseDecimal(text) else { throw .notInteger }
+    return value
+}
+
+/// Redis' error for the arguments of a command. Parsers of options throw it.
+struct ArgumentError: Error {
+    static let syntax = Self("ERR syntax error")
+    static let wrongType = Self("WRONGTYPE Operation against a key holding the wrong kind of value")
+    static let notInteger = Self("ERR value is not an integer or out of range")
+
+    /// Without the leading `-`.
+    let line: String
+
+    init(_ line: String) { self.line = line }
+}
+
+extension ReplyWriter {
+    /// The result of a parser; nil after its error has been written.
+    mutating func parse<Value>(_ parser: @autoclosure () throws(ArgumentError) -> Value) -> Value? {
+        do throws(ArgumentError) {
+            return try parser()
+        } catch {
+            self.error(text: error.line)
+            return nil
+        }
+    }
 }
 
 /// The unit of a time in a request.

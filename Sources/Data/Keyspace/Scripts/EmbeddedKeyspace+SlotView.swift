@@ -44,7 +44,7 @@ extension StorePartition {
     /// The cursors are those of the whole store, so a scan may begin before the script has a slot.
     fileprivate func scan(_ slot: HashSlot, _ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let cursor = ScanOptions.cursor(call.arguments[1], into: &reply),
-            var options = ScanOptions(call.arguments, over: nil, into: &reply)
+            var options = reply.parse(try ScanOptions(call.arguments, over: nil))
         else { return }
         let (mark, tableIndex) = (reply.count, layout.tableIndex(of: slot))
         let rank = index * layout.slotsPerPartition + tableIndex

@@ -80,10 +80,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     }
 
     /// Returns the actions since the last call. Call this after each input.
-    package func takeActions() -> [KeyMoverAction] {
-        defer { actions = [] }
-        return actions
-    }
+    package func takeActions() -> [KeyMoverAction] { exchange(&actions, with: []) }
 
     /// Whether ``tick(at:)`` has work.
     package var isBusy: Bool {

@@ -106,15 +106,9 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         return isConfirmed ? .migrating : .opening
     }
 
-    func takeActions() -> [KeyMoverAction] {
-        defer { actions = [] }
-        return actions
-    }
+    func takeActions() -> [KeyMoverAction] { exchange(&actions, with: []) }
 
-    func takeRequests() -> [KeyRequest] {
-        defer { requests = [] }
-        return requests
-    }
+    func takeRequests() -> [KeyRequest] { exchange(&requests, with: []) }
 
     // MARK: Inputs
 

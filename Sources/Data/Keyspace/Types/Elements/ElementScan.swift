@@ -43,7 +43,7 @@ extension PartitionView {
             let lookup = find(call, 1, as: type, into: &reply)
         else { return }
         guard let entry = lookup.entry else { return reply.raw("*2\r\n$1\r\n0\r\n*0\r\n") }
-        guard let options = ScanOptions(call.arguments, over: type, into: &reply) else { return }
+        guard let options = reply.parse(try ScanOptions(call.arguments, over: type)) else { return }
         let own = seedFingerprint >> 43
         let keepsPosition = given >> 32 == own || isReplica && given != 0
         var cursor = keepsPosition ? given & 0xFFFF_FFFF : 0

@@ -64,31 +64,19 @@ struct RandomRequest {
     /// The number of elements that the client asks for.
     var drawCount: Int { abs(count ?? 1) }
 
-    /// Writes the error and is nil when the arguments are wrong.
-    ///
     /// - Parameter option: The word that asks for values, in lower case; nil for sets.
-    init?(_ frame: CommandFrame, option: StaticString?, into reply: inout ReplyWriter) {
+    init(_ frame: CommandFrame, option: StaticString?) throws(ArgumentError) {
         guard frame.count > 2 else { return }
-        guard option != nil || frame.count == 3 else {
-            reply.error("ERR syntax error")
-            return nil
-        }
-        guard let asked = integerArgument(frame[2], into: &reply) else { return nil }
+        guard option != nil || frame.count == 3 else { throw .syntax }
+        let asked = try integerArgument(frame[2])
         guard asked != .min else {
-            reply.error(
-                text: "ERR value is out of range, value must between \(-Int.max) and \(Int.max)")
-            return nil
+            throw ArgumentError(
+                "ERR value is out of range, value must between \(-Int.max) and \(Int.max)")
         }
         count = Int(asked)
         guard frame.count > 3, let option else { return }
-        guard frame.count == 4, equalsIgnoringCase(frame[3], option) else {
-            reply.error("ERR syntax error")
-            return nil
-        }
-        guard abs(asked) <= Int64.max / 2 else {
-            reply.error("ERR value is out of range")
-            return nil
-        }
+        guard frame.count == 4, equalsIgnoringCase(frame[3], option) else { throw .syntax }
+        guard abs(asked) <= Int64.max / 2 else { throw ArgumentError("ERR value is out of range") }
         includesValues = true
     }
 

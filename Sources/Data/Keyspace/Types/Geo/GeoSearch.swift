@@ -36,19 +36,12 @@ struct GeoSearch {
     private(set) var destination: Int?
     private(set) var storesDistance = false
 
-    /// Writes the error and is nil when the arguments are wrong.
-    init?(_ call: KeyspaceCall, _ form: Form, in set: SortedSet, into reply: inout ReplyWriter) {
+    init(_ call: KeyspaceCall, _ form: Form, in set: SortedSet) throws(ArgumentError) {
         (self.call, self.form, self.set) = (call, form, set)
         if form == .searchAndStore { destination = 1 }
-        guard var position = readFixedArguments(into: &reply) else { return nil }
-        while position < call.arguments.count {
-            guard let count = readOption(at: position, into: &reply) else { return nil }
-            position += count
-        }
-        if let conflict {
-            reply.error(text: "ERR \(conflict)")
-            return nil
-        }
+        var position = try readFixedArguments()
+        while position < call.arguments.count { position += try readOption(at: position) }
+        if let conflict { throw ArgumentError("ERR \(conflict)") }
     }
 
     /// The members in the area, in the order of the reply.
@@ -81,36 +74,47 @@ struct GeoSearch {
     // MARK: Arguments
 
     /// Returns the position of the first option.
-    private mutating func readFixedArguments(into reply: inout ReplyWriter) -> Int? {
+    private mutating func readFixedArguments() throws(ArgumentError) -> Int {
         switch form {
         case .search, .searchAndStore: return form.source + 1
         case .radius:
-            return readPoint(at: 2, into: &reply) && readCircle(at: 4, into: &reply) ? 6 : nil
+            centre = try pointArguments(call.arguments, at: 2)
+            try readCircle(at: 4)
+            return 6
         case .radiusByMember:
             // Redis does not read the radius if the key is missing.
             guard set.count > 0 else { return 5 }
-            return readMember(at: 2, into: &reply) && readCircle(at: 3, into: &reply) ? 5 : nil
+            try readMember(at: 2)
+            try readCircle(at: 3)
+            return 5
         }
     }
 
     /// Returns the number of arguments that the option takes, with its name.
-    private mutating func readOption(at position: Int, into reply: inout ReplyWriter) -> Int? {
+    private mutating func readOption(at position: Int) throws(ArgumentError) -> Int {
         let frame = call.arguments
         let next = position + 1
         func isOption(_ word: StaticString, arguments: Int = 0) -> Bool {
             position + arguments < frame.count && equalsIgnoringCase(frame[position], word)
         }
         if readFlag(frame[position]) { return 1 }
-        if isOption("count", arguments: 1) { return readCount(at: next, into: &reply) ? 2 : nil }
+        if isOption("count", arguments: 1) {
+            try readCount(at: next)
+            return 2
+        }
         if form.namesAreaByOptions {
             if isOption("frommember", arguments: 1), isFromMember || centre == nil {
-                return readMember(at: next, into: &reply) ? 2 : nil
+                try readMember(at: next)
+                return 2
             } else if isOption("fromlonlat", arguments: 2), !isFromMember {
-                return readPoint(at: next, into: &reply) ? 3 : nil
+                centre = try pointArguments(frame, at: next)
+                return 3
             } else if isOption("byradius", arguments: 2), shape?.isBox != true {
-                return readCircle(at: next, into: &reply) ? 3 : nil
+                try readCircle(at: next)
+                return 3
             } else if isOption("bybox", arguments: 3), shape?.isBox != false {
-                return readBox(at: next, into: &reply) ? 4 : nil
+                try readBox(at: next)
+                return 4
             }
         } else if call.command.isKeyspaceWrite,
             isOption("store", arguments: 1) || isOption("storedist", arguments: 1)
@@ -118,8 +122,7 @@ struct GeoSearch {
             (destination, storesDistance) = (next, isOption("storedist"))
             return 2
         }
-        reply.error("ERR syntax error")
-        return nil
+        throw .syntax
     }
 
     /// Returns whether the word is an option without arguments.
@@ -144,54 +147,42 @@ struct GeoSearch {
         return true
     }
 
-    // Each of these returns false after it has written an error.
-
-    private mutating func readCount(at position: Int, into reply: inout ReplyWriter) -> Bool {
-        guard let value = integerArgument(call.arguments[position], into: &reply) else {
-            return false
-        }
-        guard value > 0 else { return fail("ERR COUNT must be > 0", into: &reply) }
+    private mutating func readCount(at position: Int) throws(ArgumentError) {
+        let value = try integerArgument(call.arguments[position])
+        guard value > 0 else { throw ArgumentError("ERR COUNT must be > 0") }
         count = Int(value)
-        return true
     }
 
-    private mutating func readPoint(at position: Int, into reply: inout ReplyWriter) -> Bool {
-        centre = pointArguments(call.arguments, at: position, into: &reply)
-        return centre != nil
-    }
-
-    private mutating func readMember(at position: Int, into reply: inout ReplyWriter) -> Bool {
+    private mutating func readMember(at position: Int) throws(ArgumentError) {
         isFromMember = true
         centre = set.score(of: call.arguments[position]).map(GeoPoint.init(score:))
-        return centre != nil || set.count == 0
-            || fail("ERR could not decode requested zset member", into: &reply)
+        guard centre != nil || set.count == 0 else {
+            throw ArgumentError("ERR could not decode requested zset member")
+        }
     }
 
-    private mutating func readCircle(at position: Int, into reply: inout ReplyWriter) -> Bool {
+    private mutating func readCircle(at position: Int) throws(ArgumentError) {
         guard let radius = parseDouble(call.arguments[position]) else {
-            return fail("ERR need numeric radius", into: &reply)
+            throw ArgumentError("ERR need numeric radius")
         }
-        guard radius >= 0 else { return fail("ERR radius cannot be negative", into: &reply) }
-        shape = unitArgument(call.arguments[position + 1], into: &reply).map {
-            GeoShape(isBox: false, halfWidth: radius, halfHeight: radius, metresPerUnit: $0)
-        }
-        return shape != nil
+        guard radius >= 0 else { throw ArgumentError("ERR radius cannot be negative") }
+        let unit = try unitArgument(call.arguments[position + 1])
+        shape = GeoShape(isBox: false, halfWidth: radius, halfHeight: radius, metresPerUnit: unit)
     }
 
-    private mutating func readBox(at position: Int, into reply: inout ReplyWriter) -> Bool {
+    private mutating func readBox(at position: Int) throws(ArgumentError) {
         guard let width = parseDouble(call.arguments[position]) else {
-            return fail("ERR need numeric width", into: &reply)
+            throw ArgumentError("ERR need numeric width")
         }
         guard let height = parseDouble(call.arguments[position + 1]) else {
-            return fail("ERR need numeric height", into: &reply)
+            throw ArgumentError("ERR need numeric height")
         }
         guard width >= 0, height >= 0 else {
-            return fail("ERR height or width cannot be negative", into: &reply)
+            throw ArgumentError("ERR height or width cannot be negative")
         }
-        shape = unitArgument(call.arguments[position + 2], into: &reply).map {
-            GeoShape(isBox: true, halfWidth: width / 2, halfHeight: height / 2, metresPerUnit: $0)
-        }
-        return shape != nil
+        let unit = try unitArgument(call.arguments[position + 2])
+        shape = GeoShape(
+            isBox: true, halfWidth: width / 2, halfHeight: height / 2, metresPerUnit: unit)
     }
 
     /// The error for options that are missing or do not go together.
@@ -221,36 +212,26 @@ struct GeoSearch {
     }
 }
 
-private func fail(_ error: StaticString, into reply: inout ReplyWriter) -> Bool {
-    reply.error(error)
-    return false
-}
-
-/// Reads a longitude and a latitude; writes the error and returns nil when they are no point.
-func pointArguments(_ frame: CommandFrame, at position: Int, into reply: inout ReplyWriter)
-    -> GeoPoint?
-{
-    guard let longitude = doubleArgument(frame[position], into: &reply),
-        let latitude = doubleArgument(frame[position + 1], into: &reply)
-    else { return nil }
+/// Reads a longitude and a latitude.
+func pointArguments(_ frame: CommandFrame, at position: Int) throws(ArgumentError) -> GeoPoint {
+    let longitude = try doubleArgument(frame[position])
+    let latitude = try doubleArgument(frame[position + 1])
     guard GeoPoint.longitudes.contains(longitude), GeoPoint.latitudes.contains(latitude) else {
         let pair = [longitude, latitude].map { value in
             String(unsafeUninitializedCapacity: Int(EMBER_FIXED_BYTES)) {
                 ember_write_six_places(value, $0.baseAddress)
             }
         }
-        reply.error(text: "ERR invalid longitude,latitude pair \(pair[0]),\(pair[1])")
-        return nil
+        throw ArgumentError("ERR invalid longitude,latitude pair \(pair[0]),\(pair[1])")
     }
     return GeoPoint(longitude: longitude, latitude: latitude)
 }
 
-/// The metres in a unit; writes the error and returns nil when the unit is unknown.
-func unitArgument(_ word: UnsafeRawBufferPointer, into reply: inout ReplyWriter) -> Double? {
+/// The metres in a unit.
+func unitArgument(_ word: UnsafeRawBufferPointer) throws(ArgumentError) -> Double {
     if equalsIgnoringCase(word, "m") { return 1 }
     if equalsIgnoringCase(word, "km") { return 1_000 }
     if equalsIgnoringCase(word, "ft") { return 0.3048 }
     if equalsIgnoringCase(word, "mi") { return 1_609.34 }
-    reply.error("ERR unsupported unit provided. please use M, KM, FT, MI")
-    return nil
+    throw ArgumentError("ERR unsupported unit provided. please use M, KM, FT, MI")
 }

@@ -15,15 +15,15 @@ extension PartitionView {
         guard rest > 0, rest % 3 == 0, !(options.onlyNew && options.onlyExisting) else {
             return reply.error("ERR syntax error")
         }
-        addMembers(call, options, step: 3, into: &reply) {
-            pointArguments(frame, at: $0, into: &$1)?.score
+        addMembers(call, options, step: 3, into: &reply) { position throws(ArgumentError) in
+            try pointArguments(frame, at: position).score
         }
     }
 
     mutating func geodist(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let frame = call.arguments
         guard frame.count <= 5 else { return reply.error("ERR syntax error") }
-        guard let unit = frame.count == 5 ? unitArgument(frame[4], into: &reply) : 1,
+        guard let unit = frame.count == 5 ? reply.parse(try unitArgument(frame[4])) : 1,
             let set = sortedSet(call, at: 1, into: &reply)
         else { return }
         guard let start = set.score(of: frame[2]), let end = set.score(of: frame[3]) else {
@@ -60,7 +60,7 @@ extension PartitionView {
         _ call: KeyspaceCall, _ form: GeoSearch.Form, into reply: inout ReplyWriter
     ) {
         guard let set = sortedSet(call, at: form.source, into: &reply),
-            let search = GeoSearch(call, form, in: set, into: &reply)
+            let search = reply.parse(try GeoSearch(call, form, in: set))
         else { return }
         let matches = search.matches
         guard let destination = search.destination else {

@@ -40,12 +40,6 @@ struct FieldRequest {
     /// Of the next argument.
     private var position = 2
 
-    private struct Refusal: Error {
-        let text: String
-
-        init(_ text: String) { self.text = text }
-    }
-
     /// The form of the arguments behind the key.
     enum Syntax {
         /// `FIELDS …`
@@ -58,27 +52,21 @@ struct FieldRequest {
         case set
     }
 
-    /// Writes the error and is nil when the arguments are wrong.
-    init?(_ call: KeyspaceCall, _ syntax: Syntax, into reply: inout ReplyWriter) {
+    init(_ call: KeyspaceCall, _ syntax: Syntax) throws(ArgumentError) {
         self.call = call
-        do {
-            switch syntax {
-            case .plain: try readPlain()
-            case .expire(let unit, let isAbsolute): try readExpire(unit, isAbsolute: isAbsolute)
-            case .get: try readOptions(isOfSet: false)
-            case .set: try readOptions(isOfSet: true)
-            }
-        } catch {
-            reply.error(text: "ERR \(error.text)")
-            return nil
+        switch syntax {
+        case .plain: try readPlain()
+        case .expire(let unit, let isAbsolute): try readExpire(unit, isAbsolute: isAbsolute)
+        case .get: try readOptions(isOfSet: false)
+        case .set: try readOptions(isOfSet: true)
         }
     }
 
     private var rest: Int { call.arguments.count - position }
 
-    private var unknownArgument: Refusal {
+    private var unknownArgument: ArgumentError {
         let word = String(decoding: call.arguments[position].prefix(128), as: UTF8.self)
-        return Refusal("unknown argument: \(word)")
+        return ArgumentError("ERR unknown argument: \(word)")
     }
 
     /// Passes the next argument if it is this word.
@@ -94,25 +82,27 @@ struct FieldRequest {
         return parseDecimal(call.arguments[position - 1])
     }
 
-    private mutating func readPlain() throws(Refusal) {
+    private mutating func readPlain() throws(ArgumentError) {
         guard take("fields") else {
-            throw Refusal("Mandatory argument FIELDS is missing or not at the right position")
+            throw ArgumentError(
+                "ERR Mandatory argument FIELDS is missing or not at the right position")
         }
         guard let number = takeInteger(), number > 0 else {
-            throw Refusal("Number of fields must be a positive integer")
+            throw ArgumentError("ERR Number of fields must be a positive integer")
         }
         guard number == rest else {
-            throw Refusal("The `numfields` parameter must match the number of arguments")
+            throw ArgumentError("ERR The `numfields` parameter must match the number of arguments")
         }
         (names, count) = (stride(from: position, to: position + rest, by: 1), rest)
     }
 
-    private mutating func readExpire(_ unit: TimeUnit, isAbsolute: Bool) throws(Refusal) {
+    private mutating func readExpire(_ unit: TimeUnit, isAbsolute: Bool) throws(ArgumentError) {
         expiry = .set(try readTime(unit, isAbsolute: isAbsolute))
         while rest > 0 {
             if take("fields") {
                 guard rest >= 2 || count > 0 else {
-                    throw Refusal("FIELDS requires at least numfields and one field argument")
+                    throw ArgumentError(
+                        "ERR FIELDS requires at least numfields and one field argument")
                 }
                 try readFields(step: 1, invalid: "Parameter `numFields` should be greater than 0")
                 continue
@@ -121,70 +111,71 @@ struct FieldRequest {
                 take("nx") ? .absent : take("xx") ? .present : take("gt") ? .greater : nil
             guard let named = named ?? (take("lt") ? .less : nil) else { throw unknownArgument }
             guard condition ?? named == named else {
-                throw Refusal("Multiple condition flags specified")
+                throw ArgumentError("ERR Multiple condition flags specified")
             }
             condition = named
         }
-        guard count > 0 else { throw Refusal("missing FIELDS argument") }
+        guard count > 0 else { throw ArgumentError("ERR missing FIELDS argument") }
     }
 
-    private mutating func readOptions(isOfSet: Bool) throws(Refusal) {
+    private mutating func readOptions(isOfSet: Bool) throws(ArgumentError) {
         while rest > 0 {
             if take("fields") {
                 try readFields(step: isOfSet ? 2 : 1, invalid: "invalid number of fields")
             } else if isOfSet, let mustExist = take("fxx") ? true : take("fnx") ? false : nil {
                 guard fieldsMustExist == nil else {
-                    throw Refusal("Only one of FXX or FNX arguments can be specified")
+                    throw ArgumentError("ERR Only one of FXX or FNX arguments can be specified")
                 }
                 fieldsMustExist = mustExist
             } else if isOfSet, let mustExist = take("xx") ? true : take("nx") ? false : nil {
-                guard keyMustExist == nil else { throw Refusal("syntax error") }
+                guard keyMustExist == nil else { throw .syntax }
                 keyMustExist = mustExist
             } else {
                 try readExpiryOption(isOfSet: isOfSet)
             }
         }
-        guard count > 0 else { throw Refusal("missing FIELDS argument") }
+        guard count > 0 else { throw ArgumentError("ERR missing FIELDS argument") }
     }
 
-    private mutating func readExpiryOption(isOfSet: Bool) throws(Refusal) {
+    private mutating func readExpiryOption(isOfSet: Bool) throws(ArgumentError) {
         let relative: TimeUnit? = take("ex") ? .seconds : take("px") ? .milliseconds : nil
         let unit = relative ?? (take("exat") ? .seconds : take("pxat") ? .milliseconds : nil)
         guard unit != nil || take(isOfSet ? "keepttl" : "persist") else { throw unknownArgument }
         guard expiry == nil else {
             let last = isOfSet ? "KEEPTTL" : "PERSIST"
-            throw Refusal("Only one of EX, PX, EXAT, PXAT or \(last) arguments can be specified")
+            throw ArgumentError(
+                "ERR Only one of EX, PX, EXAT, PXAT or \(last) arguments can be specified")
         }
         guard let unit else {
             expiry = isOfSet ? .keep : .remove
             return
         }
-        guard rest > 0 else { throw Refusal("missing expire time") }
+        guard rest > 0 else { throw ArgumentError("ERR missing expire time") }
         expiry = .set(try readTime(unit, isAbsolute: relative == nil))
     }
 
-    private mutating func readFields(step: Int, invalid: StaticString) throws(Refusal) {
-        guard count == 0 else { throw Refusal("FIELDS keyword specified multiple times") }
+    private mutating func readFields(step: Int, invalid: StaticString) throws(ArgumentError) {
+        guard count == 0 else { throw ArgumentError("ERR FIELDS keyword specified multiple times") }
         guard let number = takeInteger(), number > 0, number <= Int32.max else {
-            throw Refusal("\(invalid)")
+            throw ArgumentError("ERR \(invalid)")
         }
         count = Int(number)
-        guard count * step <= rest else { throw Refusal("wrong number of arguments") }
+        guard count * step <= rest else { throw ArgumentError("ERR wrong number of arguments") }
         names = stride(from: position, to: position + count * step, by: step)
         position += count * step
     }
 
-    private mutating func readTime(_ unit: TimeUnit, isAbsolute: Bool) throws(Refusal) -> Int64 {
-        guard let value = takeInteger() else {
-            throw Refusal("value is not an integer or out of range")
-        }
-        guard value >= 0 else { throw Refusal("invalid expire time, must be >= 0") }
+    private mutating func readTime(
+        _ unit: TimeUnit, isAbsolute: Bool
+    ) throws(ArgumentError) -> Int64 {
+        guard let value = takeInteger() else { throw .notInteger }
+        guard value >= 0 else { throw ArgumentError("ERR invalid expire time, must be >= 0") }
         // An import gets later times from Valkey.
         guard let when = unixMilliseconds(value, unit: unit, since: isAbsolute ? 0 : call.time),
             when <= ExpiryIndex.timeLimit || call.isEffect
         else {
             let name = CommandTable.standard[call.command].fullName
-            throw Refusal("invalid expire time in '\(name)' command")
+            throw ArgumentError("ERR invalid expire time in '\(name)' command")
         }
         return min(max(when, 0), ExpiryIndex.timeLimit)
     }

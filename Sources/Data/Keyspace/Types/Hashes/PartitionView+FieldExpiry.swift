@@ -19,7 +19,7 @@ extension PartitionView {
         _ call: KeyspaceCall, unit: TimeUnit, isAbsolute: Bool, into reply: inout ReplyWriter
     ) {
         guard let lookup = find(call, 1, as: .hash, into: &reply),
-            let request = FieldRequest(call, .plain, into: &reply)
+            let request = reply.parse(try FieldRequest(call, .plain))
         else { return }
         reply.array(request.count)
         for position in request.names {
@@ -62,7 +62,7 @@ extension PartitionView {
         into reply: inout ReplyWriter
     ) {
         guard let lookup = find(call, 1, as: .hash, into: &reply),
-            let request = FieldRequest(call, syntax, into: &reply)
+            let request = reply.parse(try FieldRequest(call, syntax))
         else { return }
         var hash = lookup.entry.map { removeExpired(request.names, of: $0, call) }
         let change = request.expiry ?? otherwise
@@ -141,7 +141,7 @@ extension PartitionView {
     // MARK: HSETEX
 
     mutating func hsetex(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let request = FieldRequest(call, .set, into: &reply),
+        guard let request = reply.parse(try FieldRequest(call, .set)),
             let found = findHash(call, writing: request.names, into: &reply)
         else { return }
         guard request.keyMustExist != (found == nil) else { return reply.integer(0) }

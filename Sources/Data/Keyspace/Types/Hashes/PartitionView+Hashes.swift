@@ -170,7 +170,7 @@ extension PartitionView {
     }
 
     mutating func hrandfield(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let request = RandomRequest(call.arguments, option: "withvalues", into: &reply),
+        guard let request = reply.parse(try RandomRequest(call.arguments, option: "withvalues")),
             let lookup = find(call, 1, as: .hash, into: &reply)
         else { return }
         guard let entry = lookup.entry else { return request.writeNothing(into: &reply) }

@@ -8,8 +8,7 @@ private struct RestoreOptions {
     var idleSeconds: Int64 = 0
     var frequency: Int?
 
-    /// Writes an error and returns nil if the options are wrong.
-    init?(_ frame: CommandFrame, into reply: inout ReplyWriter) {
+    init(_ frame: CommandFrame) throws(ArgumentError) {
         var position = 4
         var hasIdleTime = false
         while position < frame.count {
@@ -20,24 +19,21 @@ private struct RestoreOptions {
             } else if equalsIgnoringCase(option, "absttl") {
                 isAbsolute = true
             } else if equalsIgnoringCase(option, "idletime"), frequency == nil, let following {
-                guard let value = integerArgument(following, into: &reply) else { return nil }
+                let value = try integerArgument(following)
                 guard value >= 0 else {
-                    reply.error("ERR Invalid IDLETIME value, must be >= 0")
-                    return nil
+                    throw ArgumentError("ERR Invalid IDLETIME value, must be >= 0")
                 }
                 (hasIdleTime, idleSeconds) = (true, value)
                 position += 1
             } else if equalsIgnoringCase(option, "freq"), !hasIdleTime, let following {
-                guard let value = integerArgument(following, into: &reply) else { return nil }
+                let value = try integerArgument(following)
                 guard 0...255 ~= value else {
-                    reply.error("ERR Invalid FREQ value, must be >= 0 and <= 255")
-                    return nil
+                    throw ArgumentError("ERR Invalid FREQ value, must be >= 0 and <= 255")
                 }
                 frequency = Int(value)
                 position += 1
             } else {
-                reply.error("ERR syntax error")
-                return nil
+                throw .syntax
             }
             position += 1
         }
@@ -51,7 +47,7 @@ extension PartitionView {
     }
 
     mutating func restore(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let options = RestoreOptions(call.arguments, into: &reply) else { return }
+        guard let options = reply.parse(try RestoreOptions(call.arguments)) else { return }
         let lookup = find(call, 1)
         if lookup.entry != nil, !options.replaces {
             return reply.error("BUSYKEY Target key name already exists.")

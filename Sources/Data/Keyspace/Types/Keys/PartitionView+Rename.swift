@@ -21,7 +21,7 @@ extension PartitionView {
 
     /// `COPY source destination [DB index] [REPLACE]`
     mutating func copyKey(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let options = CopyOptions(call.arguments, into: &reply) else { return }
+        guard let options = reply.parse(try CopyOptions(call.arguments)) else { return }
         guard !call.arguments[1].elementsEqual(call.arguments[2]) else {
             return reply.error("ERR source and destination objects are the same")
         }
@@ -62,36 +62,33 @@ extension PartitionView {
 }
 
 private struct CopyOptions {
-    private static let beyondInt32: StaticString =
+    private static let beyondInt32 =
         "ERR value is out of range, value must between -2147483648 and 2147483647"
 
     var replaces = false
 
     /// The errors are those of a Redis Cluster with its default of 16 databases.
-    init?(_ frame: CommandFrame, into reply: inout ReplyWriter) {
+    init(_ frame: CommandFrame) throws(ArgumentError) {
         var (position, database) = (3, Int64(0))
         while position < frame.count {
             if equalsIgnoringCase(frame[position], "replace") {
                 replaces = true
             } else if equalsIgnoringCase(frame[position], "db"), position + 1 < frame.count {
                 position += 1
-                guard let index = integerArgument(frame[position], into: &reply) else { return nil }
+                let index = try integerArgument(frame[position])
                 guard (0..<16).contains(index) else {
-                    reply.error(
+                    throw ArgumentError(
                         Int32(exactly: index) == nil
                             ? Self.beyondInt32 : "ERR DB index is out of range")
-                    return nil
                 }
                 database = index
             } else {
-                reply.error("ERR syntax error")
-                return nil
+                throw .syntax
             }
             position += 1
         }
         guard database == 0 else {
-            reply.error("ERR Copying to another database is not allowed in cluster mode")
-            return nil
+            throw ArgumentError("ERR Copying to another database is not allowed in cluster mode")
         }
     }
 }

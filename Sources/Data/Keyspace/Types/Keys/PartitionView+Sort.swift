@@ -31,18 +31,17 @@ struct SortOptions {
         return found
     }
 
-    fileprivate init?(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+    fileprivate init(_ call: KeyspaceCall) throws(ArgumentError) {
         var position = 2
         while position < call.arguments.count {
-            guard let used = take(at: position, of: call, into: &reply) else { return nil }
-            position += used
+            position += try take(at: position, of: call)
         }
     }
 
     /// Takes one option, and returns the number of its arguments.
     private mutating func take(
-        at position: Int, of call: KeyspaceCall, into reply: inout ReplyWriter
-    ) -> Int? {
+        at position: Int, of call: KeyspaceCall
+    ) throws(ArgumentError) -> Int {
         let words = call.arguments.dropFirst(position)
         func names(_ option: StaticString, count: Int = 1) -> Bool {
             words.count >= count && equalsIgnoringCase(words[0], option)
@@ -54,10 +53,8 @@ struct SortOptions {
             isAlphabetic = true
             return 1
         } else if names("limit", count: 3) {
-            guard let offset = integerArgument(words[1], into: &reply),
-                let count = integerArgument(words[2], into: &reply)
-            else { return nil }
-            (self.offset, self.count) = (offset, count)
+            offset = try integerArgument(words[1])
+            count = try integerArgument(words[2])
             return 3
         } else if names("store", count: 2), call.command.isKeyspaceWrite {
             destination = position + 1
@@ -65,13 +62,11 @@ struct SortOptions {
         } else if names("by", count: 2) {
             keepsOrder = !words[1].contains(UInt8(ascii: "*"))
             if keepsOrder { return 2 }
-            reply.error("ERR BY option of SORT denied in Cluster mode.")
+            throw ArgumentError("ERR BY option of SORT denied in Cluster mode.")
         } else if names("get", count: 2) {
-            reply.error("ERR GET option of SORT denied in Cluster mode.")
-        } else {
-            reply.error("ERR syntax error")
+            throw ArgumentError("ERR GET option of SORT denied in Cluster mode.")
         }
-        return nil
+        throw .syntax
     }
 }
 
@@ -149,7 +144,7 @@ extension PartitionView {
     /// `SORT key [BY constant] [LIMIT offset count] [ASC | DESC] [ALPHA] [STORE destination]`, and
     /// `SORT_RO`.
     mutating func sort(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let options = SortOptions(call, into: &reply) else { return }
+        guard let options = reply.parse(try SortOptions(call)) else { return }
         let source = findSource(call, 1).entry
         if let type = source?.type, type != .list, type != .set, type != .sortedSet {
             return reply.refuseWrongType()

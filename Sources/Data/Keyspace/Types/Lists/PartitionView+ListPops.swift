@@ -58,8 +58,8 @@ extension PartitionView {
     /// `LMPOP`, `BLMPOP`
     mutating func lmpop(_ call: KeyspaceCall, blocks: Bool, into reply: inout ReplyWriter) {
         guard
-            let request = MultiPopRequest(
-                call.arguments, at: blocks ? 2 : 1, ends: ("left", "right"), into: &reply),
+            let request = reply.parse(
+                try MultiPopRequest(call.arguments, at: blocks ? 2 : 1, ends: ("left", "right"))),
             let deadline = blocks ? timeoutArgument(call, 1, unit: .seconds, into: &reply) : 0,
             !popFirstList(
                 call, among: request.keys, at: request.isFirstEnd ? .head : .tail,

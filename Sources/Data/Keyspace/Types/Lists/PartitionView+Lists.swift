@@ -141,7 +141,7 @@ extension PartitionView {
     }
 
     mutating func lpos(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let options = PositionOptions(call.arguments, into: &reply),
+        guard let options = reply.parse(try PositionOptions(call.arguments)),
             let lookup = find(call, 1, as: .list, into: &reply)
         else { return }
         let (mark, end) = (reply.count, options.rank < 0 ? ListEnd.tail : .head)
@@ -171,38 +171,34 @@ private struct PositionOptions {
     var count: Int?
     var scanLimit = Int.max
 
-    init?(_ arguments: CommandFrame, into reply: inout ReplyWriter) {
+    init(_ arguments: CommandFrame) throws(ArgumentError) {
         for position in stride(from: 3, to: arguments.count, by: 2) {
-            if let error = read(arguments, at: position) {
-                reply.error(error)
-                return nil
+            guard position + 1 < arguments.count else { throw .syntax }
+            let (name, number) = (arguments[position], parseDecimal(arguments[position + 1]))
+            if equalsIgnoringCase(name, "rank") {
+                guard let number else { throw .notInteger }
+                guard number != 0 else {
+                    throw ArgumentError(
+                        """
+                        ERR RANK can't be zero: use 1 to start from the first match, 2 from the \
+                        second ... or use negative to start from the end of the list
+                        """)
+                }
+                rank = number
+            } else if equalsIgnoringCase(name, "count") {
+                guard let number, number >= 0 else {
+                    throw ArgumentError("ERR COUNT can't be negative")
+                }
+                count = Int(number)
+            } else if equalsIgnoringCase(name, "maxlen") {
+                guard let number, number >= 0 else {
+                    throw ArgumentError("ERR MAXLEN can't be negative")
+                }
+                scanLimit = number == 0 ? .max : Int(number)
+            } else {
+                throw .syntax
             }
         }
-    }
-
-    /// - Returns: The error, if there is one.
-    private mutating func read(_ arguments: CommandFrame, at position: Int) -> StaticString? {
-        guard position + 1 < arguments.count else { return "ERR syntax error" }
-        let (name, number) = (arguments[position], parseDecimal(arguments[position + 1]))
-        if equalsIgnoringCase(name, "rank") {
-            guard let number else { return "ERR value is not an integer or out of range" }
-            guard number != 0 else {
-                return """
-                    ERR RANK can't be zero: use 1 to start from the first match, 2 from the \
-                    second ... or use negative to start from the end of the list
-                    """
-            }
-            rank = number
-        } else if equalsIgnoringCase(name, "count") {
-            guard let number, number >= 0 else { return "ERR COUNT can't be negative" }
-            count = Int(number)
-        } else if equalsIgnoringCase(name, "maxlen") {
-            guard let number, number >= 0 else { return "ERR MAXLEN can't be negative" }
-            scanLimit = number == 0 ? .max : Int(number)
-        } else {
-            return "ERR syntax error"
-        }
-        return nil
     }
 }
 

@@ -88,7 +88,7 @@ extension PartitionView {
     // MARK: Random members
 
     mutating func srandmember(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let request = RandomRequest(call.arguments, option: nil, into: &reply),
+        guard let request = reply.parse(try RandomRequest(call.arguments, option: nil)),
             let lookup = find(call, 1, as: .set, into: &reply)
         else { return }
         guard let set = lookup.entry else { return request.writeNothing(into: &reply) }

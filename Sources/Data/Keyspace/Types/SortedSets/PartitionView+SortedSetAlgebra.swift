@@ -70,10 +70,9 @@ private struct Combination {
     /// Of `ZINTERCARD`; 0 means no limit.
     var limit: Int64 = 0
 
-    /// Returns the error of the first wrong option.
-    mutating func readOptions(_ frame: CommandFrame, from start: Int, for output: Output)
-        -> StaticString?
-    {
+    mutating func readOptions(
+        _ frame: CommandFrame, from start: Int, for output: Output
+    ) throws(ArgumentError) {
         let combinesScores = operation != .difference && output != .count
         var position = start
         while position < frame.count {
@@ -82,7 +81,7 @@ private struct Combination {
             if combinesScores, left >= operands.count, equalsIgnoringCase(word, "weights") {
                 for index in operands.indices {
                     guard let weight = parseDouble(frame[position + index]) else {
-                        return "ERR weight value is not a float"
+                        throw ArgumentError("ERR weight value is not a float")
                     }
                     operands[index].weight = weight
                 }
@@ -96,13 +95,12 @@ private struct Combination {
                 includesScores = true
             } else if output == .count, left > 0, equalsIgnoringCase(word, "limit") {
                 limit = parseDecimal(frame[position]) ?? -1
-                guard limit >= 0 else { return "ERR LIMIT can't be negative" }
+                guard limit >= 0 else { throw ArgumentError("ERR LIMIT can't be negative") }
                 position += 1
             } else {
-                return "ERR syntax error"
+                throw .syntax
             }
         }
-        return nil
     }
 
     /// Calls `body` with each common member for as long as it returns true.
@@ -161,7 +159,7 @@ extension PartitionView {
     mutating func zcombine(
         _ call: KeyspaceCall, _ operation: SetOperation, into reply: inout ReplyWriter
     ) {
-        guard let request = combination(call, operation, for: .members, into: &reply) else {
+        guard let request = reply.parse(try combination(call, operation, for: .members)) else {
             return
         }
         let form: MemberForm = request.includesScores ? .withScores(reply.version) : .names
@@ -174,7 +172,9 @@ extension PartitionView {
     mutating func zcombineAndStore(
         _ call: KeyspaceCall, _ operation: SetOperation, into reply: inout ReplyWriter
     ) {
-        guard let request = combination(call, operation, for: .stored, into: &reply) else { return }
+        guard let request = reply.parse(try combination(call, operation, for: .stored)) else {
+            return
+        }
         var builder = SortedSetBuilder(context)
         request.withResult(seed: context.seed) { members in
             for member in members { builder.add(Element(member.name, score: member.score)) }
@@ -192,7 +192,7 @@ extension PartitionView {
     }
 
     mutating func zintercard(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let request = combination(call, .intersection, for: .count, into: &reply) else {
+        guard let request = reply.parse(try combination(call, .intersection, for: .count)) else {
             return
         }
         var count: Int64 = 0
@@ -203,29 +203,23 @@ extension PartitionView {
         reply.integer(count)
     }
 
-    /// Looks up the inputs and reads the options; nil after an error.
+    /// Looks up the inputs and reads the options.
     private mutating func combination(
-        _ call: KeyspaceCall, _ operation: SetOperation, for output: Combination.Output,
-        into reply: inout ReplyWriter
-    ) -> Combination? {
+        _ call: KeyspaceCall, _ operation: SetOperation, for output: Combination.Output
+    ) throws(ArgumentError) -> Combination {
         let frame = call.arguments
         let first = output == .stored ? 3 : 2
-        guard let keyCount = integerArgument(frame[first - 1], into: &reply) else { return nil }
+        let keyCount = try integerArgument(frame[first - 1])
         guard keyCount > 0 else {
-            reply.error(text: "ERR at least 1 input key is needed for '\(call.command)' command")
-            return nil
+            throw ArgumentError("ERR at least 1 input key is needed for '\(call.command)' command")
         }
-        guard keyCount <= frame.count - first else {
-            reply.error("ERR syntax error")
-            return nil
-        }
+        guard keyCount <= frame.count - first else { throw .syntax }
         var request = Combination(operation: operation, operands: [])
         var repeats = RepeatedKeys()
         for position in first..<first + Int(keyCount) {
             let entry = findSource(call, position).entry
             guard entry == nil || entry?.type == .sortedSet || entry?.type == .set else {
-                reply.refuseWrongType()
-                return nil
+                throw .wrongType
             }
             let operand = Operand(entry)
             request.operands.append(operand)
@@ -233,13 +227,10 @@ extension PartitionView {
         }
         // Each mention of a key has its own weight, so a short request could take minutes.
         guard !repeats.isExcessive else {
-            reply.error("ERR the repeated keys have too many members; name each once, with WEIGHTS")
-            return nil
+            throw ArgumentError(
+                "ERR the repeated keys have too many members; name each once, with WEIGHTS")
         }
-        if let error = request.readOptions(frame, from: first + Int(keyCount), for: output) {
-            reply.error(error)
-            return nil
-        }
+        try request.readOptions(frame, from: first + Int(keyCount), for: output)
         // The sort of the standard library is stable.
         if operation != .difference { request.operands.sort { $0.count < $1.count } }
         return request

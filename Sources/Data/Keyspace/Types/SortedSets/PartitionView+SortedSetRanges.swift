@@ -11,32 +11,23 @@ enum SortedSetRange {
     case indices(Int, Int)
     case bounds(SortedSetBound, SortedSetBound)
 
-    /// Writes the error and is nil if an end is malformed.
-    fileprivate init?(
-        _ kind: Kind, _ lower: UnsafeRawBufferPointer, _ upper: UnsafeRawBufferPointer,
-        into reply: inout ReplyWriter
-    ) {
+    fileprivate init(
+        _ kind: Kind, _ lower: UnsafeRawBufferPointer, _ upper: UnsafeRawBufferPointer
+    ) throws(ArgumentError) {
         switch kind {
         case .rank:
-            guard let first = integerArgument(lower, into: &reply),
-                let last = integerArgument(upper, into: &reply)
-            else { return nil }
+            let first = try integerArgument(lower)
+            let last = try integerArgument(upper)
             self = .indices(Int(first), Int(last))
         case .score:
             guard let lower = SortedSetBound(score: lower, isUpper: false),
                 let upper = SortedSetBound(score: upper, isUpper: true)
-            else {
-                reply.error("ERR min or max is not a float")
-                return nil
-            }
+            else { throw ArgumentError("ERR min or max is not a float") }
             self = .bounds(lower, upper)
         case .name:
             guard let lower = SortedSetBound(name: lower, isUpper: false),
                 let upper = SortedSetBound(name: upper, isUpper: true)
-            else {
-                reply.error("ERR min or max not valid string range item")
-                return nil
-            }
+            else { throw ArgumentError("ERR min or max not valid string range item") }
             self = .bounds(lower, upper)
         }
     }
@@ -85,43 +76,32 @@ private struct RangeRequest {
     /// A negative number means all.
     private var limit: Int64 = -1
 
-    /// Writes the error and is nil when the arguments are wrong.
-    ///
     /// - Parameters:
     ///   - source: The position of the key. A command that stores has it at 2.
     ///   - kind: With nil, options choose the kind and the direction.
-    init?(
-        _ frame: CommandFrame, source: Int, by kind: SortedSetRange.Kind?, reversed: Bool,
-        into reply: inout ReplyWriter
-    ) {
+    init(
+        _ frame: CommandFrame, source: Int, by kind: SortedSetRange.Kind?, reversed: Bool
+    ) throws(ArgumentError) {
         isReversed = reversed
-        guard let kind = readOptions(frame, source: source, by: kind, into: &reply) else {
-            return nil
-        }
+        let kind = try readOptions(frame, source: source, by: kind)
         guard kind != .rank || limit == -1 else {
-            reply.error(
+            throw ArgumentError(
                 """
                 ERR syntax error, LIMIT is only supported in combination with either BYSCORE or \
                 BYLEX
                 """)
-            return nil
         }
         guard kind != .name || !includesScores else {
-            reply.error("ERR syntax error, WITHSCORES not supported in combination with BYLEX")
-            return nil
+            throw ArgumentError(
+                "ERR syntax error, WITHSCORES not supported in combination with BYLEX")
         }
         let (lower, upper) = isReversed && kind != .rank ? (2, 1) : (1, 2)
-        guard
-            let range = SortedSetRange(
-                kind, frame[source + lower], frame[source + upper], into: &reply)
-        else { return nil }
-        self.range = range
+        range = try SortedSetRange(kind, frame[source + lower], frame[source + upper])
     }
 
     private mutating func readOptions(
-        _ frame: CommandFrame, source: Int, by fixed: SortedSetRange.Kind?,
-        into reply: inout ReplyWriter
-    ) -> SortedSetRange.Kind? {
+        _ frame: CommandFrame, source: Int, by fixed: SortedSetRange.Kind?
+    ) throws(ArgumentError) -> SortedSetRange.Kind {
         var kind = fixed
         var position = source + 3
         while position < frame.count {
@@ -129,10 +109,8 @@ private struct RangeRequest {
             if source == 1, equalsIgnoringCase(word, "withscores") {
                 includesScores = true
             } else if position + 2 < frame.count, equalsIgnoringCase(word, "limit") {
-                guard let offset = integerArgument(frame[position + 1], into: &reply),
-                    let limit = integerArgument(frame[position + 2], into: &reply)
-                else { return nil }
-                (self.offset, self.limit) = (offset, limit)
+                offset = try integerArgument(frame[position + 1])
+                limit = try integerArgument(frame[position + 2])
                 position += 2
             } else if fixed == nil, !isReversed, equalsIgnoringCase(word, "rev") {
                 isReversed = true
@@ -141,8 +119,7 @@ private struct RangeRequest {
             } else if kind == nil, equalsIgnoringCase(word, "bylex") {
                 kind = .name
             } else {
-                reply.error("ERR syntax error")
-                return nil
+                throw .syntax
             }
             position += 1
         }
@@ -169,8 +146,8 @@ extension PartitionView {
         into reply: inout ReplyWriter
     ) {
         guard
-            let request = RangeRequest(
-                call.arguments, source: 1, by: kind, reversed: reversed, into: &reply),
+            let request = reply.parse(
+                try RangeRequest(call.arguments, source: 1, by: kind, reversed: reversed)),
             let set = sortedSet(call, at: 1, into: &reply)
         else { return }
         let ranks = request.ranks(in: set)
@@ -181,7 +158,8 @@ extension PartitionView {
 
     mutating func zrangestore(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let frame = call.arguments
-        guard let request = RangeRequest(frame, source: 2, by: nil, reversed: false, into: &reply),
+        guard
+            let request = reply.parse(try RangeRequest(frame, source: 2, by: nil, reversed: false)),
             let set = sortedSet(call, at: 2, into: &reply)
         else { return }
         let ranks = request.ranks(in: set)
@@ -201,7 +179,8 @@ extension PartitionView {
     mutating func zcount(
         _ call: KeyspaceCall, by kind: SortedSetRange.Kind, into reply: inout ReplyWriter
     ) {
-        guard let range = SortedSetRange(kind, call.arguments[2], call.arguments[3], into: &reply),
+        guard
+            let range = reply.parse(try SortedSetRange(kind, call.arguments[2], call.arguments[3])),
             let set = sortedSet(call, at: 1, into: &reply)
         else { return }
         reply.integer(range.ranks(in: set).count)
@@ -210,7 +189,8 @@ extension PartitionView {
     mutating func zremrange(
         _ call: KeyspaceCall, by kind: SortedSetRange.Kind, into reply: inout ReplyWriter
     ) {
-        guard let range = SortedSetRange(kind, call.arguments[2], call.arguments[3], into: &reply),
+        guard
+            let range = reply.parse(try SortedSetRange(kind, call.arguments[2], call.arguments[3])),
             let lookup = find(call, 1, as: .sortedSet, into: &reply)
         else { return }
         let ranks = range.ranks(in: SortedSet(lookup.entry))

@@ -69,7 +69,9 @@ extension PartitionView {
         let (count, rest) = (frame.count - options.end).quotientAndRemainder(dividingBy: 2)
         guard count > 0, rest == 0 else { return reply.error("ERR syntax error") }
         if let conflict = options.conflict(memberCount: count) { return reply.error(conflict) }
-        addMembers(call, options, step: 2, into: &reply) { doubleArgument(frame[$0], into: &$1) }
+        addMembers(call, options, step: 2, into: &reply) { position throws(ArgumentError) in
+            try doubleArgument(frame[position])
+        }
     }
 
     /// Adds the members behind the options, unless one of their scores is invalid.
@@ -80,15 +82,19 @@ extension PartitionView {
     @inline(__always)
     mutating func addMembers(
         _ call: KeyspaceCall, _ options: AddOptions, step: Int, into reply: inout ReplyWriter,
-        score: (Int, inout ReplyWriter) -> Double?
+        score: (Int) throws(ArgumentError) -> Double
     ) {
         let count = (call.arguments.count - options.end) / step
         withUnsafeTemporaryAllocation(of: ScoredMember.self, capacity: count) { members in
             for index in 0..<count {
                 let position = options.end + index * step
-                guard let score = score(position, &reply) else { return }
-                members.initializeElement(
-                    at: index, to: ScoredMember(call.arguments[position + step - 1], score: score))
+                let name = call.arguments[position + step - 1]
+                do throws(ArgumentError) {
+                    members.initializeElement(
+                        at: index, to: ScoredMember(name, score: try score(position)))
+                } catch {
+                    return reply.error(text: error.line)
+                }
             }
             add(UnsafeBufferPointer(rebasing: members[..<count]), call, options, into: &reply)
         }
@@ -181,7 +187,7 @@ extension PartitionView {
     }
 
     mutating func zrandmember(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let request = RandomRequest(call.arguments, option: "withscores", into: &reply),
+        guard let request = reply.parse(try RandomRequest(call.arguments, option: "withscores")),
             let set = sortedSet(call, at: 1, into: &reply)
         else { return }
         func write(from source: some ElementSource, into reply: inout ReplyWriter) {
@@ -241,8 +247,8 @@ extension PartitionView {
 
     mutating func zmpop(_ call: KeyspaceCall, blocks: Bool, into reply: inout ReplyWriter) {
         guard
-            let request = MultiPopRequest(
-                call.arguments, at: blocks ? 2 : 1, ends: ("min", "max"), into: &reply),
+            let request = reply.parse(
+                try MultiPopRequest(call.arguments, at: blocks ? 2 : 1, ends: ("min", "max"))),
             let deadline = blocks ? timeoutArgument(call, 1, unit: .seconds, into: &reply) : 0
         else { return }
         for position in readyKeys(among: request.keys) {

@@ -12,40 +12,31 @@ private struct TrimOptions {
     var sequence: UInt64?
     private var limit: Int64?
 
-    /// Writes an error and returns nil if the options are wrong.
-    init?(_ frame: CommandFrame, isAdd: Bool, nodeEntries: Int, into reply: inout ReplyWriter) {
+    init(_ frame: CommandFrame, isAdd: Bool, nodeEntries: Int) throws(ArgumentError) {
         while end < frame.count {
             let (word, hasValue) = (frame[end], end + 1 < frame.count)
             if hasValue, equalsIgnoringCase(word, "maxlen") || equalsIgnoringCase(word, "minid") {
-                guard readThreshold(frame, into: &reply) else { return nil }
+                try readThreshold(frame)
             } else if hasValue, equalsIgnoringCase(word, "limit") {
                 end += 1
-                guard let number = Self.size(frame[end], "LIMIT", into: &reply) else { return nil }
-                limit = number
+                limit = try Self.size(frame[end], "LIMIT")
             } else if !isAdd {
-                reply.error("ERR syntax error")
-                return nil
+                throw .syntax
             } else if equalsIgnoringCase(word, "nomkstream") {
                 createsStream = false
             } else {
-                guard readID(word, into: &reply) else { return nil }
+                try readID(word)
                 break
             }
             end += 1
         }
-        if let problem = applyLimit(isAdd: isAdd, nodeEntries: nodeEntries) {
-            reply.error(problem)
-            return nil
-        }
+        try applyLimit(isAdd: isAdd, nodeEntries: nodeEntries)
     }
 
-    private mutating func readThreshold(
-        _ frame: CommandFrame, into reply: inout ReplyWriter
-    ) -> Bool {
+    private mutating func readThreshold(_ frame: CommandFrame) throws(ArgumentError) {
         guard trim == nil else {
-            reply.error(
+            throw ArgumentError(
                 "ERR syntax error, MAXLEN and MINID options at the same time are not compatible")
-            return false
         }
         let isLength = equalsIgnoringCase(frame[end], "maxlen")
         end += 1
@@ -53,47 +44,43 @@ private struct TrimOptions {
         if isApproximate || end + 1 < frame.count && equalsIgnoringCase(frame[end], "=") {
             end += 1
         }
-        let threshold: StreamTrim.Threshold? =
-            isLength
-            ? Self.size(frame[end], "MAXLEN", into: &reply).map { .maxLength(Int($0)) }
-            : StreamID.argument(frame[end], into: &reply).map { .minID($0) }
-        trim = threshold.map { StreamTrim(threshold: $0, isApproximate: isApproximate) }
-        return trim != nil
+        let threshold: StreamTrim.Threshold =
+            try isLength
+            ? .maxLength(Int(Self.size(frame[end], "MAXLEN")))
+            : .minID(StreamID(argument: frame[end]))
+        trim = StreamTrim(threshold: threshold, isApproximate: isApproximate)
     }
 
     private static func size(
-        _ text: UnsafeRawBufferPointer, _ name: StaticString, into reply: inout ReplyWriter
-    ) -> Int64? {
-        guard let number = integerArgument(text, into: &reply) else { return nil }
+        _ text: UnsafeRawBufferPointer, _ name: StaticString
+    ) throws(ArgumentError) -> Int64 {
+        let number = try integerArgument(text)
         if number >= 0 { return number }
-        reply.error(text: "ERR The \(name) argument must be >= 0.")
-        return nil
+        throw ArgumentError("ERR The \(name) argument must be >= 0.")
     }
 
     /// Reads `*`, `5-*` or a whole id.
-    private mutating func readID(
-        _ text: UnsafeRawBufferPointer, into reply: inout ReplyWriter
-    ) -> Bool {
-        if equalsIgnoringCase(text, "*") { return true }
+    private mutating func readID(_ text: UnsafeRawBufferPointer) throws(ArgumentError) {
+        if equalsIgnoringCase(text, "*") { return }
         let dash = text.firstIndex(of: UInt8(ascii: "-"))
         let isPartial = dash == text.count - 2 && text.last == UInt8(ascii: "*")
         let chosen = UnsafeRawBufferPointer(rebasing: text.dropLast(isPartial ? 2 : 0))
-        guard let id = StreamID.argument(chosen, into: &reply) else { return false }
+        let id = try StreamID(argument: chosen)
         (milliseconds, sequence) = (id.milliseconds, isPartial ? nil : id.sequence)
-        return true
     }
 
-    /// - Returns: The error, if the options do not fit together.
-    private mutating func applyLimit(isAdd: Bool, nodeEntries: Int) -> StaticString? {
+    private mutating func applyLimit(isAdd: Bool, nodeEntries: Int) throws(ArgumentError) {
         if trim == nil, (limit ?? 0) > 0 {
-            return "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy"
+            throw ArgumentError(
+                "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy")
         }
         if trim == nil, !isAdd {
-            return "ERR syntax error, XTRIM must be called with a trimming strategy"
+            throw ArgumentError("ERR syntax error, XTRIM must be called with a trimming strategy")
         }
         guard trim?.isApproximate == true else {
-            if limit == nil { return nil }
-            return "ERR syntax error, LIMIT cannot be used without the special ~ option"
+            if limit == nil { return }
+            throw ArgumentError(
+                "ERR syntax error, LIMIT cannot be used without the special ~ option")
         }
         if let limit {
             trim?.limit = limit == 0 ? .max : Int(limit)
@@ -101,7 +88,6 @@ private struct TrimOptions {
             // Redis removes at most 100 nodes at a time.
             trim?.limit = nodeEntries > 0 ? 100 * min(nodeEntries, 10_000) : 10_000
         }
-        return nil
     }
 
     /// The id for the new entry; nil if it would not be larger than the last one.
@@ -132,8 +118,8 @@ extension PartitionView {
     mutating func xadd(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let (frame, limits) = (call.arguments, context.limits)
         guard
-            let options = TrimOptions(
-                frame, isAdd: true, nodeEntries: limits.streamNodeEntries, into: &reply)
+            let options = reply.parse(
+                try TrimOptions(frame, isAdd: true, nodeEntries: limits.streamNodeEntries))
         else { return }
         let first = options.end + 1
         guard first < frame.count, (frame.count - first) % 2 == 0 else {
@@ -175,9 +161,9 @@ extension PartitionView {
     }
 
     mutating func xtrim(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        let options = TrimOptions(
-            call.arguments, isAdd: false, nodeEntries: context.limits.streamNodeEntries,
-            into: &reply)
+        let options = reply.parse(
+            try TrimOptions(
+                call.arguments, isAdd: false, nodeEntries: context.limits.streamNodeEntries))
         guard let trim = options?.trim, let lookup = find(call, 1, as: .stream, into: &reply) else {
             return
         }

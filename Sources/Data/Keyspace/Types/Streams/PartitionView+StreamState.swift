@@ -151,7 +151,7 @@ extension PartitionView {
     private mutating func setLastID(
         _ call: KeyspaceCall, to id: StreamID, into reply: inout ReplyWriter
     ) -> Entry? {
-        guard let options = SetIDOptions(call.arguments, lastID: id, into: &reply),
+        guard let options = reply.parse(try SetIDOptions(call.arguments, lastID: id)),
             let entry = existingStream(call, 1, into: &reply),
             admits(lastID: id, entriesAdded: options.entriesAdded, entry.stream, into: &reply)
         else { return nil }
@@ -237,34 +237,25 @@ private struct SetIDOptions {
     var entriesAdded: UInt64?
     var maxDeletedID = StreamID.zero
 
-    init?(_ frame: CommandFrame, lastID: StreamID, into reply: inout ReplyWriter) {
+    init(_ frame: CommandFrame, lastID: StreamID) throws(ArgumentError) {
         for position in stride(from: 3, to: frame.count, by: 2) {
             let (word, hasValue) = (frame[position], position + 1 < frame.count)
             if hasValue, equalsIgnoringCase(word, "entriesadded") {
-                guard let added = integerArgument(frame[position + 1], into: &reply) else {
-                    return nil
-                }
-                guard added >= 0 else {
-                    reply.error("ERR entries_added must be positive")
-                    return nil
-                }
+                let added = try integerArgument(frame[position + 1])
+                guard added >= 0 else { throw ArgumentError("ERR entries_added must be positive") }
                 entriesAdded = UInt64(added)
             } else if hasValue, equalsIgnoringCase(word, "maxdeletedid") {
-                guard let id = StreamID.argument(frame[position + 1], into: &reply) else {
-                    return nil
-                }
+                let id = try StreamID(argument: frame[position + 1])
                 guard id <= lastID else {
-                    reply.error(
+                    throw ArgumentError(
                         """
                         ERR The ID specified in XSETID is smaller than the provided \
                         max_deleted_entry_id
                         """)
-                    return nil
                 }
                 maxDeletedID = id
             } else {
-                reply.error("ERR syntax error")
-                return nil
+                throw .syntax
             }
         }
     }

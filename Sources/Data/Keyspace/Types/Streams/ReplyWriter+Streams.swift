@@ -48,10 +48,6 @@ extension ReplyWriter {
         error(text: "ERR the name of a group or a consumer may have at most \(limit) bytes")
     }
 
-    mutating func invalidStreamID() {
-        error("ERR Invalid stream ID specified as stream command argument")
-    }
-
     /// The error of a command that needs a key and a group.
     mutating func noSuchKeyOrGroup(
         _ key: UnsafeRawBufferPointer, _ group: UnsafeRawBufferPointer, suffix: String = ""

@@ -67,14 +67,19 @@ extension StreamID {
         return parseDigits(UnsafeRawBufferPointer(rebasing: rest)).map { isNegative ? 0 &- $0 : $0 }
     }
 
+    init(argument text: UnsafeRawBufferPointer, missingSequence: UInt64 = 0) throws(ArgumentError) {
+        guard let id = StreamID(text, missingSequence: missingSequence) else {
+            throw ArgumentError("ERR Invalid stream ID specified as stream command argument")
+        }
+        self = id
+    }
+
     // The following functions write Redis' error and return nil if the argument is wrong.
 
     static func argument(
         _ text: UnsafeRawBufferPointer, missingSequence: UInt64 = 0, into reply: inout ReplyWriter
     ) -> StreamID? {
-        if let id = StreamID(text, missingSequence: missingSequence) { return id }
-        reply.invalidStreamID()
-        return nil
+        reply.parse(try StreamID(argument: text, missingSequence: missingSequence))
     }
 
     /// Also reads `-` and `+`, the smallest and the largest id.

@@ -89,7 +89,7 @@ private struct SubsequenceOptions {
     var wantsMatchCounts = false
     var matchCountMin: Int64 = 0
 
-    init?(_ frame: CommandFrame, into reply: inout ReplyWriter) {
+    init(_ frame: CommandFrame) throws(ArgumentError) {
         var position = 3
         while position < frame.count {
             let option = frame[position]
@@ -101,16 +101,14 @@ private struct SubsequenceOptions {
             } else if equalsIgnoringCase(option, "withmatchlen") {
                 wantsMatchCounts = true
             } else if equalsIgnoringCase(option, "minmatchlen"), position < frame.count {
-                guard let count = integerArgument(frame[position], into: &reply) else { return nil }
-                (matchCountMin, position) = (count, position + 1)
+                matchCountMin = try integerArgument(frame[position])
+                position += 1
             } else {
-                reply.error("ERR syntax error")
-                return nil
+                throw .syntax
             }
         }
         if wantsCount, wantsMatches {
-            reply.error("ERR If you want both the length and indexes, please just use IDX.")
-            return nil
+            throw ArgumentError("ERR If you want both the length and indexes, please just use IDX.")
         }
     }
 
@@ -144,7 +142,7 @@ extension PartitionView {
         guard first?.type ?? .string == .string, second?.type ?? .string == .string else {
             return reply.error("ERR The specified keys must contain string values")
         }
-        guard let options = SubsequenceOptions(call.arguments, into: &reply) else { return }
+        guard let options = reply.parse(try SubsequenceOptions(call.arguments)) else { return }
         let empty = UnsafeRawBufferPointer(start: nil, count: 0)
         let (left, right) = (first?.value ?? empty, second?.value ?? empty)
         guard (left.count + 1) * (right.count + 1) <= CommonSubsequence.cellLimit else {

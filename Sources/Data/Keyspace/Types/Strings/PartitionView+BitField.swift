@@ -4,7 +4,9 @@ extension PartitionView {
     /// `BITFIELD key [GET type offset | SET type offset value | INCRBY type offset increment |
     /// OVERFLOW (WRAP | SAT | FAIL)] ...`, and `BITFIELD_RO`.
     mutating func bitfield(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let operations = FieldOperation.all(in: call.arguments, into: &reply) else { return }
+        guard let operations = reply.parse(try FieldOperation.all(in: call.arguments)) else {
+            return
+        }
         let end = operations.reduce(0) { $1.kind == .get ? $0 : max($0, $1.offset + $1.width) }
         guard end == 0 || call.command.isKeyspaceWrite else {
             return reply.error("ERR BITFIELD_RO only supports the GET subcommand")
@@ -98,8 +100,7 @@ struct FieldOperation {
         return position == frame.count
     }
 
-    /// Writes the error and returns nil if an operation is wrong.
-    static func all(in frame: CommandFrame, into reply: inout ReplyWriter) -> [FieldOperation]? {
+    static func all(in frame: CommandFrame) throws(ArgumentError) -> [FieldOperation] {
         var operations: [FieldOperation] = []
         operations.reserveCapacity(frame.count / 3)
         var (position, overflow) = (2, Overflow.wrap)
@@ -107,14 +108,11 @@ struct FieldOperation {
             let rest = frame.dropFirst(position)
             if equalsIgnoringCase(rest[0], "overflow"), rest.count > 1 {
                 guard let named = Overflow(rest[1]) else {
-                    reply.error("ERR Invalid OVERFLOW type specified")
-                    return nil
+                    throw ArgumentError("ERR Invalid OVERFLOW type specified")
                 }
                 (position, overflow) = (position + 2, named)
             } else {
-                guard let operation = FieldOperation(rest, overflow, into: &reply) else {
-                    return nil
-                }
+                let operation = try FieldOperation(rest, overflow)
                 operations.append(operation)
                 position += operation.kind == .get ? 3 : 4
             }
@@ -122,32 +120,25 @@ struct FieldOperation {
         return operations
     }
 
-    private init?(_ words: CommandFrame, _ overflow: Overflow, into reply: inout ReplyWriter) {
-        guard let kind = Kind(words[0]), words.count > (kind == .get ? 2 : 3) else {
-            reply.error("ERR syntax error")
-            return nil
-        }
+    private init(_ words: CommandFrame, _ overflow: Overflow) throws(ArgumentError) {
+        guard let kind = Kind(words[0]), words.count > (kind == .get ? 2 : 3) else { throw .syntax }
         let isSigned = words[1].first == UInt8(ascii: "i")
         guard isSigned || words[1].first == UInt8(ascii: "u"),
             let width = parseDecimal(UnsafeRawBufferPointer(rebasing: words[1].dropFirst())),
             width >= 1, width <= (isSigned ? 64 : 63)
         else {
-            reply.error(
+            throw ArgumentError(
                 """
                 ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not \
                 supported but i64 is.
                 """)
-            return nil
         }
-        guard let offset = bitOffsetArgument(words[2], width: Int(width), into: &reply),
-            let operand = kind == .get ? 0 : integerArgument(words[3], into: &reply)
-        else { return nil }
+        offset = try bitOffsetArgument(words[2], width: Int(width))
+        operand = try kind == .get ? 0 : integerArgument(words[3])
         self.kind = kind
         self.overflow = overflow
         self.isSigned = isSigned
         self.width = Int(width)
-        self.offset = offset
-        self.operand = operand
     }
 }
 

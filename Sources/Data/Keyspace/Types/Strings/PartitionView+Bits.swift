@@ -3,7 +3,7 @@ import RESPCodec
 extension PartitionView {
     /// `GETBIT key offset`
     mutating func getbit(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let offset = bitOffsetArgument(call.arguments[2], into: &reply),
+        guard let offset = reply.parse(try bitOffsetArgument(call.arguments[2])),
             let lookup = find(call, 1, as: .string, into: &reply)
         else { return }
         reply.integer(Int(Bitmap(lookup.entry).field(at: offset, width: 1)))
@@ -11,7 +11,7 @@ extension PartitionView {
 
     /// `SETBIT key offset bit`
     mutating func setbit(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let offset = bitOffsetArgument(call.arguments[2], into: &reply) else { return }
+        guard let offset = reply.parse(try bitOffsetArgument(call.arguments[2])) else { return }
         guard let bit = parseDecimal(call.arguments[3]), bit == 0 || bit == 1 else {
             return reply.error("ERR bit is not an integer or out of range")
         }
@@ -153,8 +153,8 @@ private func unitArgument(
 ///
 /// - Parameter width: Allows `#n`, which counts in fields of so many bits.
 func bitOffsetArgument(
-    _ text: UnsafeRawBufferPointer, width: Int? = nil, into reply: inout ReplyWriter
-) -> Int? {
+    _ text: UnsafeRawBufferPointer, width: Int? = nil
+) throws(ArgumentError) -> Int {
     let scale = text.first == UInt8(ascii: "#") ? width : nil
     let digits = UnsafeRawBufferPointer(rebasing: text.dropFirst(scale == nil ? 0 : 1))
     let allowed = 0..<PartitionView.valueByteLimit * 8
@@ -162,6 +162,5 @@ func bitOffsetArgument(
         let offset = number * (scale ?? 1)
         if allowed.contains(offset) { return offset }
     }
-    reply.error("ERR bit offset is not an integer or out of range")
-    return nil
+    throw ArgumentError("ERR bit offset is not an integer or out of range")
 }
