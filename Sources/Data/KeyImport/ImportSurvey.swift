@@ -143,7 +143,9 @@ package struct ImportSurvey: Hashable, Sendable {
             if let owner { slots[routes.nodes[owner].address, default: []].append(slot) }
         }
         for target in targets {
-            let shortage = target.shortage(in: slots[target.address] ?? [], of: byteCounts, terms)
+            let shortage = target.shortage(
+                in: slots[target.address] ?? [], of: byteCounts, isUpload: order.upload != nil,
+                terms)
             guard let shortage else { continue }
             switch shortage.outcome {
             case .mayRefuse: shortages.append(shortage)

@@ -29,8 +29,9 @@ package struct ImportTarget: Hashable, Sendable {
     /// - Parameters:
     ///   - slots: Those of this primary.
     ///   - byteCounts: For each slot, the memory of the keys that come.
+    ///   - isUpload: Its client has estimated these, and may be a quarter too low.
     func shortage(
-        in slots: [HashSlot], of byteCounts: [Double], _ terms: ImportTerms
+        in slots: [HashSlot], of byteCounts: [Double], isUpload: Bool, _ terms: ImportTerms
     ) -> MemoryShortage? {
         let limit = terms.change["maxmemory"].flatMap { Int($0) } ?? limit
         let policy = terms.change["maxmemory-policy"] ?? policy
@@ -50,7 +51,8 @@ package struct ImportTarget: Hashable, Sendable {
             outcome = need > free + overwritten ? .refuses : .mayRefuse
         } else if holdsOthers {
             // The need is an estimate, and an evicted key does not come back.
-            guard need + need / 8 > free + (terms.isRepeat ? overwritten : 0) else { return nil }
+            let margin = isUpload ? need / 3 : need / 8
+            guard need + margin > free + (terms.isRepeat ? overwritten : 0) else { return nil }
             outcome = .evictsOthers
         } else {
             guard need > free + overwritten else { return nil }

@@ -8,14 +8,14 @@ import Testing
     private static let slot = keySlot("k")
 
     private func shortage(
-        _ policy: String, used: Int, _ terms: ImportTerms = ImportTerms()
+        _ policy: String, used: Int, isUpload: Bool = false, _ terms: ImportTerms = ImportTerms()
     ) -> MemoryShortage? {
         let target = ImportTarget(
             ImportAddress(host: "h", port: 1), keyCount: used == 0 ? 0 : 1,
             info: "maxmemory:1000\r\nused_memory:\(used)\r\nmaxmemory_policy:\(policy)")
         var byteCounts = [Double](repeating: 0, count: HashSlot.count)
         byteCounts[Self.slot.index] = 800
-        return target.shortage(in: [Self.slot], of: byteCounts, terms)
+        return target.shortage(in: [Self.slot], of: byteCounts, isUpload: isUpload, terms)
     }
 
     @Test func `without eviction, only keys of the same slot can make room`() {
@@ -32,6 +32,12 @@ import Testing
         terms.memory[Self.slot] = 101
         #expect(shortage(policy, used: 100, terms) == nil)
         #expect(shortage(policy, used: 101, terms)?.outcome == .evictsOthers)
+    }
+
+    @Test func `the margin of an upload covers an estimate that is a quarter too low`() {
+        let larger = ImportTerms(planned: ["maxmemory": "1100"])
+        #expect(shortage("allkeys-lru", used: 34, isUpload: true, larger) == nil)
+        #expect(shortage("allkeys-lru", used: 35, isUpload: true, larger)?.outcome == .evictsOthers)
     }
 
     @Test func `the keys of an earlier run are not those of others`() {
