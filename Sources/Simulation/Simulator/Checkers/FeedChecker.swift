@@ -1,4 +1,3 @@
-import EmberCluster
 import NodeDriver
 import ShardReplication
 

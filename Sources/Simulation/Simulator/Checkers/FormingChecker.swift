@@ -1,6 +1,5 @@
 import ClusterEngine
 import EmberCluster
-import NodeDriver
 import ShardReplication
 import WireCodec
 

@@ -1,8 +1,6 @@
-import ClusterEngine
 import DurableLog
 import EmberCluster
 import KeyStorage
-import NodeDriver
 import ShardReplication
 import WireCodec
 

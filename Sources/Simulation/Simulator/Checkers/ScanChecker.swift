@@ -1,7 +1,6 @@
 import ClusterEngine
 import ClusterService
 import EmberCluster
-import Keyspace
 
 /// Watches the scans of ``ScanClient``s (DESIGN D24).
 ///

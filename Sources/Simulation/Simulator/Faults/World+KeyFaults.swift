@@ -1,8 +1,6 @@
 // Faults of the disks that keep keys, and what operators do about them.
 
 import ClusterEngine
-import EmberCluster
-import NodeDriver
 import ShardReplication
 
 /// The second failure that comes while a replica takes a copy.

@@ -1,6 +1,5 @@
 // Caches. The checkers hear of each eviction by its keyspace notification, as a client would.
 
-import ClusterEngine
 import DataPath
 import EmberCluster
 import Keyspace

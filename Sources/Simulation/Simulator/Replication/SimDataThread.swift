@@ -8,7 +8,6 @@ import EmberCluster
 import Keyspace
 import NodeDriver
 import ShardReplication
-import SlotMigration
 import WireCodec
 
 typealias SimDriver = DataDriver<UnguardedPartitions, UnguardedBacklog>

@@ -1,6 +1,5 @@
 import ClusterService
 import DataPath
-import DurableLog
 import EmberCluster
 import KeyStorage
 import Keyspace

@@ -1,4 +1,3 @@
-import ClusterEngine
 import ClusterService
 import EmberCluster
 

@@ -1,6 +1,5 @@
 // Clients list all keys as `GET /v1/keys` does, while keys and slots move and primaries fail.
 
-import ClusterEngine
 import ClusterService
 import EmberCluster
 import Keyspace

@@ -2,7 +2,6 @@
 // repeated or out of order shows: counters, texts that grow, values that expire, and large units.
 
 import DataPath
-import EmberCluster
 import Keyspace
 
 /// A connection on which a client has sent `WATCH`. Confined to the thread that runs the world.

@@ -1,7 +1,6 @@
 import ClusterEngine
 import ClusterService
 import EmberCluster
-import Keyspace
 
 /// The service layer of one process, with the port beneath it.
 struct ServiceAPI: Sendable {

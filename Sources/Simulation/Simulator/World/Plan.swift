@@ -1,5 +1,4 @@
 package import ClusterEngine
-import EmberCluster
 
 /// The parameters and faults of a run. A ``Scenario`` draws them from the seed, and a caller may
 /// change them before the run.

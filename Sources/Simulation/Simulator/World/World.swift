@@ -2,13 +2,7 @@
 // recovery, the real embedded store and the real service layer, between a simulated network,
 // simulated disks and simulated clocks. Everything follows from a plan and a seed.
 
-import ClusterEngine
-import ClusterService
 package import EmberCluster
-import Keyspace
-import NodeDriver
-import RaftConsensus
-import WireCodec
 
 /// A fault that a checker has found.
 package struct Violation: Hashable, Sendable {

@@ -162,11 +162,10 @@ private struct BackupSummary: Encodable {
     func show(as output: OutputFormat, _ verb: String) throws {
         var table = Table(["SHARD", "SLOTS", "KEYS", "SIZE"], rightAligned: ["KEYS", "SIZE"])
         for file in files.sorted(by: { $0.slots.first?.start ?? 0 < $1.slots.first?.start ?? 0 }) {
-            let cells = [
+            table.add(plain: [
                 Format.id(file.shard_id), Format.slots(file.slots), Format.count(file.key_count),
                 Format.bytes(file.byte_count),
-            ]
-            table.add(cells.map { StyledText($0) })
+            ])
         }
         let content = "\(Format.count(key_count, "key")) (\(Format.bytes(byte_count)))"
         var lines = table.lines

@@ -52,16 +52,10 @@ struct Change {
     func apply(
         with client: APIClient, _ options: ChangeOptions, output: OutputFormat
     ) throws -> APIResponse? {
-        var change = self
+        var request = request
         if !options.overrides.isEmpty {
-            change.request.query["override"] = options.overrides.joined(separator: ",")
+            request.query["override"] = options.overrides.joined(separator: ",")
         }
-        return try change.planAndSend(with: client, options, output: output)
-    }
-
-    private func planAndSend(
-        with client: APIClient, _ options: ChangeOptions, output: OutputFormat
-    ) throws -> APIResponse? {
         var confirmed: [StyledText]?
         // The lines shorten long lists of slots, so two plans can look the same.
         var confirmedSlots: [[SlotRangeDocument]] = []
@@ -77,7 +71,7 @@ struct Change {
             clusterID = topology.cluster_id
             let plan: PlanDocument
             do {
-                plan = try dryRun(with: client)
+                plan = try client.dryRun(request)
             } catch var error as CommandError {
                 error.mayBeApplied = mayBeApplied
                 throw error
@@ -121,12 +115,6 @@ struct Change {
         }
         try output.print(result) { [done] }
         warnOfPendingNodes(result.pending_node_ids, pendingNote)
-    }
-
-    func dryRun(with client: APIClient) throws -> PlanDocument {
-        var dryRun = request
-        dryRun.query["dry_run"] = "true"
-        return try client.send(dryRun).decode()
     }
 
     func lines(of plan: PlanDocument, in topology: TopologyDocument) throws -> [StyledText] {

@@ -33,12 +33,11 @@ final class MovePlan {
         }
         for move in moves.sorted(by: { $0.slots.ranges[0] < $1.slots.ranges[0] }) {
             let ranges = move.slots.documents
-            let cells = [
+            table.add(plain: [
                 move.source, move.target, Format.count(move.slots.count), Format.slots(ranges),
                 Self.sum(keys, of: move.slots).map { Format.count($0) } ?? "-",
                 Self.sum(bytes, of: move.slots).map { Format.bytes($0) } ?? "-",
-            ]
-            table.add(cells.map { StyledText($0) })
+            ])
         }
         return moves.isEmpty ? plan.plan.map { $0.line(in: topology) } : table.lines
     }
@@ -109,13 +108,12 @@ extension MigrationDocument: OperationText {
         }
         for move in moves {
             let state = move.remaining_slots.isEmpty ? "done" : move.progress?.state ?? "-"
-            let cells = [
+            table.add(plain: [
                 name(move.source_shard_id), name(move.target_shard_id),
                 Format.slots(move.remaining_slots), Format.words(state),
                 move.progress.map { Format.bytes($0.bytes_copied) } ?? "-",
                 move.progress.map { Format.bytes($0.bytes_left) } ?? "-",
-            ]
-            table.add(cells.map { StyledText($0) })
+            ])
         }
         return table
     }

@@ -77,6 +77,13 @@ final class APIClient: Sendable {
         try send(APIRequest("GET", path, query: query)).decode(type)
     }
 
+    /// The plan of a change. Nothing is changed.
+    func dryRun(_ change: APIRequest) throws -> PlanDocument {
+        var request = change
+        request.query["dry_run"] = "true"
+        return try send(request).decode()
+    }
+
     /// The items of all pages of a list, or its first `limit` items.
     func list<Page: Decodable, Item>(
         _ path: String, _ items: KeyPath<Page, [Item]>, query: [String: String] = [:],

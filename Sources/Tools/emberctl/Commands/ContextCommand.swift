@@ -16,7 +16,7 @@ struct ContextCommand: ParsableCommand {
         var context: Context
     }
 
-    private static var names: CompletionKind {
+    static var names: CompletionKind {
         .custom { _, _, _ in (try? ContextFile.load().contexts.keys.sorted()) ?? [] }
     }
 
@@ -109,13 +109,12 @@ struct ContextCommand: ParsableCommand {
             var table = Table(["CURRENT", "NAME", "ENDPOINTS", "TOKEN", "CA", "CERTIFICATE"])
             for entry in all {
                 let context = entry.context
-                let cells = [
+                table.add(plain: [
                     entry.is_current ? "*" : "", entry.name,
                     (context.endpoints ?? []).joined(separator: ","),
                     context.token_file ?? (entry.has_token ? "saved" : "-"), context.ca_file ?? "-",
                     context.cert_file ?? "-",
-                ]
-                table.add(cells.map { StyledText($0) })
+                ])
             }
             try options.output.print(all) {
                 all.isEmpty ? ["No contexts. 'emberctl context set' saves one."] : table.lines

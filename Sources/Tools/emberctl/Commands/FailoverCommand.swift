@@ -93,10 +93,9 @@ extension FailoverDocument: OperationText {
     func table(of operation: OperationDocument, in topology: TopologyDocument) -> Table? {
         var table = Table(["CANDIDATE", "VERDICT", "OFFSET"], rightAligned: ["OFFSET"])
         for candidate in candidates {
-            table.add([
-                StyledText(topology.name(ofNode: candidate.node_id)),
-                StyledText(Format.words(candidate.verdict)),
-                StyledText(candidate.offset.map { Format.count($0) } ?? "-"),
+            table.add(plain: [
+                topology.name(ofNode: candidate.node_id), Format.words(candidate.verdict),
+                candidate.offset.map { Format.count($0) } ?? "-",
             ])
         }
         return table

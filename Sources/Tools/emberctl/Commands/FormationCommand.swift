@@ -54,9 +54,9 @@ struct FormationCommand: ParsableCommand {
             for step in plan.plan where step.action == "assign_slots" {
                 let primary = topology.name(ofSubject: step.subject)
                 let replicas = plan.plan.filter { $0.primary_address == primary }.map(label)
-                table.add([
-                    StyledText(Format.slots(step.slots)), StyledText(label(step)),
-                    StyledText(replicas.isEmpty ? "-" : replicas.joined(separator: ", ")),
+                table.add(plain: [
+                    Format.slots(step.slots), label(step),
+                    replicas.isEmpty ? "-" : replicas.joined(separator: ", "),
                 ])
             }
             return table

@@ -27,10 +27,9 @@ struct FunctionCommand: ParsableCommand {
                 var table = Table(["LIBRARY", "FUNCTION", "FLAGS", "DESCRIPTION"])
                 for library in libraries {
                     for function in library.functions {
-                        table.add([
-                            "\(library.name)", "\(function.name)",
-                            "\(function.flags.joined(separator: ","))",
-                            "\(function.description ?? "")",
+                        table.add(plain: [
+                            library.name, function.name, function.flags.joined(separator: ","),
+                            function.description ?? "",
                         ])
                     }
                 }
@@ -74,17 +73,14 @@ struct FunctionCommand: ParsableCommand {
         func run() throws {
             let code = try TextFile.read(file)
             let name = try name(in: code)
-            var load = Change(
-                try APIRequest(
-                    "PUT", FunctionCommand.path(of: name), json: LibraryRequestDocument(code: code)
-                ))
+            let body = LibraryRequestDocument(code: code)
+            var load = Change(try APIRequest("PUT", FunctionCommand.path(of: name), json: body))
             load.describe = { plan, _ in
                 ["\(plan.based_on_revision == 0 ? "load" : "replace") the library \(name)"]
             }
             load.whenEmpty = "The library \(name) has this code already."
-            guard let reply = try load.apply(with: options.client(), change, output: options.output)
-            else { return }
-            let result: LibraryResultDocument = try reply.decode()
+            let reply = try load.apply(with: options.client(), change, output: options.output)
+            guard let result = try reply?.decode(LibraryResultDocument.self) else { return }
             let count = Format.count(result.library.functions.count, "function")
             try options.output.print(result) { ["Loaded the library \(name), with \(count)."] }
             warnOfPendingNodes(result.pending_node_ids, FunctionCommand.pendingNote)

@@ -48,12 +48,10 @@ struct ImportCommand: ParsableCommand {
         try client.topology()
         // Only one node has the file.
         let starter = file == nil ? client : client.pinned(to: client.endpoint)
-        guard
-            let response = try plannedChange().apply(with: starter, change, output: options.output)
-        else { return }
+        let reply = try plannedChange().apply(with: starter, change, output: options.output)
+        guard var operation = try reply?.decode(OperationDocument.self) else { return }
         let follower = OperationFollower(
             client: client, output: options.output, timeout: follow.timeout?.duration)
-        var operation: OperationDocument = try response.decode()
         if !follow.noWait { operation = try follower.follow(operation) }
         if operation.awaitsCutOver, !follow.noWait, try cutover || asksForCutOver(operation) {
             var request = operation.action("cutover")

@@ -19,9 +19,8 @@ struct PauseCommand: ParsableCommand {
             try options.output.print(pauses) {
                 var table = Table(["PAUSED", "SINCE", "UNTIL", "REASON"])
                 for pause in pauses {
-                    table.add([
-                        "\(pause.scope)", "\(pause.created_at)", "\(pause.expires_at)",
-                        "\(pause.reason)",
+                    table.add(plain: [
+                        pause.scope, pause.created_at, pause.expires_at, pause.reason,
                     ])
                 }
                 return pauses.isEmpty ? ["Nothing is paused."] : table.lines
@@ -54,14 +53,10 @@ struct PauseCommand: ParsableCommand {
             }
             // The time counts from the answer to the question.
             start.bind = { request, _ in try request.setBody(order()) }
-            guard
-                let reply = try start.apply(with: options.client(), change, output: options.output)
-            else { return }
-            let pause: PauseDocument = try reply.decode()
+            let reply = try start.apply(with: options.client(), change, output: options.output)
+            guard let pause = try reply?.decode(PauseDocument.self) else { return }
             try options.output.print(pause) {
-                [
-                    "Paused until \(pause.expires_at). 'emberctl pause end' ends it earlier."
-                ]
+                ["Paused until \(pause.expires_at). 'emberctl pause end' ends it earlier."]
             }
         }
     }

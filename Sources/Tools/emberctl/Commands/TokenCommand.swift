@@ -70,11 +70,8 @@ struct TokenCommand: ParsableCommand {
                 lines.append("replace the file \(secretFile)")
             }
             creation.describe = { [lines] _, _ in lines }
-            guard
-                let reply = try creation.apply(
-                    with: options.client(), change, output: options.output)
-            else { return }
-            let result: TokenResultDocument = try reply.decode()
+            let reply = try creation.apply(with: options.client(), change, output: options.output)
+            guard let result = try reply?.decode(TokenResultDocument.self) else { return }
             defer { warnOfPendingNodes(result.pending_node_ids) }
             try deliver(result)
         }

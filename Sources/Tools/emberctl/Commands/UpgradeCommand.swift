@@ -40,9 +40,8 @@ struct UpgradeCommand: ParsableCommand {
             let status: FeatureLevelDocument = try client.get(UpgradeCommand.path)
             let level = status.next_level ?? status.level
             let release = status.next_release ?? status.release
-            var raise = Change(
-                try APIRequest(
-                    "PUT", UpgradeCommand.path, json: FeatureLevelRequestDocument(level: level)))
+            let body = FeatureLevelRequestDocument(level: level)
+            var raise = Change(try APIRequest("PUT", UpgradeCommand.path, json: body))
             raise.describe = { _, _ in
                 [
                     "raise the feature level from \(status.level) to \(level)",
@@ -50,9 +49,8 @@ struct UpgradeCommand: ParsableCommand {
                 ]
             }
             raise.whenEmpty = "Nothing to do: the feature level is \(level) already."
-            guard let reply = try raise.apply(with: client, change, output: options.output)
-            else { return }
-            let raised: FeatureLevelDocument = try reply.decode()
+            let reply = try raise.apply(with: client, change, output: options.output)
+            guard let raised = try reply?.decode(FeatureLevelDocument.self) else { return }
             try options.output.print(raised) { ["The feature level is \(raised.level) now."] }
         }
     }

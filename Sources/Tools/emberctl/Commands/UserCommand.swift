@@ -57,11 +57,8 @@ struct UserCommand: ParsableCommand {
                 try refuseExistingUser(client)
                 request.headers["If-Match"] = "\"0\""
             }
-            guard let reply = try creation.apply(with: client, change, output: options.output)
-            else { return }
-            let result: UserResultDocument = try reply.decode()
-            try options.output.print(result) { ["Created the user \(name)."] }
-            warnOfPendingNodes(result.pending_node_ids)
+            let reply = try creation.apply(with: client, change, output: options.output)
+            try UserCommand.report(reply, "Created the user \(name).", options.output)
         }
 
         /// `PUT` would replace it.
@@ -93,12 +90,8 @@ struct UserCommand: ParsableCommand {
             }
             var update = Change(try APIRequest("PATCH", UserCommand.path(name), json: document))
             update.describe = { _, _ in ["change the user \(name)"] + document.lines }
-            guard
-                let reply = try update.apply(with: options.client(), change, output: options.output)
-            else { return }
-            let result: UserResultDocument = try reply.decode()
-            try options.output.print(result) { ["Changed the user \(name)."] }
-            warnOfPendingNodes(result.pending_node_ids)
+            let reply = try update.apply(with: options.client(), change, output: options.output)
+            try UserCommand.report(reply, "Changed the user \(name).", options.output)
         }
     }
 
@@ -124,6 +117,15 @@ struct UserCommand: ParsableCommand {
     }
 
     private static func path(_ name: String) -> String { "/v1/users/" + APIRequest.escape(name) }
+
+    /// Prints the user that a change has left. Without a reply, nothing was changed.
+    private static func report(_ reply: APIResponse?, _ done: StyledText, _ output: OutputFormat)
+        throws
+    {
+        guard let result = try reply?.decode(UserResultDocument.self) else { return }
+        try output.print(result) { [done] }
+        warnOfPendingNodes(result.pending_node_ids)
+    }
 }
 
 struct WhoamiCommand: ParsableCommand {

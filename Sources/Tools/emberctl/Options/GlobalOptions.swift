@@ -12,7 +12,7 @@ struct GlobalOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp("A saved context to use. [EMBER_CONTEXT]", valueName: "name"),
-        completion: .custom { _, _, _ in (try? ContextFile.load().contexts.keys.sorted()) ?? [] })
+        completion: ContextCommand.names)
     var context: String?
 
     @Option(

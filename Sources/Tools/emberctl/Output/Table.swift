@@ -22,6 +22,8 @@ struct Table {
         rows.append(cells)
     }
 
+    mutating func add(plain cells: [String]) { add(cells.map { StyledText($0) }) }
+
     /// The titles, and then the rows. No line ends in spaces.
     var lines: [StyledText] {
         let all = [titles.map { StyledText($0, .bold) }] + rows

@@ -114,12 +114,12 @@ struct RestorePlan {
         var request = try APIRequest("POST", "/v1/imports", json: order)
         // The node waits for a primary that does not answer.
         request.timeout = .seconds(60)
-        return try Change(request).dryRun(with: client)
+        return try client.dryRun(request)
     }
 
     /// - Parameter override: The option that leaves the change out.
     private mutating func add(_ request: APIRequest, _ line: String, override: String) throws {
-        var own = try Change(request).dryRun(with: client)
+        var own = try client.dryRun(request)
         for index in own.blockers.indices { own.blockers[index].override = override }
         append(own)
         guard !own.plan.isEmpty else { return }
