@@ -25,7 +25,7 @@ final class DataRequest {
     var begin: Int64 = 0
 
     init(
-        client: DataClient, operation: Int?, key: Int, commands: [[[UInt8]]],
+        client: DataClient, operation: Int? = nil, key: Int, commands: [[[UInt8]]],
         readsCopies: Bool = false
     ) {
         self.client = client

@@ -45,7 +45,7 @@ final class OpenSlotClient: @unchecked Sendable {
     }
 
     private func key(_ name: String, at keyIndex: Int) -> [UInt8] {
-        Array("{".utf8) + DataClient.keys[keyIndex] + Array("}\(base.number):\(name)".utf8)
+        DataClient.key("\(base.number):\(name)", at: keyIndex)
     }
 
     func takeTurnLater() {
@@ -79,8 +79,7 @@ final class OpenSlotClient: @unchecked Sendable {
     }
 
     private func send(_ call: OpenSlotCall, to node: Int) {
-        let request = DataRequest(
-            client: base, operation: nil, key: call.keyIndex, commands: call.commands)
+        let request = DataRequest(client: base, key: call.keyIndex, commands: call.commands)
         (request.openSlotCall, request.script) = (call, call.script)
         world.schedule(
             .request(request, node: node), at: world.time + world.drawClientLatency(base))

@@ -10,8 +10,8 @@ import Keyspace
 final class ScanClient: @unchecked Sendable {
     /// These keys are written before the faults, and no client touches them. Each slot takes
     /// several pages.
-    static let keys = DataClient.keys.flatMap { tag in
-        (0..<12).map { Array("{".utf8) + tag + Array("}scanned:\($0)".utf8) }
+    static let keys = DataClient.keys.indices.flatMap { keyIndex in
+        (0..<12).map { DataClient.key("scanned:\($0)", at: keyIndex) }
     }
     private static let filter = KeyFilter(pattern: Array("*}scanned:*".utf8))
 

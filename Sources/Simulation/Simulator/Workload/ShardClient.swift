@@ -61,7 +61,7 @@ extension DataClient {
             // Few queues make clients meet.
             let keyIndex = random.below(2)
             let commands = (0..<random.pick([1, 1, 1, 3])).map { _ in drawOnQueue(keyIndex) }
-            return DataRequest(client: self, operation: nil, key: keyIndex, commands: commands)
+            return DataRequest(client: self, key: keyIndex, commands: commands)
         }
         let keyIndex = random.below(Self.keys.count)
         let isCopyRead = random.chance(100)
@@ -75,8 +75,7 @@ extension DataClient {
                 drawCommands(keyIndex, of: workload)
             }
         let request = DataRequest(
-            client: self, operation: nil, key: keyIndex, commands: commands, readsCopies: isCopyRead
-        )
+            client: self, key: keyIndex, commands: commands, readsCopies: isCopyRead)
         if watches { watch = ClientWatch(Self.key("value", at: keyIndex), at: keyIndex) }
         request.watch = watch
         return request
@@ -86,8 +85,7 @@ extension DataClient {
     fileprivate func finishWatch() -> DataRequest? {
         guard let watch = watch.take(), watch.process != nil else { return nil }
         let commands = ["GET", "SET \(nextValue())"].map { words($0, watch.keyIndex, "value") }
-        let request = DataRequest(
-            client: self, operation: nil, key: watch.keyIndex, commands: commands)
+        let request = DataRequest(client: self, key: watch.keyIndex, commands: commands)
         request.watch = watch
         return request
     }
