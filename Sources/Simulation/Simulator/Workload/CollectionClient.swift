@@ -1,8 +1,6 @@
 // Requests on lists, sets, hashes, sorted sets and streams. Many have two keys, or fail on an
 // absent key: a copy that executes such an effect at the wrong moment ends with other keys.
 
-import EmberCluster
-
 extension DataClient {
     /// `@name` is a key, `#` a value that no other request has, `?` one of a few names, and `%` a
     /// small number.

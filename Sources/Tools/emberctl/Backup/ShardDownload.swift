@@ -1,4 +1,3 @@
-import APIDocuments
 import EmberCluster
 import Glibc
 import HostSystem
