@@ -62,18 +62,11 @@ package enum RDBString {
     /// An integer of up to 32 bits is stored as a number if the string is its canonical decimal
     /// form.
     package static func append(_ value: UnsafeRawBufferPointer, to bytes: inout [UInt8]) {
-        if value.count <= 11, let number = canonicalInteger(value) {
+        if value.count <= 11, let number = parseDecimal(value).flatMap(Int32.init(exactly:)) {
             return append(number, to: &bytes)
         }
         appendLength(value.count, to: &bytes)
         bytes += value
-    }
-
-    private static func canonicalInteger(_ digits: UnsafeRawBufferPointer) -> Int32? {
-        guard let value = parseDecimal(digits), let number = Int32(exactly: value) else {
-            return nil
-        }
-        return number
     }
 
     private static func append(_ number: Int32, to bytes: inout [UInt8]) {

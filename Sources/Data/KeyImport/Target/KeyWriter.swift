@@ -34,6 +34,16 @@ struct KeyWriter {
         case discard([UInt8])
         case listing(HashSlot)
         case confirmation(replicaCount: Int)
+
+        var replyCount: Int {
+            switch self {
+            case .write, .piece, .discard: 1
+            case .end(_, let count, _): count
+            case .forward(let command): command.replyCount
+            case .listing: 3
+            case .confirmation: 2
+            }
+        }
     }
 
     let node: NodeID
@@ -172,42 +182,24 @@ struct KeyWriter {
                 fenceReplyCount -= 1
                 continue
             }
-            switch asked.first {
-            case nil: throw .protocolBroken
-            case .write(let key)?:
-                _ = asked.popFirst()
-                return try answer(for: key, refusal: reply.errorText)
-            case .piece(let byteCount)?:
-                _ = asked.popFirst()
+            guard let request = asked.first else { throw .protocolBroken }
+            parts.append(reply)
+            guard parts.count == request.replyCount else { continue }
+            defer { parts.removeAll(keepingCapacity: true) }
+            _ = asked.popFirst()
+            switch request {
+            case .write(let key): return try answer(for: key, refusal: reply.errorText)
+            case .piece(let byteCount):
                 if large.answer(reply, byteCount: byteCount) { return .advanced }
-            case .end(let key, let replyCount, let failure)?:
-                parts.append(reply)
-                guard parts.count == replyCount else { continue }
-                defer { parts = [] }
-                _ = asked.popFirst()
-                return try failure == nil
-                    ? answer(forRenaming: key) : answer(for: key, refusal: failure)
-            case .discard?: _ = asked.popFirst()
-            case .forward(let command)?:
-                parts.append(reply)
-                guard parts.count == command.replyCount else { continue }
-                parts = []
-                _ = asked.popFirst()
-                return answer(for: command, reply)
-            case .listing(let slot)?:
-                parts.append(reply)
-                guard parts.count == 3 else { continue }
-                defer { parts = [] }
-                _ = asked.popFirst()
+            case .end(let key, _, nil): return try answer(forRenaming: key)
+            case .end(let key, _, let failure): return try answer(for: key, refusal: failure)
+            case .discard: break
+            case .forward(let command): return answer(for: command, reply)
+            case .listing(let slot):
                 listingCount -= 1
                 if let reason = parts[1].errorText { try Self.requireTemporary(reason) }
                 return .listed(slot, parts.allSatisfy { $0.error == nil } ? parts[1].strings : nil)
-            case .confirmation(let replicaCount)?:
-                parts.append(reply)
-                guard parts.count == 2 else { continue }
-                defer { parts = [] }
-                _ = asked.popFirst()
-                return Self.answer(parts, replicaCount: replicaCount)
+            case .confirmation(let count): return Self.answer(parts, replicaCount: count)
             }
         }
         return nil

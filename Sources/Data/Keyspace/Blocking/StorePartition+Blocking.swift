@@ -25,12 +25,12 @@ struct Waiters {
     fileprivate var unitDepth = 0
 }
 
-/// Reads the timeout of a blocking command; writes Redis' error and returns nil when it is none.
+/// Reads the timeout of a blocking command.
 ///
 /// - Returns: The deadline in Unix milliseconds; `Int64.max` for a timeout of 0.
 func timeoutArgument(
-    _ call: KeyspaceCall, _ position: Int, unit: TimeUnit, into reply: inout ReplyWriter
-) -> Int64? {
+    _ call: KeyspaceCall, _ position: Int, unit: TimeUnit = .seconds
+) throws(ArgumentError) -> Int64 {
     let text = call.arguments[position]
     // As in Redis, a number of seconds that is too large counts as negative.
     let timeout =
@@ -38,16 +38,10 @@ func timeoutArgument(
         ? parseDouble(text).map { Int64(exactly: ($0 * 1_000).rounded(.up)) ?? -1 }
         : parseDecimal(text)
     guard let timeout else {
-        reply.error(
-            unit == .seconds
-                ? "ERR timeout is not a float or out of range"
-                : "ERR timeout is not an integer or out of range")
-        return nil
+        let expected = unit == .seconds ? "a float" : "an integer"
+        throw ArgumentError("ERR timeout is not \(expected) or out of range")
     }
-    guard timeout >= 0 else {
-        reply.error("ERR timeout is negative")
-        return nil
-    }
+    guard timeout >= 0 else { throw ArgumentError("ERR timeout is negative") }
     let (deadline, overflows) = call.time.addingReportingOverflow(timeout)
     return timeout == 0 || overflows ? .max : deadline
 }

@@ -103,7 +103,7 @@ extension EmbeddedKeyspace {
 
     private func execute(_ words: [[UInt8]], in slot: HashSlot, now: Int64) -> String? {
         var reply = ReplyWriter(capacity: 64)
-        withFrame(words) { frame in
+        withCommandFrame(words) { frame in
             guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return }
             execute(KeyspaceCall(id, frame, slot: slot, now: now), into: &reply)
         }

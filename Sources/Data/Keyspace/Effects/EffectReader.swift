@@ -227,11 +227,7 @@ package struct EffectReader: ~Copyable {
                 parts.append((slot, Array(bytes)))
             }
         }
-        return parts.reduce(into: []) { units, part in
-            let head = EffectHead(.commands, slot: part.slot, bodyByteCount: part.commands.count)
-            withUnsafeBytes(of: head.word) { units += $0 }
-            units += part.commands
-        }
+        return parts.reduce(into: []) { $0.addUnit(.commands, in: $1.slot, $1.commands) }
     }
 
     private mutating func next(

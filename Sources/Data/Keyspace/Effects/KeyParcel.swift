@@ -47,7 +47,7 @@ extension EmbeddedKeyspace {
         return withUnit(.slot(slot), watching: [parcel.watch]) { unit in
             guard unit.isUnchanged(parcel.watch, now: now) else { return .changed }
             var reply = ReplyWriter()
-            withFrame([Array("DEL".utf8), parcel.key]) { frame in
+            withCommandFrame([Array("DEL".utf8), parcel.key]) { frame in
                 guard let id = CommandTable.standard.command(named: frame[0]) else { return }
                 unit.execute(KeyspaceCall(id, frame, slot: slot, now: now), into: &reply)
             }
@@ -61,21 +61,5 @@ extension StorePartition {
     fileprivate mutating func contains(_ key: [UInt8], in slot: HashSlot, now: Int64) -> Bool {
         defer { endCommand(in: slot) }
         return key.withUnsafeBytes { find($0, in: slot, now: now, isRead: true).entry != nil }
-    }
-}
-
-/// Calls `body` with a command that no client has sent.
-func withFrame(_ words: [[UInt8]], _ body: (CommandFrame) -> Void) {
-    var ranges: [ArgumentRange] = []
-    var bytes: [UInt8] = []
-    for word in words {
-        ranges.append(ArgumentRange(offset: UInt32(bytes.count), count: UInt32(word.count)))
-        bytes += word
-    }
-    bytes.withUnsafeBytes { bytes in
-        guard let base = bytes.baseAddress else { return }
-        ranges.withUnsafeBufferPointer { ranges in
-            body(CommandFrame(base: base, ranges: ranges.baseAddress!, count: ranges.count))
-        }
     }
 }

@@ -196,7 +196,7 @@ extension StorePartition {
 }
 
 extension [UInt8] {
-    fileprivate mutating func addUnit(_ kind: EffectHead.Kind, in slot: HashSlot, _ body: [UInt8]) {
+    mutating func addUnit(_ kind: EffectHead.Kind, in slot: HashSlot, _ body: [UInt8]) {
         let head = EffectHead(kind, slot: slot, bodyByteCount: body.count)
         Swift.withUnsafeBytes(of: head.word) { self += $0 }
         self += body

@@ -51,8 +51,13 @@ struct ArgumentError: Error {
 
     /// Without the leading `-`.
     let line: String
+    /// Bytes of the request that end the line. They may be no text at all.
+    let quoted: [UInt8]?
 
-    init(_ line: String) { self.line = line }
+    init(_ line: String, quoting quoted: [UInt8]? = nil) {
+        self.line = line
+        self.quoted = quoted
+    }
 }
 
 extension ReplyWriter {
@@ -61,9 +66,14 @@ extension ReplyWriter {
         do throws(ArgumentError) {
             return try parser()
         } catch {
-            self.error(text: error.line)
+            reject(error)
             return nil
         }
+    }
+
+    mutating func reject(_ problem: ArgumentError) {
+        guard let quoted = problem.quoted else { return error(text: problem.line) }
+        (Array(problem.line.utf8) + quoted).withUnsafeBytes { error("", $0) }
     }
 }
 

@@ -32,10 +32,7 @@ package final class WatchedKey: @unchecked Sendable {
     }
 
     fileprivate func isKey(_ other: UnsafeRawBufferPointer, in otherSlot: HashSlot) -> Bool {
-        slot == otherSlot && key.count == other.count
-            && key.withUnsafeBytes {
-                equalBytes($0.baseAddress!, other.baseAddress, count: $0.count)
-            }
+        slot == otherSlot && key.withUnsafeBytes { $0.hasSameBytes(as: other) }
     }
 }
 

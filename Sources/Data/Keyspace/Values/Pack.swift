@@ -14,6 +14,16 @@ struct Pack {
 
     @inline(__always) var isAtEnd: Bool { position >= bytes.count }
 
+    /// The number of strings from the position on. Walks over them.
+    var unreadCount: Int {
+        var (rest, count) = (self, 0)
+        while !rest.isAtEnd {
+            _ = rest.next()
+            count &+= 1
+        }
+        return count
+    }
+
     /// Must not be called at the end.
     @inline(__always)
     mutating func next() -> UnsafeRawBufferPointer {

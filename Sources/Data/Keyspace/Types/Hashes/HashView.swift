@@ -125,10 +125,3 @@ extension HashView: ElementSource {
         }
     }
 }
-
-/// The value of a field, unless it is missing or has expired.
-func hashValue(
-    of name: UnsafeRawBufferPointer, in hash: Entry, now: Int64
-) -> UnsafeRawBufferPointer? {
-    HashView(hash, now: now).field(name)?.value
-}

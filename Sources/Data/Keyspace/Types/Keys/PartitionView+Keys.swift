@@ -85,7 +85,7 @@ extension PartitionView {
     mutating func expire(
         _ call: KeyspaceCall, unit: TimeUnit, isAbsolute: Bool, into reply: inout ReplyWriter
     ) {
-        guard let conditions = ExpireConditions(call.arguments, into: &reply),
+        guard let conditions = reply.parse(try ExpireConditions(call.arguments)),
             let value = integerArgument(call.arguments[2], into: &reply)
         else { return }
         guard let when = unixMilliseconds(value, unit: unit, since: isAbsolute ? 0 : call.time)
@@ -114,8 +114,8 @@ private struct ExpireConditions {
     private var mustBeGreater = false
     private var mustBeLess = false
 
-    /// Writes the error and is nil when an option is unknown or two exclude each other.
-    init?(_ frame: CommandFrame, into reply: inout ReplyWriter) {
+    /// Throws when an option is unknown or two exclude each other.
+    init(_ frame: CommandFrame) throws(ArgumentError) {
         for position in 3..<max(frame.count, 3) {
             let option = frame[position]
             if equalsIgnoringCase(option, "nx") {
@@ -127,18 +127,15 @@ private struct ExpireConditions {
             } else if equalsIgnoringCase(option, "lt") {
                 mustBeLess = true
             } else {
-                reply.error("ERR Unsupported option ", option)
-                return nil
+                throw ArgumentError("ERR Unsupported option ", quoting: Array(option))
             }
         }
         if mustBeAbsent, mustBePresent || mustBeGreater || mustBeLess {
-            reply.error(
+            throw ArgumentError(
                 "ERR NX and XX, GT or LT options at the same time are not compatible")
-            return nil
         }
         if mustBeGreater, mustBeLess {
-            reply.error("ERR GT and LT options at the same time are not compatible")
-            return nil
+            throw ArgumentError("ERR GT and LT options at the same time are not compatible")
         }
     }
 

@@ -14,14 +14,7 @@ struct ItemRun {
     init(_ bytes: UnsafeRawBufferPointer) { self.bytes = bytes }
 
     /// O(items).
-    var count: Int {
-        var (pack, count) = (Pack(bytes), 0)
-        while !pack.isAtEnd {
-            _ = pack.next()
-            count &+= 1
-        }
-        return count
-    }
+    var count: Int { Pack(bytes).unreadCount }
 
     /// Where the items at these indices are.
     func byteRange(of items: Range<Int>) -> Range<Int> {
@@ -58,7 +51,7 @@ struct ItemRun {
         var (pack, matches) = (Pack(bytes), [Range<Int>]())
         while !pack.isAtEnd {
             let start = pack.position
-            if isSameItem(pack.next(), item) { matches.append(start..<pack.position) }
+            if pack.next().hasSameBytes(as: item) { matches.append(start..<pack.position) }
         }
         guard !matches.isEmpty else { return nil }
         var (kept, start) = ([UInt8](), 0)
@@ -69,14 +62,6 @@ struct ItemRun {
         kept += UnsafeRawBufferPointer(rebasing: bytes[start...])
         return (kept, min(limit, matches.count))
     }
-}
-
-@inline(__always)
-func isSameItem(_ stored: UnsafeRawBufferPointer, _ other: UnsafeRawBufferPointer) -> Bool {
-    guard let base = stored.baseAddress, stored.count == other.count else {
-        return stored.count == other.count
-    }
-    return equalBytes(base, other.baseAddress, count: other.count)
 }
 
 /// The sizes that Redis' `list-max-listpack-size` allows.

@@ -49,7 +49,7 @@ extension PartitionView {
     /// `BLPOP`, `BRPOP`
     mutating func blpop(_ call: KeyspaceCall, at end: ListEnd, into reply: inout ReplyWriter) {
         let keys = 1..<call.arguments.count - 1
-        guard let deadline = timeoutArgument(call, keys.upperBound, unit: .seconds, into: &reply),
+        guard let deadline = reply.parse(try timeoutArgument(call, keys.upperBound)),
             !popFirstList(call, among: keys, at: end, limit: nil, into: &reply)
         else { return }
         block(call, on: keys, for: .list, until: deadline, into: &reply)
@@ -60,7 +60,7 @@ extension PartitionView {
         guard
             let request = reply.parse(
                 try MultiPopRequest(call.arguments, at: blocks ? 2 : 1, ends: ("left", "right"))),
-            let deadline = blocks ? timeoutArgument(call, 1, unit: .seconds, into: &reply) : 0,
+            let deadline = blocks ? reply.parse(try timeoutArgument(call, 1)) : 0,
             !popFirstList(
                 call, among: request.keys, at: request.isFirstEnd ? .head : .tail,
                 limit: request.count, into: &reply)
@@ -109,7 +109,7 @@ extension PartitionView {
         into reply: inout ReplyWriter
     ) {
         let last = call.arguments.count - 1
-        guard let deadline = blocks ? timeoutArgument(call, last, unit: .seconds, into: &reply) : 0,
+        guard let deadline = blocks ? reply.parse(try timeoutArgument(call, last)) : 0,
             let lookup = find(call, 1, as: .list, into: &reply)
         else { return }
         guard let source = lookup.entry else {

@@ -216,7 +216,7 @@ extension Entry {
         var index = end == .head ? -1 : count
         forEachItem(range, from: end) { stored in
             index += end == .head ? 1 : -1
-            return !isSameItem(stored, item) || body(index)
+            return !stored.hasSameBytes(as: item) || body(index)
         }
     }
 }

@@ -62,15 +62,7 @@ struct PackedSet {
     var holdsIntegers: Bool { width != Self.strings }
     var isEmpty: Bool { bytes.count == 1 }
 
-    var count: Int {
-        guard !holdsIntegers else { return (bytes.count - 1) / width }
-        var (pack, count) = (pack, 0)
-        while !pack.isAtEnd {
-            _ = pack.next()
-            count &+= 1
-        }
-        return count
-    }
+    var count: Int { holdsIntegers ? (bytes.count - 1) / width : pack.unreadCount }
 
     /// The name of an integer is valid only during the call.
     func forEach(_ body: (UnsafeRawBufferPointer) -> Void) {

@@ -93,7 +93,7 @@ extension PartitionView {
                     members.initializeElement(
                         at: index, to: ScoredMember(name, score: try score(position)))
                 } catch {
-                    return reply.error(text: error.line)
+                    return reply.reject(error)
                 }
             }
             add(UnsafeBufferPointer(rebasing: members[..<count]), call, options, into: &reply)
@@ -233,7 +233,7 @@ extension PartitionView {
 
     mutating func bzpop(_ call: KeyspaceCall, _ end: SortedSetEnd, into reply: inout ReplyWriter) {
         let keys = 1..<call.arguments.count - 1
-        guard let deadline = timeoutArgument(call, keys.upperBound, unit: .seconds, into: &reply)
+        guard let deadline = reply.parse(try timeoutArgument(call, keys.upperBound))
         else { return }
         for position in readyKeys(among: keys) {
             guard let lookup = find(call, position, as: .sortedSet, into: &reply) else { return }
@@ -249,7 +249,7 @@ extension PartitionView {
         guard
             let request = reply.parse(
                 try MultiPopRequest(call.arguments, at: blocks ? 2 : 1, ends: ("min", "max"))),
-            let deadline = blocks ? timeoutArgument(call, 1, unit: .seconds, into: &reply) : 0
+            let deadline = blocks ? reply.parse(try timeoutArgument(call, 1)) : 0
         else { return }
         for position in readyKeys(among: request.keys) {
             guard let lookup = find(call, position, as: .sortedSet, into: &reply) else { return }

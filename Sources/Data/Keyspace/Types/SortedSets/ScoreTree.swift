@@ -307,9 +307,7 @@ private struct Node {
             return
         }
         records.removeSubrange(offsets)
-        if records.capacity - records.count > 3 * Self.spareByteCount {
-            records = records.withUnsafeBufferPointer { Array($0) }
-        }
+        if records.capacity - records.count > 3 * Self.spareByteCount { records.shrinkToFit() }
         firstScore = read { $0.first.score }
     }
 

@@ -21,77 +21,63 @@ private struct Claim {
     private var owner: ConsumerGroup.ConsumerIndex?
 
     /// Reads the arguments that both commands have.
-    init?(_ call: KeyspaceCall, name: StaticString, into reply: inout ReplyWriter) {
+    init(_ call: KeyspaceCall, name: StaticString) throws(ArgumentError) {
         guard let time = parseDecimal(call.arguments[4]) else {
-            reply.error(text: "ERR Invalid min-idle-time argument for \(name)")
-            return nil
+            throw ArgumentError("ERR Invalid min-idle-time argument for \(name)")
         }
         (consumer, minIdleTime) = (call.arguments[3], max(0, time))
         (now, deliveryTime) = (call.time, call.time)
     }
 
-    /// Reads the options of `XCLAIM`. Writes an error and returns false if they are wrong.
-    mutating func readOptions(
-        _ frame: CommandFrame, from first: Int, into reply: inout ReplyWriter
-    ) -> Bool {
+    /// Reads the arguments of `XCLAIM`.
+    init(_ call: KeyspaceCall, optionsFrom first: Int) throws(ArgumentError) {
+        try self.init(call, name: "XCLAIM")
+        let frame = call.arguments
         var position = first
         while position < frame.count {
             let (word, hasValue) = (frame[position], position + 1 < frame.count)
             position += 1
-            func number(_ name: StaticString) -> Int64? {
+            func number(_ name: StaticString) throws(ArgumentError) -> Int64 {
                 defer { position += 1 }
                 if let number = parseDecimal(frame[position]) { return number }
-                reply.error(text: "ERR Invalid \(name) option argument for XCLAIM")
-                return nil
+                throw ArgumentError("ERR Invalid \(name) option argument for XCLAIM")
             }
             if equalsIgnoringCase(word, "force") {
                 isForced = true
             } else if equalsIgnoringCase(word, "justid") {
                 isOfIDs = true
             } else if hasValue, equalsIgnoringCase(word, "idle") {
-                guard let idleTime = number("IDLE") else { return false }
-                deliveryTime = now &- idleTime
+                deliveryTime = try now &- number("IDLE")
             } else if hasValue, equalsIgnoringCase(word, "time") {
-                guard let time = number("TIME") else { return false }
-                deliveryTime = time
+                deliveryTime = try number("TIME")
             } else if hasValue, equalsIgnoringCase(word, "retrycount") {
-                guard let count = number("RETRYCOUNT") else { return false }
-                deliveryCount = count
+                deliveryCount = try number("RETRYCOUNT")
             } else if hasValue, equalsIgnoringCase(word, "lastid") {
-                guard let id = StreamID.argument(frame[position], into: &reply) else {
-                    return false
-                }
-                lastDeliveredID = id
+                lastDeliveredID = try StreamID(argument: frame[position])
                 position += 1
             } else {
-                reply.unknownClaimOption(word)
-                return false
+                throw .unknownClaimOption(word)
             }
         }
         // The client's clock may differ, so a time that cannot be is no error.
         if deliveryTime < 0 || deliveryTime > now { deliveryTime = now }
-        return true
     }
 
     /// Reads the options of `XAUTOCLAIM`.
     ///
-    /// - Returns: Its count; nil after an error.
-    mutating func readScanOptions(_ frame: CommandFrame, into reply: inout ReplyWriter) -> Int? {
+    /// - Returns: Its count.
+    mutating func readScanOptions(_ frame: CommandFrame) throws(ArgumentError) -> Int {
         var (position, count) = (6, 100)
         while position < frame.count {
             if equalsIgnoringCase(frame[position], "count"), position + 1 < frame.count {
                 position += 1
                 guard let number = parseDecimal(frame[position]), 1...Int64.max / 16 ~= number
-                else {
-                    reply.error("ERR COUNT must be > 0")
-                    return nil
-                }
+                else { throw ArgumentError("ERR COUNT must be > 0") }
                 count = Int(number)
             } else if equalsIgnoringCase(frame[position], "justid") {
                 isOfIDs = true
             } else {
-                reply.error("ERR syntax error")
-                return nil
+                throw .syntax
             }
             position += 1
         }
@@ -144,8 +130,7 @@ extension PartitionView {
         let frame = call.arguments
         let ids = 5..<((5..<frame.count).first { StreamID(frame[$0]) == nil } ?? frame.count)
         guard let handle = existingGroup(call, into: &reply),
-            var claim = Claim(call, name: "XCLAIM", into: &reply),
-            claim.readOptions(frame, from: ids.upperBound, into: &reply),
+            var claim = reply.parse(try Claim(call, optionsFrom: ids.upperBound)),
             admitClaim(of: ids.count, in: handle, call, into: &reply)
         else { return }
         let movesGroup = claim.lastDeliveredID > handle.group.lastDeliveredID
@@ -162,9 +147,9 @@ extension PartitionView {
     }
 
     mutating func xautoclaim(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard var claim = Claim(call, name: "XAUTOCLAIM", into: &reply),
-            let start = StreamID.start(call.arguments[5], into: &reply),
-            let wanted = claim.readScanOptions(call.arguments, into: &reply),
+        guard var claim = reply.parse(try Claim(call, name: "XAUTOCLAIM")),
+            let start = reply.parse(try StreamID.start(call.arguments[5])),
+            let wanted = reply.parse(try claim.readScanOptions(call.arguments)),
             let handle = existingGroup(call, into: &reply),
             admitClaim(of: 1, in: handle, call, into: &reply)
         else { return }

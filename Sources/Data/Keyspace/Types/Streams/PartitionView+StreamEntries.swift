@@ -183,7 +183,7 @@ extension PartitionView {
         let frame = call.arguments
         guard let lookup = find(call, 1, as: .stream, into: &reply) else { return }
         guard let entry = lookup.entry else { return reply.integer(0) }
-        guard StreamID.areValid(frame, from: 2, into: &reply) else { return }
+        guard reply.parse(try StreamID.validate(frame, from: 2)) != nil else { return }
         let stream = entry.stream
         let removed = (2..<frame.count).count { stream.value.delete(StreamID(frame[$0])!) }
         reply.integer(removed)
@@ -200,8 +200,8 @@ extension PartitionView {
 
     mutating func xrange(_ call: KeyspaceCall, isReversed: Bool, into reply: inout ReplyWriter) {
         let frame = call.arguments
-        guard let start = StreamID.start(frame[isReversed ? 3 : 2], into: &reply),
-            let end = StreamID.end(frame[isReversed ? 2 : 3], into: &reply)
+        guard let start = reply.parse(try StreamID.start(frame[isReversed ? 3 : 2])),
+            let end = reply.parse(try StreamID.end(frame[isReversed ? 2 : 3]))
         else { return }
         var limit = Int.max
         for position in stride(from: 4, to: frame.count, by: 2) {

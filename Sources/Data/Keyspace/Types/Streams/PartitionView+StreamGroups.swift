@@ -5,8 +5,7 @@ private struct GroupOptions {
     var createsStream = false
     var entriesRead = ConsumerGroup.unknownCount
 
-    /// Writes an error and returns nil if the options are wrong.
-    init?(_ frame: CommandFrame, isCreate: Bool, into reply: inout ReplyWriter) {
+    init(_ frame: CommandFrame, isCreate: Bool) throws(ArgumentError) {
         var position = 5
         while position < frame.count {
             if isCreate, equalsIgnoringCase(frame[position], "mkstream") {
@@ -14,15 +13,12 @@ private struct GroupOptions {
             } else if equalsIgnoringCase(frame[position], "entriesread"), position + 1 < frame.count
             {
                 position += 1
-                guard let count = integerArgument(frame[position], into: &reply) else { return nil }
-                guard count >= ConsumerGroup.unknownCount else {
-                    reply.error("ERR value for ENTRIESREAD must be positive or -1")
-                    return nil
+                entriesRead = try integerArgument(frame[position])
+                guard entriesRead >= ConsumerGroup.unknownCount else {
+                    throw ArgumentError("ERR value for ENTRIESREAD must be positive or -1")
                 }
-                entriesRead = count
             } else {
-                reply.wrongSubcommandSyntax(frame, of: "XGROUP")
-                return nil
+                throw .subcommandSyntax(frame, of: "XGROUP")
             }
             position += 1
         }
@@ -34,16 +30,16 @@ extension PartitionView {
 
     mutating func xgroupCreate(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let frame = call.arguments
-        guard let options = GroupOptions(frame, isCreate: true, into: &reply),
+        guard let options = reply.parse(try GroupOptions(frame, isCreate: true)),
             admitNames(frame[3], nil, call, into: &reply),
             let lookup = find(call, 2, as: .stream, into: &reply)
         else { return }
         guard lookup.entry != nil || options.createsStream else { return refuseMissingKey(&reply) }
-        guard frame.count <= 8 else { return reply.wrongSubcommandSyntax(frame, of: "XGROUP") }
+        guard frame.count <= 8 else { return reply.reject(.subcommandSyntax(frame, of: "XGROUP")) }
         guard
             let id = equalsIgnoringCase(frame[4], "$")
                 ? lookup.entry?.stream.value.lastID ?? .zero
-                : StreamID.argument(frame[4], into: &reply)
+                : reply.parse(try StreamID(argument: frame[4]))
         else { return }
         let entry = lookup.entry ?? createStream(call, 2)
         let group = ConsumerGroup(
@@ -59,13 +55,13 @@ extension PartitionView {
 
     mutating func xgroupSetID(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let frame = call.arguments
-        guard let options = GroupOptions(frame, isCreate: false, into: &reply),
+        guard let options = reply.parse(try GroupOptions(frame, isCreate: false)),
             let handle = groupOfSubcommand(call, into: &reply)
         else { return }
-        guard frame.count <= 7 else { return reply.wrongSubcommandSyntax(frame, of: "XGROUP") }
+        guard frame.count <= 7 else { return reply.reject(.subcommandSyntax(frame, of: "XGROUP")) }
         guard
             let id = equalsIgnoringCase(frame[4], "$")
-                ? handle.entry.stream.value.lastID : StreamID.bound(frame[4], into: &reply)
+                ? handle.entry.stream.value.lastID : reply.parse(try StreamID.bound(frame[4]))
         else { return }
         handle.change { group, _ in
             group.lastDeliveredID = id
@@ -150,7 +146,7 @@ extension PartitionView {
         let frame = call.arguments
         guard let key = findSource(call, 1, as: .stream, into: &reply) else { return }
         guard let handle = GroupHandle(key.entry, frame[2]) else { return reply.integer(0) }
-        guard StreamID.areValid(frame, from: 3, into: &reply) else { return }
+        guard reply.parse(try StreamID.validate(frame, from: 3)) != nil else { return }
         let count = handle.change { group, _ in
             (3..<frame.count).count { group.acknowledge(StreamID(frame[$0])!) }
         }
@@ -166,7 +162,7 @@ extension PartitionView {
             guard let handle = existingGroup(call, into: &reply) else { return }
             return handle.group.writePendingSummary(into: &reply)
         }
-        guard let query = PendingQuery(frame, into: &reply),
+        guard let query = reply.parse(try PendingQuery(frame)),
             let group = existingGroup(call, into: &reply)?.group
         else { return }
         guard let name = query.consumer else {
@@ -187,22 +183,16 @@ private struct PendingQuery {
     private let limit: Int64
     private var minIdleTime: Int64 = 0
 
-    /// Writes an error and returns nil if the arguments are wrong.
-    init?(_ frame: CommandFrame, into reply: inout ReplyWriter) {
+    init(_ frame: CommandFrame) throws(ArgumentError) {
         var first = 3
         if 6...9 ~= frame.count, equalsIgnoringCase(frame[3], "idle") {
-            guard let time = integerArgument(frame[4], into: &reply) else { return nil }
-            (minIdleTime, first) = (time, 5)
+            minIdleTime = try integerArgument(frame[4])
+            first = 5
         }
-        guard first + 3...9 ~= frame.count else {
-            reply.error("ERR syntax error")
-            return nil
-        }
-        guard let limit = integerArgument(frame[first + 2], into: &reply),
-            let start = StreamID.start(frame[first], into: &reply),
-            let end = StreamID.end(frame[first + 1], into: &reply)
-        else { return nil }
-        (self.start, self.end, self.limit) = (start, end, limit)
+        guard first + 3...9 ~= frame.count else { throw .syntax }
+        limit = try integerArgument(frame[first + 2])
+        start = try .start(frame[first])
+        end = try .end(frame[first + 1])
         consumer = first + 3 < frame.count ? frame[first + 3] : nil
     }
 

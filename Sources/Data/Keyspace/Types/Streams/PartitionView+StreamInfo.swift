@@ -7,7 +7,7 @@ extension PartitionView {
         guard frame.count > 3 else { return reply.summary(of: stream) }
         guard equalsIgnoringCase(frame[3], "full"),
             frame.count == 4 || frame.count == 6 && equalsIgnoringCase(frame[4], "count")
-        else { return reply.wrongSubcommandSyntax(frame, of: "XINFO") }
+        else { return reply.reject(.subcommandSyntax(frame, of: "XINFO")) }
         guard let count = frame.count == 6 ? integerArgument(frame[5], into: &reply) : -1 else {
             return
         }

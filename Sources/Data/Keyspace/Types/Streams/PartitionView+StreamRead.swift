@@ -35,8 +35,7 @@ struct StreamReadOptions {
         return count > 0 && count % 2 == 0 ? position + 1..<position + 1 + count / 2 : 0..<0
     }
 
-    /// Writes an error and returns nil if the options are wrong.
-    fileprivate init?(_ call: KeyspaceCall, isOfGroup: Bool, into reply: inout ReplyWriter) {
+    fileprivate init(_ call: KeyspaceCall, isOfGroup: Bool) throws(ArgumentError) {
         let frame = call.arguments
         var (position, count): (Int, Int64) = (1, 0)
         while keys.isEmpty {
@@ -44,53 +43,47 @@ struct StreamReadOptions {
             func isOption(_ name: StaticString, values: Int) -> Bool {
                 following >= values && equalsIgnoringCase(frame[position], name)
             }
-            var problem: StaticString?
             if isOption("block", values: 1) {
-                deadline = timeoutArgument(call, position + 1, unit: .milliseconds, into: &reply)
-                guard deadline != nil else { return nil }
+                deadline = try timeoutArgument(call, position + 1, unit: .milliseconds)
                 position += 2
             } else if isOption("count", values: 1) {
-                guard let number = integerArgument(frame[position + 1], into: &reply) else {
-                    return nil
-                }
-                count = number
+                count = try integerArgument(frame[position + 1])
                 position += 2
             } else if isOption("streams", values: 1) {
+                guard following % 2 == 0 else { throw ArgumentError(Self.unbalanced) }
+                if isOfGroup, group == nil {
+                    throw ArgumentError("ERR Missing GROUP option for XREADGROUP")
+                }
                 keys = position + 1..<position + 1 + following / 2
-                if isOfGroup, group == nil { problem = "ERR Missing GROUP option for XREADGROUP" }
-                if following % 2 != 0 { problem = Self.unbalanced }
             } else if isOption("group", values: 2) {
-                if !isOfGroup { problem = Self.groupWithoutGroup }
+                guard isOfGroup else { throw Self.needsGroup("GROUP") }
                 group = position + 1
                 position += 3
             } else if isOption("noack", values: 0) {
-                if !isOfGroup { problem = Self.noAckWithoutGroup }
+                guard isOfGroup else { throw Self.needsGroup("NOACK") }
                 needsAcknowledgement = false
                 position += 1
             } else {
-                problem = "ERR syntax error"
-            }
-            if let problem {
-                reply.error(problem)
-                return nil
+                throw .syntax
             }
         }
         limit = count > 0 ? Int(count) : call.isRetry ? Self.waiterLimit : .max
     }
 
-    private static let unbalanced: StaticString =
+    private static let unbalanced =
         "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified."
-    private static let groupWithoutGroup: StaticString =
-        "ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead."
-    private static let noAckWithoutGroup: StaticString =
-        "ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead."
+
+    private static func needsGroup(_ option: String) -> ArgumentError {
+        .init("ERR The \(option) option is only supported by XREADGROUP. You called XREAD instead.")
+    }
 }
 
 extension PartitionView {
     // MARK: XREAD
 
     mutating func xread(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let options = StreamReadOptions(call, isOfGroup: false, into: &reply) else { return }
+        guard let options = reply.parse(try StreamReadOptions(call, isOfGroup: false))
+        else { return }
         let (frame, keys) = (call.arguments, options.keys)
         var sources: [(position: Int, entry: Entry?, after: StreamID)] = []
         for position in readyKeys(among: keys) {
@@ -153,20 +146,20 @@ extension PartitionView {
                 """)
             return nil
         }
-        return StreamID.argument(text, into: &reply).map { (entry, $0) }
+        return reply.parse(try StreamID(argument: text)).map { (entry, $0) }
     }
 
     // MARK: XREADGROUP
 
     mutating func xreadgroup(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let options = StreamReadOptions(call, isOfGroup: true, into: &reply),
+        guard let options = reply.parse(try StreamReadOptions(call, isOfGroup: true)),
             let group = options.group
         else { return }
         let (frame, keys) = (call.arguments, options.keys)
         var sources: [(handle: GroupHandle, after: StreamID)] = []
         for position in readyKeys(among: keys) {
             guard let handle = groupToRead(call, position, named: frame[group], into: &reply),
-                let after = historyID(frame[position + keys.count], into: &reply)
+                let after = reply.parse(try historyID(frame[position + keys.count]))
             else { return }
             sources.append((handle, after))
         }
@@ -237,18 +230,15 @@ extension PartitionView {
 
     /// The id behind which a consumer reads its pending entries again. As in Redis, the largest id
     /// stands for `>`, which asks for new entries.
-    private func historyID(
-        _ text: UnsafeRawBufferPointer, into reply: inout ReplyWriter
-    ) -> StreamID? {
+    private func historyID(_ text: UnsafeRawBufferPointer) throws(ArgumentError) -> StreamID {
         if equalsIgnoringCase(text, ">") { return .max }
-        guard equalsIgnoringCase(text, "$") else { return StreamID.argument(text, into: &reply) }
-        reply.error(
+        guard equalsIgnoringCase(text, "$") else { return try StreamID(argument: text) }
+        throw ArgumentError(
             """
             ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history \
             of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ \
             ID would just return an empty result set.
             """)
-        return nil
     }
 }
 

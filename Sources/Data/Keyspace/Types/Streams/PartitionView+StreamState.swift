@@ -131,7 +131,7 @@ extension PartitionView {
 
     mutating func xsetid(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let frame = call.arguments
-        guard let id = StreamID.argument(frame[2], into: &reply) else { return }
+        guard let id = reply.parse(try StreamID(argument: frame[2])) else { return }
         let changed =
             if frame.count >= 6, equalsIgnoringCase(frame[3], "group") {
                 setGroupState(call, lastDeliveredID: id, into: &reply)
@@ -167,7 +167,7 @@ extension PartitionView {
         _ call: KeyspaceCall, lastID: StreamID, into reply: inout ReplyWriter
     ) -> Entry? {
         guard let number = integerArgument(call.arguments[4], into: &reply),
-            let maxDeletedID = StreamID.argument(call.arguments[5], into: &reply),
+            let maxDeletedID = reply.parse(try StreamID(argument: call.arguments[5])),
             let lookup = find(call, 1, as: .stream, into: &reply)
         else { return nil }
         // An empty stream admits everything.
@@ -201,11 +201,8 @@ extension PartitionView {
         _ call: KeyspaceCall, lastDeliveredID: StreamID, into reply: inout ReplyWriter
     ) -> Entry? {
         let frame = call.arguments
-        guard let state = GroupState(frame) else {
-            reply.error("ERR syntax error")
-            return nil
-        }
-        guard admitNames(frame[4], frame.count > 6 ? frame[6] : nil, call, into: &reply),
+        guard let state = reply.parse(try GroupState(frame)),
+            admitNames(frame[4], frame.count > 6 ? frame[6] : nil, call, into: &reply),
             let entry = existingStream(call, 1, into: &reply)
         else { return nil }
         if GroupHandle(entry, frame[4]) == nil {
@@ -268,16 +265,16 @@ private struct GroupState {
     var seenTime: Int64?
     var pending: [PendingEntry] = []
 
-    init?(_ frame: CommandFrame) {
-        guard let read = parseDecimal(frame[5]) else { return nil }
+    init(_ frame: CommandFrame) throws(ArgumentError) {
+        guard let read = parseDecimal(frame[5]) else { throw .syntax }
         entriesRead = read
         guard frame.count > 6 else { return }
-        guard frame.count % 3 == 2, let seen = parseDecimal(frame[7]) else { return nil }
+        guard frame.count % 3 == 2, let seen = parseDecimal(frame[7]) else { throw .syntax }
         seenTime = seen
         for position in stride(from: 8, to: frame.count, by: 3) {
             guard let id = StreamID(frame[position]), let time = parseDecimal(frame[position + 1]),
                 let count = parseDecimal(frame[position + 2])
-            else { return nil }
+            else { throw .syntax }
             pending.append(PendingEntry(id: id, deliveryTime: time, deliveryCount: count))
         }
     }

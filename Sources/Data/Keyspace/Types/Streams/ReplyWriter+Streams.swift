@@ -52,35 +52,31 @@ extension ReplyWriter {
     mutating func noSuchKeyOrGroup(
         _ key: UnsafeRawBufferPointer, _ group: UnsafeRawBufferPointer, suffix: String = ""
     ) {
-        error(
-            "NOGROUP No such key ", parts: quoted(key, " or consumer group "), quoted(group, suffix)
-        )
+        let names = inQuotes(key, " or consumer group ") + inQuotes(group, suffix)
+        reject(ArgumentError("NOGROUP No such key ", quoting: names))
     }
 
     /// The error of a subcommand whose key is argument 2, and whose group is argument 3.
     mutating func noSuchGroup(of frame: CommandFrame) {
-        error(
-            "NOGROUP No such consumer group ", parts: quoted(frame[3], " for key name "),
-            quoted(frame[2]))
+        let names = inQuotes(frame[3], " for key name ") + inQuotes(frame[2])
+        reject(ArgumentError("NOGROUP No such consumer group ", quoting: names))
     }
+}
 
-    mutating func wrongSubcommandSyntax(_ frame: CommandFrame, of container: String) {
-        error(
+extension ArgumentError {
+    static func subcommandSyntax(_ frame: CommandFrame, of container: String) -> Self {
+        Self(
             "ERR unknown subcommand or wrong number of arguments for ",
-            parts: quoted(frame[1], ". Try \(container) HELP."))
+            quoting: inQuotes(frame[1], ". Try \(container) HELP."))
     }
 
-    mutating func unknownClaimOption(_ option: UnsafeRawBufferPointer) {
-        error("ERR Unrecognized XCLAIM option ", parts: quoted(option))
-    }
-
-    private mutating func error(_ start: StaticString, parts: [UInt8]...) {
-        Array(parts.joined()).withUnsafeBytes { error(start, $0) }
+    static func unknownClaimOption(_ option: UnsafeRawBufferPointer) -> Self {
+        Self("ERR Unrecognized XCLAIM option ", quoting: inQuotes(option))
     }
 }
 
 /// Redis quotes a name up to its first zero byte.
-private func quoted(_ name: UnsafeRawBufferPointer, _ following: String = "") -> [UInt8] {
+private func inQuotes(_ name: UnsafeRawBufferPointer, _ following: String = "") -> [UInt8] {
     var text = [UInt8(ascii: "'")]
     text += name.prefix { $0 != 0 }
     text += "'\(following)".utf8

@@ -89,12 +89,7 @@ struct StreamChunk {
     }
 
     func hasNames(_ names: some Sequence<UnsafeRawBufferPointer>) -> Bool {
-        read { reader in
-            reader.names.elementsEqual(names) { own, other in
-                own.count == other.count
-                    && equalBytes(own.baseAddress!, other.baseAddress, count: own.count)
-            }
-        }
+        read { reader in reader.names.elementsEqual(names) { $0.hasSameBytes(as: $1) } }
     }
 
     // MARK: Changes

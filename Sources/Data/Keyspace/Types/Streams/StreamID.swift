@@ -74,49 +74,35 @@ extension StreamID {
         self = id
     }
 
-    // The following functions write Redis' error and return nil if the argument is wrong.
-
-    static func argument(
-        _ text: UnsafeRawBufferPointer, missingSequence: UInt64 = 0, into reply: inout ReplyWriter
-    ) -> StreamID? {
-        reply.parse(try StreamID(argument: text, missingSequence: missingSequence))
-    }
-
     /// Also reads `-` and `+`, the smallest and the largest id.
     static func bound(
-        _ text: UnsafeRawBufferPointer, missingSequence: UInt64 = 0, into reply: inout ReplyWriter
-    ) -> StreamID? {
+        _ text: UnsafeRawBufferPointer, missingSequence: UInt64 = 0
+    ) throws(ArgumentError) -> StreamID {
         if equalsIgnoringCase(text, "-") { return .zero }
         if equalsIgnoringCase(text, "+") { return .max }
-        return argument(text, missingSequence: missingSequence, into: &reply)
+        return try StreamID(argument: text, missingSequence: missingSequence)
     }
 
     /// The first id of an interval. `(` excludes the id behind it.
-    static func start(_ text: UnsafeRawBufferPointer, into reply: inout ReplyWriter) -> StreamID? {
-        guard let excluded = excluded(text) else { return bound(text, into: &reply) }
-        guard let id = argument(excluded, into: &reply) else { return nil }
-        if id == .max { reply.error("ERR invalid start ID for the interval") }
-        return id.successor
+    static func start(_ text: UnsafeRawBufferPointer) throws(ArgumentError) -> StreamID {
+        guard let excluded = excluded(text) else { return try bound(text) }
+        if let id = try Self(argument: excluded).successor { return id }
+        throw ArgumentError("ERR invalid start ID for the interval")
     }
 
     /// The last id of an interval.
-    static func end(_ text: UnsafeRawBufferPointer, into reply: inout ReplyWriter) -> StreamID? {
-        guard let excluded = excluded(text) else {
-            return bound(text, missingSequence: .max, into: &reply)
-        }
-        guard let id = argument(excluded, missingSequence: .max, into: &reply) else { return nil }
-        if id == .zero { reply.error("ERR invalid end ID for the interval") }
-        return id.predecessor
+    static func end(_ text: UnsafeRawBufferPointer) throws(ArgumentError) -> StreamID {
+        guard let excluded = excluded(text) else { return try bound(text, missingSequence: .max) }
+        if let id = try Self(argument: excluded, missingSequence: .max).predecessor { return id }
+        throw ArgumentError("ERR invalid end ID for the interval")
     }
 
     private static func excluded(_ text: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
         text.first == UInt8(ascii: "(") ? UnsafeRawBufferPointer(rebasing: text[1...]) : nil
     }
 
-    /// Whether all arguments from a position on are ids.
-    static func areValid(
-        _ frame: CommandFrame, from first: Int, into reply: inout ReplyWriter
-    ) -> Bool {
-        (first..<frame.count).allSatisfy { argument(frame[$0], into: &reply) != nil }
+    /// Throws unless all arguments from a position on are ids.
+    static func validate(_ frame: CommandFrame, from first: Int) throws(ArgumentError) {
+        for position in first..<frame.count { _ = try Self(argument: frame[position]) }
     }
 }

@@ -39,7 +39,7 @@ extension PartitionView {
             let end = integerArgument(frame[3], into: &reply)
         else { return }
         guard start >= 0 || end >= 0 || start <= end else { return reply.integer(0) }
-        guard let unit = unitArgument(frame, 4, into: &reply) else { return }
+        guard let unit = reply.parse(try unitArgument(frame, 4)) else { return }
         reply.integer(bitmap.countOnes(in: bitmap.range(from: start, through: end, unit: unit)))
     }
 
@@ -55,7 +55,7 @@ extension PartitionView {
         guard frame.count <= 6 else { return reply.error("ERR syntax error") }
         let (bitmap, hasEnd) = (Bitmap(entry), frame.count > 4)
         guard let start = frame.count > 3 ? integerArgument(frame[3], into: &reply) : 0,
-            let unit = unitArgument(frame, 5, into: &reply),
+            let unit = reply.parse(try unitArgument(frame, 5)),
             let end = hasEnd ? integerArgument(frame[4], into: &reply) : -1
         else { return }
         let range = bitmap.range(from: start, through: end, unit: unit)
@@ -140,16 +140,13 @@ extension Bitmap {
 }
 
 /// Reads the optional `BYTE` or `BIT` as a number of bits.
-private func unitArgument(
-    _ frame: CommandFrame, _ position: Int, into reply: inout ReplyWriter
-) -> Int? {
+private func unitArgument(_ frame: CommandFrame, _ position: Int) throws(ArgumentError) -> Int {
     if position >= frame.count || equalsIgnoringCase(frame[position], "byte") { return 8 }
     if equalsIgnoringCase(frame[position], "bit") { return 1 }
-    reply.error("ERR syntax error")
-    return nil
+    throw .syntax
 }
 
-/// Reads the position of a bit; writes the error and returns nil when no string can have it.
+/// Reads the position of a bit. Throws if no string can have it.
 ///
 /// - Parameter width: Allows `#n`, which counts in fields of so many bits.
 func bitOffsetArgument(
