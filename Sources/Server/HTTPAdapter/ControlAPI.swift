@@ -2,7 +2,6 @@
 // that it serves is `openapi/openapi.json`.
 
 import APIDocuments
-import ClusterEngine
 package import ClusterService
 import EmberCluster
 package import HTTPServer

@@ -3,7 +3,6 @@
 
 import APIDocuments
 import EmberCluster
-import HTTPServer
 
 extension BlockerCode {
     init(_ code: EmberCluster.Blocker.Code) {

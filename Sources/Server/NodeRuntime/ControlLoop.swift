@@ -8,7 +8,6 @@ import HostSystem
 import Logging
 import NIOCore
 import NodeDriver
-import RaftConsensus
 import WireCodec
 
 /// The control thread: owns the engine, feeds it what happens, and carries out what it decides.

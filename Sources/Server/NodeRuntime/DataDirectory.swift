@@ -13,8 +13,6 @@ package import DurableLog
 package import EmberCluster
 import Glibc
 import NodeDriver
-import RaftConsensus
-import WireCodec
 
 /// Why a node cannot start on its directory. The description is for the operator.
 package struct DataDirectoryError: Error, CustomStringConvertible, Sendable {

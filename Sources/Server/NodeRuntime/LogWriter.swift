@@ -1,4 +1,3 @@
-import ClusterEngine
 import DurableLog
 import EmberCluster
 import Glibc
@@ -6,7 +5,6 @@ import HostSystem
 import NIOCore
 import NIOPosix
 import NodeDriver
-import RaftConsensus
 import Synchronization
 
 /// The thread that writes the Raft log, so that the control thread never waits for a device. It

@@ -1,7 +1,6 @@
 // `/v1/audit`: who has changed what, and who was refused.
 
 import APIDocuments
-import ClusterEngine
 import ClusterService
 import EmberCluster
 import HTTPServer

@@ -1,7 +1,6 @@
 // The keys of a shard as an RDB file. They do not fit through the bus, so a node that does not have
 // them redirects the client.
 
-import APIDocuments
 import ClusterEngine
 import ClusterService
 import EmberCluster

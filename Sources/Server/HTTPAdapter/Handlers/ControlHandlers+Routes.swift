@@ -1,6 +1,5 @@
 // Makes an endpoint of each row of the route table.
 
-import APIDocuments
 import ClusterEngine
 import ClusterService
 import EmberCluster

@@ -2,7 +2,6 @@
 // run at the node in the path, and need no leader.
 
 import APIDocuments
-import ClusterService
 import HTTPServer
 
 extension ControlHandlers {

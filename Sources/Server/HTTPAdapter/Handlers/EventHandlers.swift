@@ -5,11 +5,9 @@ import APIDocuments
 import ClusterEngine
 import ClusterService
 import EmberCluster
-import GossipProtocol
 import HTTPServer
 import HostSystem
 import JSONCoding
-import RaftConsensus
 
 extension ControlHandlers {
     private static let streamLifetimeLimit = Duration.seconds(86_400)

@@ -7,7 +7,6 @@ import ClusterService
 import EmberCluster
 import HTTPServer
 import KeyImport
-import RDBFormat
 
 extension ControlHandlers {
     func startImport(_ request: HTTPRequest) async throws -> Change {

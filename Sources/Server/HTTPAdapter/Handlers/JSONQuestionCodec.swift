@@ -6,7 +6,6 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 import HTTPServer
-import HostSystem
 import JSONCoding
 import Keyspace
 

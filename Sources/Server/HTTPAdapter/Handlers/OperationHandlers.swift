@@ -6,7 +6,6 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 import HTTPServer
-import HostSystem
 
 extension ControlHandlers {
     func listOperations(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse

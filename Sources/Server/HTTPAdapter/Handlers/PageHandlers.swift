@@ -2,7 +2,6 @@
 
 import APIDocuments
 import CStaticFiles
-import EmberCluster
 import HTTPServer
 import HostSystem
 

@@ -3,7 +3,6 @@
 import APIDocuments
 import ClusterService
 import EmberCluster
-import KeyImport
 import RDBFormat
 
 extension PlanDocument {

@@ -2,12 +2,8 @@
 // answer without a quorum.
 
 import APIDocuments
-import ClusterEngine
 import ClusterService
-import EmberCluster
 import HTTPServer
-import HostSystem
-import RaftConsensus
 
 extension ControlHandlers {
     /// A node that must be restarted has a stuck thread, or does not answer at all.

@@ -2,7 +2,6 @@
 // the moves of a dry run that an operator has reviewed.
 
 import APIDocuments
-import ClusterEngine
 import ClusterService
 import EmberCluster
 import HTTPServer

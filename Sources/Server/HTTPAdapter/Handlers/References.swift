@@ -1,6 +1,5 @@
 // Nodes and shards as requests name them, in paths, queries and bodies.
 
-import APIDocuments
 import ClusterEngine
 import ClusterService
 import EmberCluster

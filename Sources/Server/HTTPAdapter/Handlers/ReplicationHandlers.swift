@@ -2,7 +2,6 @@
 // so these handlers run there.
 
 import APIDocuments
-import ClusterEngine
 import ClusterService
 import EmberCluster
 import HTTPServer

@@ -6,7 +6,6 @@ import BackupExport
 import ClusterEngine
 import ClusterService
 import EmberCluster
-import GossipProtocol
 import HTTPServer
 
 extension ControlHandlers {

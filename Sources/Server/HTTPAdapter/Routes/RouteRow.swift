@@ -1,5 +1,4 @@
 import APIDocuments
-import ClusterService
 import EmberCluster
 import HTTPServer
 

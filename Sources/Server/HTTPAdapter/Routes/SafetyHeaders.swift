@@ -1,7 +1,6 @@
 // A client that sends a safety header relies on it. So one that cannot be honoured is refused, and
 // never ignored.
 
-import APIDocuments
 import EmberCluster
 import HTTPServer
 import JSONCoding

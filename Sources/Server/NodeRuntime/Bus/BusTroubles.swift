@@ -3,7 +3,6 @@ import EmberCluster
 import HostSystem
 import Logging
 import NIOCore
-import WireCodec
 
 /// Writes log lines about problems of the bus. Each line has the address that was tried. Repeated
 /// lines are limited, so that they do not hide others.

@@ -1,4 +1,3 @@
-import EmberCluster
 import NIOCore
 
 /// Counts the open streams from other nodes, by sender address.

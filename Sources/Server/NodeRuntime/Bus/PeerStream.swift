@@ -4,7 +4,6 @@ import Glibc
 import HostSystem
 import NIOCore
 import NIOPosix
-import WireCodec
 
 /// One outgoing bus stream: it opens with its first message, and reopens after a pause when it
 /// breaks. What was queued for a broken stream is lost; every protocol above repeats what matters.

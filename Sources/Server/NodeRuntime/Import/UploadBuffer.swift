@@ -1,6 +1,5 @@
 import EmberCluster
 import HostSystem
-import KeyImport
 import NIOCore
 import Synchronization
 

@@ -1,5 +1,4 @@
 import BusSecurity
-import EmberCluster
 import HostSystem
 import NIOCore
 import NIOPosix

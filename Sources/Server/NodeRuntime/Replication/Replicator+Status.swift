@@ -1,6 +1,5 @@
 import ClusterService
 import EmberCluster
-import Keyspace
 import ShardReplication
 
 extension Replicator {

@@ -1,9 +1,7 @@
 import ClusterEngine
-import ClusterService
 import EmberCluster
 import GossipProtocol
 import HostSystem
-import Keyspace
 import RESPCodec
 
 /// The subcommands of `CLUSTER` that only read. They answer at once, from this node's view (DESIGN

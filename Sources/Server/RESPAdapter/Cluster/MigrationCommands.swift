@@ -7,7 +7,6 @@
 import ClusterEngine
 import ClusterService
 import EmberCluster
-import Keyspace
 import RESPCodec
 
 enum MigrationCommands {

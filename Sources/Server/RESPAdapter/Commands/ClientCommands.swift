@@ -1,4 +1,3 @@
-import EmberCluster
 import HostSystem
 import Keyspace
 import RESPCodec

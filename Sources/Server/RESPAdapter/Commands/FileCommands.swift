@@ -2,8 +2,6 @@
 
 import ClusterService
 import EmberCluster
-import HostSystem
-import Keyspace
 import Logging
 import NIOCore
 import RESPCodec

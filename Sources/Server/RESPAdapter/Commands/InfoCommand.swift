@@ -2,7 +2,6 @@ import ClusterEngine
 import ClusterService
 import DataPath
 import EmberCluster
-import GossipProtocol
 import HostSystem
 import Keyspace
 import RESPCodec

@@ -1,4 +1,3 @@
-import EmberCluster
 import Keyspace
 import RESPCodec
 

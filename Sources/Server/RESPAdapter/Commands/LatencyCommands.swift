@@ -1,5 +1,4 @@
 import HostSystem
-import Keyspace
 import RESPCodec
 
 /// The subcommands of `LATENCY`.

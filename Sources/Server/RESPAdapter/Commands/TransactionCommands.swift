@@ -1,7 +1,6 @@
 import DataPath
 import EmberCluster
 import HostSystem
-import Keyspace
 import RESPCodec
 
 /// The commands that begin, end or guard a transaction. `ClientSession` has their rules.

@@ -8,8 +8,6 @@
 // 3) The client has gone, or the server stops. The connection closes, and executes nothing more.
 
 import ClusterService
-import DataPath
-import EmberCluster
 import HostSystem
 import Keyspace
 import NIOCore

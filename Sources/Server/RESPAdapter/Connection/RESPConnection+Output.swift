@@ -4,7 +4,6 @@
 
 import ClusterService
 import DataPath
-import EmberCluster
 import HostSystem
 import Logging
 import NIOCore

@@ -1,6 +1,5 @@
 // The way of pushes: from the connection's `PushBuffer` to the socket, between two replies.
 
-import ClusterService
 import EmberCluster
 import HostSystem
 import Logging

@@ -2,7 +2,6 @@
 // its row of `ServerCommand.all`.
 
 import ClusterEngine
-import ClusterService
 import DataPath
 import EmberCluster
 import HostSystem

@@ -5,7 +5,6 @@ import AccessControl
 import ClusterService
 import EmberCluster
 import Keyspace
-import RESPCodec
 import Synchronization
 
 /// The rights of a connection, for other threads.

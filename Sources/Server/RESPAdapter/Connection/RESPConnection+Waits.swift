@@ -2,7 +2,6 @@
 // pending reply is written when its work has ended. Later requests wait behind both, so that
 // replies keep their order.
 
-import ClusterEngine
 import ClusterService
 import DataPath
 import EmberCluster

@@ -2,7 +2,6 @@
 // synchronously (DESIGN D10). What arrives is parsed where it lies, executed, and the replies to
 // one read are flushed together.
 
-import ClusterService
 import DataPath
 import EmberCluster
 import HostSystem

@@ -9,7 +9,6 @@
 //    overtakes the reply that it invalidates.
 
 import DataPath
-import EmberCluster
 import Keyspace
 import Logging
 import RESPCodec

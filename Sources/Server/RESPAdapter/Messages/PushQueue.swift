@@ -2,7 +2,6 @@ import ClusterEngine
 import DataPath
 import EmberCluster
 import HostSystem
-import Keyspace
 import NIOCore
 import Synchronization
 

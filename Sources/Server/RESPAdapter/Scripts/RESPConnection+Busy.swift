@@ -1,8 +1,6 @@
 // The requests that a connection answers while a script keeps the node busy; see `BusyResponder`.
 
-import ClusterService
 import DataPath
-import EmberCluster
 import HostSystem
 import Keyspace
 import NIOCore

@@ -1,5 +1,4 @@
 import DataPath
-import EmberCluster
 import HostSystem
 import NIOCore
 import Synchronization

@@ -1,5 +1,4 @@
 package import ClusterEngine
-import DataPath
 import Keyspace
 
 /// Decides from the size of a store, and from the writes that it has refused, how full it is.

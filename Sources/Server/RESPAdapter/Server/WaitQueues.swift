@@ -1,4 +1,3 @@
-import Keyspace
 import ClusterEngine
 import DataPath
 import EmberCluster

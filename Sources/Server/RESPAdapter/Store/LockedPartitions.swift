@@ -1,4 +1,3 @@
-import EmberCluster
 import HostSystem
 package import Keyspace
 import NIOPosix

@@ -10,9 +10,7 @@ import DataPath
 import EmberCluster
 import GossipProtocol
 import HTTPServer
-import Keyspace
 import Logging
-import NodeRuntime
 import RESPAdapter
 import RaftConsensus
 

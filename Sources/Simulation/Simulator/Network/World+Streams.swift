@@ -20,15 +20,15 @@ extension World {
         case .connecting: stream.queue.append(frame)
         case .idle:
             stream.queue.append(frame)
-            connect(stream, of: node, process)
+            connect(stream, of: node)
         case .resting(let until):
             guard until <= time else { return }
             stream.queue.append(frame)
-            connect(stream, of: node, process)
+            connect(stream, of: node)
         }
     }
 
-    private func connect(_ stream: SimStream, of node: SimNode, _ process: SimProcess) {
+    private func connect(_ stream: SimStream, of node: SimNode) {
         guard let target = network.node(at: stream.address, from: node.index) else {
             return schedule(.connected(stream, nil), for: node, at: time + SimStream.connectTimeout)
         }

@@ -2,7 +2,6 @@
 
 import ClusterEngine
 import ClusterService
-import HTTPServer
 import HostSystem
 import Synchronization
 
