@@ -1,5 +1,4 @@
 import EmberCluster
-import GossipProtocol
 import RaftConsensus
 
 // BusMessage := kind u8, body. Kinds are the case order below; a new kind takes the next number. A

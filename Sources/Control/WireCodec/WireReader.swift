@@ -1,5 +1,3 @@
-import EmberCluster
-
 /// Reads values from borrowed bytes and never leaves them. Conventions: head of `WireCodec.swift`.
 ///
 /// Valid only as long as the buffer it was made from; ``read(_:_:)`` keeps that scope.

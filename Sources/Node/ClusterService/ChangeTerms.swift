@@ -4,7 +4,6 @@
 
 import ClusterEngine
 package import EmberCluster
-import RaftConsensus
 import Synchronization
 
 /// What a client may demand of any change.

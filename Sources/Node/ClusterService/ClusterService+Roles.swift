@@ -1,7 +1,6 @@
 import ClusterEngine
 import DataPath
 package import EmberCluster
-import RaftConsensus
 
 /// Whether this node does the work of a role at this moment, for load balancers.
 package struct RoleVerdict: Hashable, Sendable {

@@ -1,7 +1,6 @@
 package import ClusterEngine
 package import EmberCluster
 package import GossipProtocol
-import RaftConsensus
 
 /// The three-level answer to "how is the cluster?", by the conditions of `/v1/cluster`.
 package enum ClusterHealth: String, Hashable, Sendable, CaseIterable {

@@ -1,5 +1,4 @@
 import EmberCluster
-import RaftConsensus
 
 /// When the leader checks the voters, and which nodes it must take the vote from. ``VoterPlan``
 /// decides what to do.

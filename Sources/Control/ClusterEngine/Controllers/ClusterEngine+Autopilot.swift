@@ -4,7 +4,6 @@
 import EmberCluster
 import GossipProtocol
 import RaftConsensus
-import WireCodec
 
 extension ClusterEngine {
     mutating func keepVoters(at now: Instant) {

@@ -3,9 +3,7 @@
 // what is wanted.
 
 @_spi(Mutants) import EmberCluster
-import GossipProtocol
 import RaftConsensus
-import WireCodec
 
 extension ClusterEngine {
     mutating func runControllers(at now: Instant) {

@@ -2,8 +2,6 @@
 // job that every node sees.
 
 import EmberCluster
-import RaftConsensus
-import WireCodec
 
 extension ClusterEngine {
     /// Refusals of younger meetings are not recorded, because each record costs a log entry.

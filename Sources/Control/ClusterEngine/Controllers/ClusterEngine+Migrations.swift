@@ -2,7 +2,6 @@
 // slots are. The leader ends the jobs.
 
 import EmberCluster
-import RaftConsensus
 
 extension ClusterEngine {
     /// Drives all migrations, at most until the leader has a change of its own to wait for.

@@ -1,6 +1,5 @@
 import EmberCluster
 import GossipProtocol
-import RaftConsensus
 
 /// The parts of the state that events are about. A copy of the whole state would make each entry
 /// copy every table that it changes.

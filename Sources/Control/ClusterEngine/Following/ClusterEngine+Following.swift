@@ -4,7 +4,6 @@
 // time.
 
 import EmberCluster
-import GossipProtocol
 import RaftConsensus
 import WireCodec
 

@@ -2,7 +2,6 @@
 // `ClusterEngine+Forming`.
 
 @_spi(Mutants) import EmberCluster
-import GossipProtocol
 import RaftConsensus
 
 extension ClusterEngine {

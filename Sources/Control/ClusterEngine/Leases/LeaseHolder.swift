@@ -1,5 +1,4 @@
 @_spi(Mutants) import EmberCluster
-import RaftConsensus
 
 /// The lease that this process holds (DESIGN D5).
 ///

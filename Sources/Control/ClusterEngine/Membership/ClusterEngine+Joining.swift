@@ -35,7 +35,6 @@
 // lease from the target.
 
 import EmberCluster
-import GossipProtocol
 import RaftConsensus
 import WireCodec
 

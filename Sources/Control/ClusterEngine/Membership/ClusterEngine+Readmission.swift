@@ -10,7 +10,6 @@
 //   4) It takes no part in the group, and asks to be readmitted: the same node, as a fresh member.
 
 @_spi(Mutants) import EmberCluster
-import GossipProtocol
 import RaftConsensus
 import WireCodec
 

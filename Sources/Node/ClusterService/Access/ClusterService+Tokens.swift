@@ -1,4 +1,3 @@
-import ClusterEngine
 package import EmberCluster
 
 /// A token that a client asks for.

@@ -7,7 +7,6 @@
 
 import ClusterEngine
 package import EmberCluster
-import RaftConsensus
 import Synchronization
 
 /// The changes of libraries for which this node has answered `FUNCTION` with success. A restart
