@@ -91,7 +91,7 @@ extension LogError: CustomStringConvertible {
 }
 
 /// Runs disk operations, translating their errors.
-func onDisk<Value>(_ operation: () throws(DiskError) -> Value) throws(LogError) -> Value {
+package func onDisk<Value>(_ operation: () throws(DiskError) -> Value) throws(LogError) -> Value {
     do throws(DiskError) {
         return try operation()
     } catch {

@@ -64,8 +64,7 @@ package struct ReplicaLink: Identifiable, Sendable {
     /// - Parameter kept: ``StoreDisk/kept``.
     mutating func takeOutput(kept: UInt64) -> [UInt8] {
         guard phase != .asking || kept >= requestNeeds else { return [] }
-        defer { output = [] }
-        return output
+        return exchange(&output, with: [])
     }
 
     /// Whether effects may be on their way that continue the store. The primary sends them from its

@@ -1,7 +1,5 @@
 // The data thread's side of `ReplicaFeeds`: it lends links, and takes them back.
 
-import Keyspace
-
 extension Replicator {
     /// Lends a link that follows the stream to a feed. Its connection must have taken all earlier
     /// bytes. Call ``feed(wakingAfter:)`` next.

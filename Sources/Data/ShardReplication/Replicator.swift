@@ -372,8 +372,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     /// A huge value can keep this node busy for a second. It hears nobody meanwhile.
     private func excuseReplicas(at now: Instant) {
-        let last = ticked
-        ticked = now
+        let last = exchange(&ticked, with: now)
         let stall = last.duration(to: now) - settings.heartbeatInterval
         guard stall > settings.heartbeatInterval else { return }
         // A replica that was silent before the stall may have stopped, so it is not excused.

@@ -1,5 +1,4 @@
 import EmberCluster
-import Keyspace
 
 /// The prefixes of the clients that track with `BCAST`, and the keys that have changed under them.
 struct BroadcastTable: Sendable {

@@ -192,10 +192,9 @@ package final class ClientSession {
         of transaction: Transaction, _ thread: some CommandThread, into reply: inout ReplyWriter
     ) -> Admission {
         guard transaction.mayNeedMemory else { return .admitted }
-        var slot: HashSlot?
-        if case .slot(let own) = transaction.routing { slot = own }
         let admission = thread.admitGrowth(
-            of: transaction.expandedByteCount, in: slot, mayNeedMore: transaction.mayOutgrowRequest)
+            of: transaction.expandedByteCount, in: transaction.routing.slot,
+            mayNeedMore: transaction.mayOutgrowRequest)
         if admission == .refused {
             reply.error(
                 """

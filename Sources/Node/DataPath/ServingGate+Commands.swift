@@ -1,7 +1,6 @@
 // Carries out the verdict on one command of the keyspace.
 
 import ClusterEngine
-import EmberCluster
 package import Keyspace
 package import RESPCodec
 

@@ -90,8 +90,7 @@ package struct Transaction {
     var scope: UnitScope {
         if spansSlots || scriptsSpanSlots { return .allSlots }
         // Without keys it does not matter which slot is held.
-        guard case .slot(let slot) = routing else { return .slot(HashSlot(0)!) }
-        return .slot(slot)
+        return .slot(routing.slot ?? HashSlot(0)!)
     }
 
     /// Why the command cannot be part of this transaction; nil if it can.

@@ -156,8 +156,6 @@ extension DataDriver {
     }
 
     func answerComparisons(with verification: Verification?) {
-        let answers = comparisons
-        comparisons = []
-        for answer in answers { answer(verification) }
+        for answer in exchange(&comparisons, with: []) { answer(verification) }
     }
 }

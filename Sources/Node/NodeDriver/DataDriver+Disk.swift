@@ -2,7 +2,6 @@
 // keys that replaces older files.
 
 import EmberCluster
-import Keyspace
 import ShardReplication
 import SlotMigration
 

@@ -3,7 +3,6 @@
 import ClusterService
 import DataPath
 @_spi(Mutants) package import EmberCluster
-import Keyspace
 import ShardReplication
 import SlotMigration
 

@@ -3,7 +3,6 @@
 import ClusterEngine
 package import EmberCluster
 package import Keyspace
-import ShardReplication
 import SlotMigration
 
 /// The callers that wait for the key mover, by their tickets.

@@ -6,7 +6,6 @@
 // input which has the keys is undone, and runs again; see `SlowScripts`.
 
 import EmberCluster
-import Keyspace
 import ShardReplication
 
 /// The inputs that wait for the end of a slow script.

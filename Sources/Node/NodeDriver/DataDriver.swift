@@ -11,7 +11,6 @@ package import DataPath
 package import Keyspace
 package import ShardReplication
 package import SlotMigration
-import WireCodec
 
 /// Owns the replication, the migrations and the release of replies of one node.
 ///

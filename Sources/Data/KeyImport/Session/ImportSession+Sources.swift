@@ -225,9 +225,7 @@ extension ImportSession {
     }
 
     func retryPostponed() {
-        let names = postponed
-        postponed = []
-        for name in names { reread(name) }
+        for name in exchange(&postponed, with: []) { reread(name) }
     }
 
     func sendReads() {

@@ -255,8 +255,7 @@ package final class ImportSession {
         }
         noteProgress()
         checkEnd()
-        defer { actions = [] }
-        return actions
+        return exchange(&actions, with: [])
     }
 
     func end(_ end: ImportEnd) {

@@ -4,8 +4,6 @@
 // change tables and values between two steps. The walk may then miss a block or see it twice, and
 // the next pass makes up for that.
 
-import EmberCluster
-
 /// How far one pass has come in one partition. It refers to no memory of the store.
 package struct DefragmentationCursor: Sendable {
     /// The table, or the number of tables when only the index of expiring hashes is left.

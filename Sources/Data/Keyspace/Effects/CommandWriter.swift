@@ -33,12 +33,10 @@ struct CommandWriter: ~Copyable {
 
     /// Writes the command with the arguments so far, and forgets them.
     mutating func finish(
-        _ name: StaticString, _ subcommand: StaticString?, _ key: UnsafeRawBufferPointer,
-        into commands: inout ReplyWriter
+        _ name: StaticString, _ key: UnsafeRawBufferPointer, into commands: inout ReplyWriter
     ) {
-        commands.array(count + (subcommand == nil ? 2 : 3))
+        commands.array(count + 2)
         commands.bulk(name)
-        if let subcommand { commands.bulk(subcommand) }
         commands.bulk(key)
         commands.raw(arguments.bytes)
         arguments.removeAll()

@@ -114,12 +114,12 @@ final class EffectOutput {
 
     @inline(__always)
     func add(
-        _ name: StaticString, _ subcommand: StaticString?, _ key: UnsafeRawBufferPointer,
+        _ name: StaticString, _ key: UnsafeRawBufferPointer,
         _ addArguments: (inout CommandWriter) -> Void
     ) {
         guard begin() else { return }
         addArguments(&arguments)
-        arguments.finish(name, subcommand, key, into: &composed)
+        arguments.finish(name, key, into: &composed)
     }
 
     func addRemoval(of key: UnsafeRawBufferPointer) {

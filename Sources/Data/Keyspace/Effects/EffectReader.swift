@@ -122,7 +122,7 @@ package struct EffectReader: ~Copyable {
         let scope = head.slot.map(UnitScope.slot) ?? .allSlots
         var refusal: String?
         keyspace.withUnit(scope, original: unit) { held in
-            if isArriving, let slot = head.slot, !held.admitsArrival(in: slot) {
+            if isArriving, let slot = head.slot, !held.keyspace.isArriving(slot) {
                 refusal = "slot \(slot) takes no keys from another shard now"
             } else if let slot = head.slot, head.kind == .copyPart || head.kind == .copyEnd {
                 held.setPartial(hasCommands, slot)

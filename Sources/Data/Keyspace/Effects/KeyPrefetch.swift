@@ -3,7 +3,6 @@
 // knows the next keys. It reads each of the three places for many keys in a row, and the processor
 // waits for them together (group prefetching: Chen and others, ICDE 2004).
 
-import EmberCluster
 import RESPCodec
 
 /// Brings the keys of the next effects into the processor's caches. It changes no key.

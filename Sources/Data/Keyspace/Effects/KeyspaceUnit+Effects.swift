@@ -60,11 +60,6 @@ extension KeyspaceUnit {
         }
     }
 
-    /// Whether the slot takes keys from another shard.
-    func admitsArrival(in slot: HashSlot) -> Bool {
-        keyspace.withPartition(of: slot) { $0.isArriving(slot) }
-    }
-
     /// The unit is refused. Replicas and the disk do not get it, because it would fail there too.
     func discardOriginal() { output?.discardOriginal() }
 

@@ -10,7 +10,6 @@
 // - After a unit of the kind `copyPart`, the receiver skips effects on the slot until `copyEnd`.
 
 @_spi(Mutants) package import EmberCluster
-import RESPCodec
 
 /// How far the keys of one slot are copied. A copy may be given up at any time.
 package struct SlotCursor: Sendable {

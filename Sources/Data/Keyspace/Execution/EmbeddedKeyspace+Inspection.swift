@@ -11,8 +11,7 @@ extension EmbeddedKeyspace {
     ) -> (type: ValueType, length: Int, byteCount: Int)? {
         let slot = keySlot(key)
         return withPartition(of: slot) { partition in
-            let table = partition.contents.tables[partition.layout.tableIndex(of: slot)]
-            let entry = key.withUnsafeBytes { table.find($0, hash: partition.hash(of: $0))?.entry }
+            let entry = key.withUnsafeBytes { partition.storedEntry(of: $0, in: slot) }
             guard let entry, !partition.isExpired(entry, now: now) else { return nil }
             return (entry.type, entry.length(now: now), entry.byteCount)
         }

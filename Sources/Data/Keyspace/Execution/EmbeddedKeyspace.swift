@@ -188,10 +188,7 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
     /// do.
     package func nextExpiry() -> Int64? {
         var next: Int64?
-        for index in 0..<layout.partitionCount {
-            guard let when = partitions.withPartition(index, { $0.nextExpiry }) else { continue }
-            next = min(next ?? when, when)
-        }
+        forEachPartition { if let when = $0.nextExpiry { next = min(next ?? when, when) } }
         return next
     }
 
@@ -202,14 +199,12 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
     package func follow(_ owned: OwnedSlots, at now: Instant) {
         // Almost always all partitions have followed the same topology before this one.
         var known: (before: UInt64, changes: SlotSet?)?
-        for index in 0..<layout.partitionCount {
-            partitions.withPartition(index) { partition in
-                partition.follow(owned, at: now) { before in
-                    if known?.before != before.number {
-                        known = (before.number, owned.changes(since: before))
-                    }
-                    return known?.changes
+        forEachPartition { partition in
+            partition.follow(owned, at: now) { before in
+                if known?.before != before.number {
+                    known = (before.number, owned.changes(since: before))
                 }
+                return known?.changes
             }
         }
         guard let entered, let sink = partitions.withPartition(0, { $0.effects?.sink }) else {
@@ -240,9 +235,7 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
     /// Returns the keys that have been outdated since `limit` or longer, once.
     package func takeFoundOutdated(since limit: Instant) -> OutdatedKeys {
         var found = OutdatedKeys()
-        for index in 0..<layout.partitionCount {
-            found += partitions.withPartition(index) { $0.takeFound(since: limit) }
-        }
+        forEachPartition { found += $0.takeFound(since: limit) }
         return found
     }
 
@@ -284,13 +277,9 @@ extension EmbeddedKeyspace {
     /// `KEYS pattern`. Each partition is seen at one moment, the whole is not.
     func keys(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let mark = reply.count
-        var count = 0
         var matcher = GlobMatcher()
-        for index in 0..<layout.partitionCount {
-            count += partitions.withPartition(index) { partition in
-                partition.writeKeys(
-                    matching: call.arguments[1], by: &matcher, now: call.time, into: &reply)
-            }
+        let count = sum {
+            $0.writeKeys(matching: call.arguments[1], by: &matcher, now: call.time, into: &reply)
         }
         matcher.finishArray(of: count, since: mark, into: &reply)
     }

@@ -167,15 +167,7 @@ struct PartitionView: ~Copyable {
         _ name: StaticString, _ key: UnsafeRawBufferPointer,
         _ addArguments: (inout CommandWriter) -> Void = { _ in }
     ) {
-        partition.effects?.add(name, nil, key, addArguments)
-    }
-
-    @inline(__always)
-    func propagate(
-        _ name: StaticString, _ subcommand: StaticString, _ key: UnsafeRawBufferPointer,
-        _ addArguments: (inout CommandWriter) -> Void = { _ in }
-    ) {
-        partition.effects?.add(name, subcommand, key, addArguments)
+        partition.effects?.add(name, key, addArguments)
     }
 
     /// Propagates the key's present string and expiry as a `SET`.

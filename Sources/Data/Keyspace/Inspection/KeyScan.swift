@@ -201,10 +201,7 @@ extension StorePartition {
     }
 
     private func hasAll(_ keys: Set<[UInt8]>, in slot: HashSlot) -> Bool {
-        let table = contents.tables[layout.tableIndex(of: slot)]
-        return keys.allSatisfy { key in
-            key.withUnsafeBytes { table.find($0, hash: hash(of: $0)) != nil }
-        }
+        keys.allSatisfy { key in key.withUnsafeBytes { storedEntry(of: $0, in: slot) != nil } }
     }
 
     /// It depends on the hash seed, and does not reveal it.

@@ -90,11 +90,7 @@ final class UndoLog {
     private func restore(
         _ record: Record, key: UnsafeRawBufferPointer, in partition: inout StorePartition
     ) {
-        let tableIndex = partition.layout.tableIndex(of: record.slot)
-        let hash = partition.hash(of: key)
-        if let present = partition.contents.tables[tableIndex].find(key, hash: hash) {
-            partition.discard(present.entry)
-        }
+        if let old = partition.storedEntry(of: key, in: record.slot) { partition.discard(old) }
         let entry: Entry
         switch record.value {
         case .absent: return

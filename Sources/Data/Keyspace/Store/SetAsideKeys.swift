@@ -145,9 +145,8 @@ extension EmbeddedKeyspace {
         for name in writes.keys {
             let slot = keySlot(name)
             withPartition(of: slot) { partition in
-                let table = partition.contents.tables[layout.tableIndex(of: slot)]
-                let found = name.withUnsafeBytes { table.find($0, hash: partition.hash(of: $0)) }
-                guard let entry = found?.entry else { return }
+                let found = name.withUnsafeBytes { partition.storedEntry(of: $0, in: slot) }
+                guard let entry = found else { return }
                 guard entry.byteCount <= byteLimit - keys.byteCount else {
                     hasAll = false
                     return

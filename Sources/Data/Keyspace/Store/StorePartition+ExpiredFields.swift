@@ -102,9 +102,7 @@ extension StorePartition {
     /// Nil unless the name is that of a hash that may have expiry times.
     private func indexedHash(_ name: UnsafeRawBufferPointer) -> Entry? {
         let slot = HashSlot(Int(name.loadUnaligned(as: UInt16.self)))!
-        let key = UnsafeRawBufferPointer(rebasing: name[2...])
-        let entry = contents.tables[layout.tableIndex(of: slot)].find(key, hash: hash(of: key))?
-            .entry
+        let entry = storedEntry(of: UnsafeRawBufferPointer(rebasing: name[2...]), in: slot)
         guard let entry, entry.type == .hash, HashView(entry, now: .min).mayHaveExpiries else {
             return nil
         }

@@ -249,6 +249,11 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         return lookup
     }
 
+    /// The entry of a key, even if it has expired. Unlike `find`, this changes nothing.
+    func storedEntry(of key: UnsafeRawBufferPointer, in slot: HashSlot) -> Entry? {
+        contents.tables[layout.tableIndex(of: slot)].find(key, hash: hash(of: key))?.entry
+    }
+
     @inline(__always)
     func hash(of key: UnsafeRawBufferPointer) -> UInt32 {
         UInt32(truncatingIfNeeded: SipHash.hash(key, seed: seed))

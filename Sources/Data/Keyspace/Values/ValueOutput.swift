@@ -58,10 +58,7 @@ final class ValueOutput {
     /// Returns what was written since the last call.
     func take() -> [UInt8] {
         hashedByteCount = 0
-        guard form == .commands else {
-            defer { bytes = [] }
-            return bytes
-        }
+        guard form == .commands else { return exchange(&bytes, with: []) }
         finishElements()
         defer { commands.removeAll() }
         return Array(commands.bytes)
@@ -146,17 +143,14 @@ final class ValueOutput {
     // MARK: Other parts of a value
 
     /// Writes a command on the key, behind the elements so far.
-    func command(
-        _ name: StaticString, _ subcommand: StaticString? = nil,
-        _ addArguments: (inout CommandWriter) -> Void
-    ) {
+    func command(_ name: StaticString, _ addArguments: (inout CommandWriter) -> Void) {
         finishElements()
         addArguments(&arguments)
-        finish(name, subcommand)
+        finish(name)
     }
 
-    private func finish(_ name: StaticString, _ subcommand: StaticString? = nil) {
-        key.withUnsafeBytes { arguments.finish(name, subcommand, $0, into: &commands) }
+    private func finish(_ name: StaticString) {
+        key.withUnsafeBytes { arguments.finish(name, $0, into: &commands) }
     }
 
     /// Adds bytes to the digest. Their order counts.

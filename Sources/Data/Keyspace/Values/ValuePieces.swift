@@ -1,5 +1,4 @@
 package import RDBFormat
-import RESPCodec
 
 /// Turns the payload of a large value into commands that each add a part of it. A server executes
 /// them between the commands of other clients, and no request is too long.

@@ -1,7 +1,6 @@
 import EmberCluster
 import Keyspace
 import LuaSandbox
-import RESPCodec
 
 /// The scripts and functions as one I/O thread has them: found without a lock, and compiled in a
 /// Lua state for each user. Scripts and functions have separate states, as in Redis.

@@ -2,9 +2,7 @@
 // tasks. So no step of theirs overlaps the pause of a failover or the end of a migration.
 
 import ClusterEngine
-import DataPath
 import EmberCluster
-import Keyspace
 import ShardReplication
 
 /// The key jobs and the dry runs of one node.

@@ -98,12 +98,7 @@ package struct NodeStore<Files: NodeFiles> {
     /// The identity is written before the first log is made. So a log without an identity belongs
     /// to an unknown node, and a new node must not adopt it.
     private static func requireNoLog(on files: Files) throws(LogError) {
-        let names: [String]
-        do {
-            names = try files.root.list()
-        } catch {
-            throw LogError(error)
-        }
+        let names = try onDisk { () throws(DiskError) in try files.root.list() }
         guard let log = names.first(where: { $0.hasPrefix("log-") }) else { return }
         throw .missing(file: "identity", why: "there is a \(log), so it was there once")
     }
@@ -116,11 +111,8 @@ package struct NodeStore<Files: NodeFiles> {
     package static func openLog(
         on files: Files, generation: UInt64
     ) throws(LogError) -> (log: Log, recovered: RecoveredLog<ClusterCommand>) {
-        let directory: Files.Storage
-        do {
-            directory = try files.logDirectory(generation: generation)
-        } catch {
-            throw LogError(error)
+        let directory = try onDisk { () throws(DiskError) in
+            try files.logDirectory(generation: generation)
         }
         var (log, recovered) = try Log.open(on: directory, settings: files.logSettings)
         if recovered.beginsUnnamed { throw .unknownLevel(.unnamed) }
@@ -210,11 +202,7 @@ package struct NodeStore<Files: NodeFiles> {
             isMarked = false
         }
         guard let abandoned else { return }
-        do {
-            try files.removeLogDirectory(generation: abandoned)
-        } catch {
-            throw LogError(error)
-        }
+        try onDisk { () throws(DiskError) in try files.removeLogDirectory(generation: abandoned) }
         self.abandoned = nil
     }
 }

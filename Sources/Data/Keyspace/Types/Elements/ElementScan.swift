@@ -7,7 +7,6 @@
 // primary begins the value again. A replica does not, or a client that reads from several nodes in
 // turn would never reach the end.
 
-import EmberCluster
 import RESPCodec
 
 /// Decides which elements one request returns, and counts them.

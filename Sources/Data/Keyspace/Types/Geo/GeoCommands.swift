@@ -1,5 +1,3 @@
-import RESPCodec
-
 extension Command {
     static let geo = [
         Command("geoadd", -5, [.write, .denyOOM], keys: .updates, .geo) {

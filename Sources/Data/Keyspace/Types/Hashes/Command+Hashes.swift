@@ -1,7 +1,5 @@
 // The commands on hashes. Those with expiry times are described as in Redis 8.
 
-import RESPCodec
-
 extension Command {
     static let hashes = [
         Command("hset", -4, [.write, .denyOOM, .fast], keys: .updates, .hash) {

@@ -1,6 +1,5 @@
 // How hashes are kept: a small one is a `PackedHash`, a large one a `HashObject`.
 
-import EmberCluster
 import RDBFormat
 import RESPCodec
 

@@ -2,7 +2,6 @@
 // effects always use the default of that limit. A primary with another limit propagates the whole
 // value while it is sparse.
 
-import EmberCluster
 import RESPCodec
 
 extension PartitionView {

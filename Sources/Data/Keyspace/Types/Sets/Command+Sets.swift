@@ -1,5 +1,3 @@
-import RESPCodec
-
 extension Command {
     static let sets = [
         Command("sadd", -3, [.write, .denyOOM, .fast], keys: .inserts, .set) {

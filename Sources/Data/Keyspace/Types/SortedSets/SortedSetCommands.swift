@@ -1,5 +1,3 @@
-import RESPCodec
-
 extension Command {
     static let sortedSets = sortedSetMembers + sortedSetPops + sortedSetRanges + sortedSetAlgebra
 
