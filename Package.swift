@@ -233,7 +233,7 @@ let node: [Target] = [
     Layer.node.target(
         "DataPath",
         [
-            "EmberCluster", "RESPCodec", "Keyspace", "ClusterEngine", "LuaSandbox", deque,
+            "EmberCluster", "RESPCodec", "Keyspace", "ClusterEngine", "LuaSandbox",
         ]),
     Layer.node.target(
         "ClusterService",

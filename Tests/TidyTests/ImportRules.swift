@@ -54,7 +54,7 @@ enum ImportRules {
         // What an I/O thread decides, without the thread.
         "DataPath": [
             "EmberCluster", "RESPCodec", "Keyspace", "ClusterEngine", "Synchronization",
-            "LuaSandbox", "DequeModule",
+            "LuaSandbox",
         ],
         "Simulator": sansIO.union(["ClusterService", "HeapModule"]),
         "ember-sim": ["EmberCluster", "Simulator", "ArgumentParser", "Glibc"],

@@ -1,5 +1,4 @@
 import ClusterEngine
-import DequeModule
 package import EmberCluster
 
 /// Replies that wait until the effects they depend on are safe (DESIGN D6).
@@ -30,19 +29,20 @@ package struct HeldReplies<Reply> {
     /// renewed late. Higher: clients of a primary that is cut off wait longer.
     package static var leaselessLimit: Duration { .seconds(2) }
 
-    private var entries = Deque<Entry>()
-    /// Whether the queue has grown so long that its memory is released once it is empty.
-    private var isOversized = false
+    /// Entries before `first` are gone. Not a `Deque`: other modules would get it unspecialized,
+    /// and that costs each turn of an I/O thread 300 instructions.
+    private var entries: [Entry?] = []
+    private var first = 0
     /// The last time at which the lease was known to be valid, or the first reply was held.
     private var leaseSeenAt = Instant.zero
 
     package init() {}
 
-    package var isEmpty: Bool { entries.isEmpty }
+    package var isEmpty: Bool { first == entries.count }
 
     /// The first reply, if no other one waits.
     package var only: (reply: Reply, condition: ReplyCondition)? {
-        entries.count == 1 ? (entries[0].reply, entries[0].condition) : nil
+        entries.count == first + 1 ? entries[first].map { ($0.reply, $0.condition) } : nil
     }
 
     /// Adds a reply behind all others.
@@ -60,7 +60,6 @@ package struct HeldReplies<Reply> {
         let condition = ReplyCondition(
             offset: offset, isOfWrite: isOfWrite, primarySince: primarySince)
         entries.append(Entry(reply: reply, condition: condition))
-        if entries.count > 1_024 { isOversized = true }
     }
 
     /// Returns the next step for the first reply. The caller repeats this until the answer is
@@ -68,7 +67,7 @@ package struct HeldReplies<Reply> {
     ///
     /// - Parameter gate: Brought up to date after `marks` were read.
     package mutating func next(_ marks: ReleaseMarks, _ gate: ServingGate) -> Step {
-        guard let condition = entries.first?.condition else { return .wait }
+        guard first < entries.count, let condition = entries[first]?.condition else { return .wait }
         if gate.holdsLease { leaseSeenAt = gate.refreshedAt }
         switch condition.verdict(marks, gate) {
         case .write: return .write(removeFirst())
@@ -82,16 +81,22 @@ package struct HeldReplies<Reply> {
 
     /// Gives up all replies, in order: the process ends.
     package mutating func removeAll() -> [Reply] {
-        defer { entries = [] }
-        return entries.map(\.reply)
+        defer { (entries, first) = ([], 0) }
+        return entries[first...].compactMap { $0?.reply }
     }
 
     /// Removes the first reply, whatever it waits for. There must be one.
     package mutating func removeFirst() -> Reply {
-        let entry = entries.removeFirst()
-        if isOversized, entries.isEmpty {
-            entries = []
-            isOversized = false
+        guard let entry = entries[first].take() else {
+            preconditionFailure("reply \(first) of \(entries.count) was removed before")
+        }
+        first += 1
+        if first == entries.count {
+            entries.removeAll(keepingCapacity: entries.count <= 1_024)
+            first = 0
+        } else if first >= 1_024, 2 * first >= entries.count {
+            entries.removeFirst(first)
+            first = 0
         }
         return entry.reply
     }

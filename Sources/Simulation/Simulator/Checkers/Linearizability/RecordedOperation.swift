@@ -7,11 +7,6 @@ package struct RecordedOperation<Operation, Outcome> {
     package struct Answer {
         package let at: Instant
         package let outcome: Outcome
-
-        package init(at: Instant, outcome: Outcome) {
-            self.at = at
-            self.outcome = outcome
-        }
     }
 
     package let client: Int
@@ -20,13 +15,6 @@ package struct RecordedOperation<Operation, Outcome> {
 
     /// Nil when the outcome is unknown: it may take effect at any later time, or never.
     package var answer: Answer?
-
-    package init(client: Int, operation: Operation, calledAt: Instant, answer: Answer? = nil) {
-        self.client = client
-        self.operation = operation
-        self.calledAt = calledAt
-        self.answer = answer
-    }
 }
 
 extension RecordedOperation: CustomStringConvertible {
