@@ -49,7 +49,7 @@ import Testing
     private static let head = """
         # Settings
 
-        <!-- Generated: EMBER_REWRITE=1 swift test --filter SettingsReferenceTests -->
+        <!-- Generated: EMBER_REWRITE=1 deploy/test --filter SettingsReferenceTests -->
 
         [Node settings](#node-settings) belong to one process and are read at its start.
         [Cluster settings](#cluster-settings) hold for all nodes and change while the cluster runs.
