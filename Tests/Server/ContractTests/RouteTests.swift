@@ -35,7 +35,10 @@ struct RouteTests {
             at: directory, includingPropertiesForKeys: nil
         ).filter { $0.pathExtension == "swift" }
         let source = try files.map { try String(contentsOf: $0, encoding: .utf8) }.joined()
-        for operation in try Contract.load().operations {
+        // The reads of a kind of job share two handlers, and their rows name the kind.
+        let shared = try Repository.text(of: "Sources/Server/HTTPAdapter/Routes/RouteTable.swift")
+            .matches(of: /"(\w+)", \.viewer,\s+\.operations?\(/).map { String($0.1) }
+        for operation in try Contract.load().operations where !shared.contains(operation.id) {
             #expect(
                 source.contains("func \(operation.id)(_ request: HTTPRequest"),
                 "no handler \(operation.id)")
