@@ -18,6 +18,7 @@ PACKAGES = {
     "redis-benchmark": "redis-tools", "redis-cli": "redis-tools", "redis-server": "redis-server",
     "systemd-analyze": "systemd", "tclsh": "tcl", "tsc": "node-typescript", "valgrind": "valgrind",
     "wrk": "wrk", "/usr/share/doc/php-redis": "php-redis",
+    "/usr/include/mimalloc.h": "libmimalloc-dev",
     "/usr/share/php/Symfony/Component/Cache": "php-symfony-cache",
 }
 # A node would take the variable for a setting, and warn of it.

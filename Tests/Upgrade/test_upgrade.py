@@ -18,7 +18,7 @@ from Tests.Harness.cluster import Cluster
 from Tests.Harness.processes import Repeater, wait_until
 from Tests.Harness.resp import SLOTS, Client, slot_of
 from Tests.Harness.servers import Node, Problem
-from Tests.Harness.tools import REPOSITORY, prepared, product, report, run
+from Tests.Harness.tools import REPOSITORY, prepared, product, report, require, run
 
 OLD_LEVEL, NEW_LEVEL = 6, 7
 LIBRARY = "#!lua name=greeter\nredis.register_function('greet', function() return 'hello' end)"
@@ -174,6 +174,7 @@ def check_old_is_refused(old, member, other):
 def old(pytestconfig):
     if program := os.environ.get("OLD_NODE"):
         return program
+    require("/usr/include/mimalloc.h")  # 0.6.0 links it.
     commit = pytestconfig.option.upgrade_from
     tree = REPOSITORY / ".build/upgrade" / commit
     if not tree.exists():
