@@ -365,7 +365,7 @@ let tools: [Target] = [
 
 /// These targets test or measure the whole, and belong to no layer.
 let checks: [Target] = [
-    // What the tests of several targets need: files, sockets, waiting, Redis, certificates.
+    // Test targets share these helpers for files, sockets, waiting, Redis and certificates.
     .target(
         name: "TestKit",
         dependencies: ["EmberCluster", "TransportSecurity"],

@@ -12,7 +12,7 @@ struct LocalNode: Sendable {
     let address: NodeAddress
     /// The feature level in the identity file.
     private(set) var level: FeatureLevel?
-    /// What this node says of itself to others, as its host and its service layer have last set it.
+    /// The node reports these to its peers. Its host and its service layer set them.
     var posture = AccessPosture.open
     var report = NodeReport()
     /// Set while the disk cannot be trusted; see `ClusterEngine+Readmission`. The nonce recognises

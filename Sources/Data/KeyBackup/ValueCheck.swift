@@ -77,7 +77,7 @@ package struct ValueCheck {
     }
 }
 
-/// What decides the memory of a list, a set, a hash or a sorted set.
+/// Estimates the memory of a list, a set, a hash or a sorted set from its elements.
 private struct CollectionSize {
     let kind: RDBType.Kind
     private(set) var count = 0

@@ -23,7 +23,7 @@ package struct ReportAnswer: Hashable, Sendable {
 ///
 /// Invariant: between two turns, each round waits for somebody.
 struct Gather: Sendable {
-    /// What a round asks for, with the answers that have come.
+    /// The question of a round, and its answers so far.
     enum Tally: Sendable {
         /// Merged.
         case primaries(PrimaryAnswer)
@@ -48,7 +48,7 @@ struct Gather: Sendable {
     /// One that is asked.
     enum Target: Hashable, Sendable {
         case member(NodeID)
-        /// Whoever has the address at this position of the tally. The request's number says which.
+        /// The node at this index of the tally's addresses. The request's number gives the index.
         case address(Int)
     }
 

@@ -128,7 +128,7 @@ extension StaticString {
     }
 }
 
-/// What most commands do with their only key, which is their first argument.
+/// The key specs of commands whose only key is their first argument.
 extension [KeySpec] {
     /// Returns none of the data of the key.
     static let inspects: Self = [.at(1, .readOnly)]

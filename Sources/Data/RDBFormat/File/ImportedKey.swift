@@ -16,7 +16,7 @@ package struct ImportedKey: Hashable, Sendable {
 extension ImportedKey {
     /// About the bytes that the store needs for a key beside its name and value.
     package static let storeOverhead = 48
-    /// What the operator is told if a payload cannot be decoded.
+    /// The error text for a payload that cannot be decoded.
     package static let damagedValue =
         "the source has a value that is damaged; use another copy of it"
 

@@ -4,7 +4,7 @@ package struct LeftOut: Hashable, Sendable {
         case type(RDBType.Kind)
         /// A type of a module or of a later server, as the source names it.
         case otherType(String)
-        /// What a command does that this release does not know.
+        /// The effect of a command that this release does not know.
         case command(String)
         /// Clusters have database 0 only.
         case database(Int)
