@@ -8,7 +8,7 @@ import ssl
 
 import pytest
 
-from Tests.Harness.tools import Failure, Unavailable, product
+from Tests.Harness.tools import Failure, Unavailable, on_termination, product
 
 # The row of each test, and the reports of each row.
 programs = {}
@@ -49,7 +49,7 @@ def pytest_collection_finish(session):
         programs[item.nodeid] = f"{item.path.parent.name}/{name}"
     if session.items and not session.config.option.collectonly:
         # As after Ctrl-C, the fixtures then end their processes.
-        signal.signal(signal.SIGTERM, signal.default_int_handler)
+        on_termination(signal.default_int_handler)
         try:
             product("ember-node")
             product("emberctl")

@@ -7,12 +7,11 @@ REDIS=/path/to/redis-server and VALKEY=/path/to/valkey-server name peers that ar
 """
 
 import argparse
-import signal
 import sys
 
 from Tests.Benchmarks.benchmark import Options, load
 from Tests.Benchmarks.table import Table
-from Tests.Harness.tools import Failure
+from Tests.Harness.tools import Failure, on_termination
 
 NAMES = """backups cache control datatypes endurance failovers imports instructions large-values
     memory messages moves ports readme reads replication scripts simulated""".split()
@@ -47,7 +46,7 @@ def parse():
 
 def main():
     name, benchmark, options = parse()
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    on_termination(lambda ending, _: sys.exit(128 + ending))
     table = Table()
     try:
         benchmark.run(options, table)

@@ -1,10 +1,12 @@
 """Runs programs. Ours are built, and those of Debian are installed, when they are first needed."""
 
+import contextlib
 import functools
 import os
 import pathlib
 import re
 import shutil
+import signal
 import subprocess
 import sys
 
@@ -21,6 +23,8 @@ PACKAGES = {
     "/usr/include/mimalloc.h": "libmimalloc-dev",
     "/usr/share/php/Symfony/Component/Cache": "php-symfony-cache",
 }
+# How long an interrupted program may clean up.
+CLEAN_UP_SECONDS = 60
 # A node would take the variable for a setting, and warn of it.
 BUILT_NODE = os.environ.pop("EMBER_NODE", "")
 # Debian keeps some servers there.
@@ -41,11 +45,45 @@ def report(text):
     print(text, file=sys.stderr, flush=True)
 
 
+def on_termination(handler):
+    """Python would end at once. Nodes would stay, because SIGHUP only makes them read files."""
+    for ending in (signal.SIGTERM, signal.SIGHUP):
+        if signal.getsignal(ending) != signal.SIG_IGN:
+            signal.signal(ending, handler)
+
+
+def family(pid):
+    """The process and its descendants."""
+    children = []
+    with contextlib.suppress(OSError):  # It has ended.
+        for path in pathlib.Path(f"/proc/{pid}/task").glob("*/children"):
+            with contextlib.suppress(OSError):
+                children += map(int, path.read_text().split())
+    return [pid, *(member for child in children for member in family(child))]
+
+
+def execute(words, **options):
+    """Like `subprocess.run`. After a timeout or an interrupt, that would kill only the program, and
+    a script could not end the servers that it has started."""
+    with subprocess.Popen(words, text=True, errors="replace", **options) as child:
+        try:
+            output = child.communicate()
+        except BaseException:
+            for pid in family(child.pid) if child.poll() is None else ():
+                with contextlib.suppress(OSError):
+                    os.kill(pid, signal.SIGTERM)
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                child.communicate(timeout=CLEAN_UP_SECONDS)
+            child.kill()
+            raise
+    return subprocess.CompletedProcess(words, child.returncode, *output)
+
+
 def prepared(script, *arguments):
     """The output of a script that uses the functions of deploy/lib/prepare.sh."""
-    result = subprocess.run(
+    result = execute(
         ["bash", "-c", f'source "$0"; {script}', REPOSITORY / "deploy/lib/prepare.sh", *arguments],
-        stdout=subprocess.PIPE, text=True)
+        stdout=subprocess.PIPE)
     if result.returncode != 0:
         raise Failure(f"this has failed: {script}, with {arguments}")
     return result.stdout.strip()
@@ -95,8 +133,8 @@ def command(words):
 
 def attempt(*words, cwd=None, **environment):
     """Runs a program to its end, whatever its status."""
-    return subprocess.run(command(words), cwd=cwd, env=os.environ | environment, text=True,
-                          errors="replace", stdin=subprocess.DEVNULL, capture_output=True)
+    return execute(command(words), cwd=cwd, env=os.environ | environment, stdin=subprocess.DEVNULL,
+                   stdout=subprocess.PIPE, stderr=subprocess.PIPE)
 
 
 def run(*words, cwd=None, **environment):
@@ -109,7 +147,7 @@ def run(*words, cwd=None, **environment):
 
 def run_visibly(*words, cwd=None, **environment):
     """Whether a program succeeds. Its output is not captured."""
-    return subprocess.run(command(words), cwd=cwd, env=os.environ | environment).returncode == 0
+    return execute(command(words), cwd=cwd, env=os.environ | environment).returncode == 0
 
 
 def redis_server():

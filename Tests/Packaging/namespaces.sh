@@ -24,6 +24,8 @@ folder=$(mktemp -d) debian_root=${DEBIAN_ROOT:-$repository/.build/debian-root}
 
 finish() {
     local status=$? host
+    # A second signal would leave the hosts running.
+    trap '' HUP INT TERM
     # The shell would report each process that is killed.
     {
         for host in $(ip netns list | cut -d' ' -f1); do power_off "$host"; done
