@@ -178,7 +178,8 @@ def old(pytestconfig):
     commit = pytestconfig.option.upgrade_from
     tree = REPOSITORY / ".build/upgrade" / commit
     if not tree.exists():
-        run("git", "-C", REPOSITORY, "worktree", "add", "--detach", tree, commit)
+        # Git still lists the tree after .build was removed.
+        run("git", "-C", REPOSITORY, "worktree", "add", "--force", "--detach", tree, commit)
     return prepared('build_release ember-node "$@"; echo "$program"',
                     "--package-path", tree, "--scratch-path", tree / ".build")
 
