@@ -137,6 +137,7 @@ def import_live(cluster, source):
     changer.wait(1_500)
     source.ask("CLIENT KILL", "TYPE", "replica")
     changer.wait(1_500)
+    assert watch.is_alive(), watch.error
     cluster.operate(f"/v1/operations/{job['id']}/cutover")
     assert watch.keys == [], "large keys were read again"
 

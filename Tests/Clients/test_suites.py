@@ -80,6 +80,8 @@ def test_nothing_fails_that_passes_on_redis(name, applications_python, pytestcon
     files = suite.files[-1:] if pytestconfig.option.small else suite.files
     with Cluster(replicas=1, ports=ports, **with_secret()):
         failed = failures(python, suite, files, HOME / f"{name}.log")
+    # A suite that cannot connect fails on Redis too.
+    assert re.search(r"\d+ passed", (HOME / f"{name}.log").read_text().splitlines()[-1])
     if failed:
         with PeerCluster(ports=ports, program=redis_server()):
             failed -= failures(python, suite, sorted(failed), HOME / f"{name} on Redis.log")
