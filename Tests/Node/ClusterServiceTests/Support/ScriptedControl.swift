@@ -61,9 +61,7 @@ final class ScriptedControl: ControlPlane {
         case .propose(let command): return decide(command)
         case .readIndex: return .readable(state.withLock { $0.draft.applied })
         case .awaitApplied: return .lagging([])
-        case .meet, .transferLeadership, .withdrawJoin, .surveyLevels, .shareImport, .findImport,
-            .query, .forward:
-            throw .unsupported("the script knows no other node")
+        default: throw .unsupported("the script knows no other node")
         }
     }
 

@@ -45,9 +45,7 @@ final class ScriptedControlPlane: ControlPlane {
         case .meet: .met(ClusterFixture.second)
         case .setReport, .collectReports: .reports([])
         case .awaitApplied: .lagging([])
-        case .transferLeadership, .withdrawJoin, .surveyLevels, .shareImport, .findImport, .query,
-            .forward:
-            throw .unsupported("not scripted")
+        default: throw .unsupported("not scripted")
         }
     }
 }
