@@ -16,6 +16,7 @@ import TestKit
 /// the first node. Node 1 has the address `$N1`, the API `$API1`, the port `$PORT1` and the process
 /// `$PID1`. `$SPARE` is the first of eight free ports. The amount of spaces is not compared.
 /// `eventually COMMAND` repeats a command until it succeeds, and `Tests/Tools/bin` is in `PATH`.
+/// Background jobs are killed after the last command.
 /// A secured cluster has `$CERT` and `$KEY`, a client certificate with the name alice.
 struct Transcript {
     struct Step: Equatable {

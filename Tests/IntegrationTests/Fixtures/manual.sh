@@ -16,9 +16,6 @@ printf '#!/bin/bash\nEMBER_NODE=%q exec %q "$@" --base-port %q\n' \
 chmod +x deploy/local-cluster
 export PATH=$PWD/.build/release:${3%/*}:$PATH TMPDIR=$PWD/tmp XDG_CONFIG_HOME=$PWD/config
 
-# The process group dies with a script that hangs; this is for one that ends.
-trap 'kill -9 $(jobs -p) 2>/dev/null || true' EXIT
-
 # Both programs take an error reply for a success. `curl -sf` checks the status itself.
 redis-cli() { command redis-cli -e "$@"; }
 curl() {

@@ -143,7 +143,8 @@ struct Output: CustomStringConvertible {
     var description: String { "it \(ending) and wrote:\n\(text)\(errors)" }
 }
 
-/// Runs a program to its end, and kills it at the limit.
+/// Runs a program to its end, and kills it at the limit. What it has started in the background is
+/// killed too, unless that has left its process group.
 func run(
     _ command: [String], in folder: String = "/", environment: [String: String] = [:],
     input: String = "", within limit: Duration = .seconds(60)
@@ -161,6 +162,8 @@ func run(
             "`\(command.joined(separator: " "))` did not end within \(limit); "
                 + "it wrote: \(files[1].text)\(files[2].text)")
     }
+    // The id of a group is not reused while the group has members.
+    kill(-child.pid, SIGKILL)
     return Output(ending: ending, text: files[1].text, errors: files[2].text)
 }
 
