@@ -3,14 +3,15 @@ import EmberCluster
 import RaftConsensus
 import WireCodec
 
+/// An entry in the log of one cluster.
+struct LogID: Hashable {
+    let cluster: ClusterID
+    let index: LogIndex
+}
+
 /// I3 and I6: what is applied at an index is the same everywhere and for ever, and so is the state
 /// it leads to. I7: commit and applied never go back within a process.
 final class ApplyChecker: Checker {
-    private struct LogID: Hashable {
-        let cluster: ClusterID
-        let index: LogIndex
-    }
-
     /// How far a process has come.
     private struct Progress {
         /// Of the log; a node that moves to another cluster, or is let in anew, begins again.

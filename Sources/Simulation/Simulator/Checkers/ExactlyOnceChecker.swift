@@ -6,11 +6,6 @@ import EmberCluster
 import RaftConsensus
 
 final class ExactlyOnceChecker: Checker {
-    private struct LogID: Hashable {
-        let cluster: ClusterID
-        let index: LogIndex
-    }
-
     private struct Proposal: Hashable {
         let cluster: ClusterID
         let client: ProposalClient

@@ -9,12 +9,6 @@ import ShardReplication
 /// In `sync` these are the members that were in sync when the next primary was chosen. In `async`
 /// it is the primary, if nobody else was.
 final class KeptWriteChecker: Checker {
-    /// One primary's part of a shard's stream.
-    private struct Origin: Hashable {
-        let shard: ShardID
-        let since: Revision
-    }
-
     private struct Write {
         let offset: UInt64
         let time: Int64

@@ -8,6 +8,12 @@ import RaftConsensus
 import ShardReplication
 import SlotMigration
 
+/// One primary's part of a shard's stream.
+struct Origin: Hashable {
+    let shard: ShardID
+    let since: Revision
+}
+
 /// Follows every key over all nodes that serve it.
 ///
 /// W4: each reply is what one store would answer that has executed exactly the commands of this
@@ -16,12 +22,6 @@ import SlotMigration
 /// before a move, once its next shard has served it. W9: a volatile policy evicts only keys that
 /// have an expiry time.
 final class KeyChecker: Checker {
-    /// One primary's part of a shard's stream.
-    private struct Origin: Hashable {
-        let shard: ShardID
-        let since: Revision
-    }
-
     /// A key while one shard has its slot.
     private struct Stay: Hashable {
         let key: [UInt8]

@@ -18,11 +18,8 @@ extension World {
         switch stream.state {
         case .open(let link): transmit(frame, on: link)
         case .connecting: stream.queue.append(frame)
-        case .idle:
-            stream.queue.append(frame)
-            connect(stream, of: node)
-        case .resting(let until):
-            guard until <= time else { return }
+        case .resting(let until) where until > time: return
+        case .idle, .resting:
             stream.queue.append(frame)
             connect(stream, of: node)
         }

@@ -33,9 +33,7 @@ extension World {
             storage.drawRefusal() && !hasMigrations && !(plan.clients.hasKeyJobs && isAlone)
         var change = SettingsChange(\.durability, .sync)
         change.set(\.withoutReplicas, to: refuses ? .refuse : .degrade)
-        spawn(on: nodes[0]) { [change] api in
-            _ = try? await api.control.call(.propose(.configure(change)))
-        }
+        propose(.configure(change), at: nodes[0])
         let isDone = run(for: 10_000_000_000) { [self] in
             reference?.state.settings.durability == .sync && isConverged
         }

@@ -25,15 +25,9 @@ extension World {
         if !isDone, violation == nil { fail("L0", "no replicas within 60 s: \(differences)") }
     }
 
-    func add(
-        _ spare: SimNode, asReplicaOf primary: NodeID, _ random: inout SplitMix64
-    ) {
+    func add(_ spare: SimNode, asReplicaOf primary: NodeID, _ random: inout SplitMix64) {
         let address = spare.address
-        let target = JoinTarget(address)
-        let created = nodes[0].clock.wallMilliseconds(at: time)
-        let job = Job(
-            id: JobID(at: created, using: &random), kind: .join(target), createdAt: created,
-            createdBy: "simulator")
+        let job = makeJob(.join(JoinTarget(address)), at: nodes[0], using: &random)
         spawn(on: nodes[0]) { [self] api in
             _ = try? await api.control.call(.propose(.createJob(job)))
             while !isWorkloadOver {

@@ -4,28 +4,21 @@ import EmberCluster
 extension World {
     func startFunctionClients() {
         for number in 0..<plan.clients.functions {
-            spawn { [self] in
-                var client = FunctionClient(
-                    world: self, random: streams.stream("function client \(number)"))
-                await client.run()
-            }
+            let random = streams.stream("function client \(number)")
+            start(FunctionClient(world: self, random: random), pause: 2)
         }
     }
 }
 
 /// Loads and deletes function libraries through any node. The clients use few names, so their
 /// requests collide.
-private struct FunctionClient {
+private struct FunctionClient: ServiceClient {
     let world: World
     var random: SplitMix64
 
-    mutating func run() async {
-        while !world.isWorkloadOver {
-            await world.sleep(random.exponential(mean: 2 * world.plan.clients.thinkTime))
-            guard let (node, api) = world.drawContact(using: &random) else { continue }
-            do throws(ClusterError) { try await send(to: api.service) } catch {
-                world.trace(.client, node, 0) { "a change of functions has failed: \(error)" }
-            }
+    mutating func ask(_ api: ServiceAPI, at node: SimNode) async {
+        do throws(ClusterError) { try await send(to: api.service) } catch {
+            world.trace(.client, node, 0) { "a change of functions has failed: \(error)" }
         }
     }
 

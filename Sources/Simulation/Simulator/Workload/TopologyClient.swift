@@ -8,6 +8,15 @@ struct ServiceAPI: Sendable {
     let control: SimControl
 }
 
+/// Sends one request at a time, through any node.
+///
+/// Confined to the thread that runs the world.
+protocol ServiceClient: Sendable {
+    var random: SplitMix64 { get set }
+
+    mutating func ask(_ api: ServiceAPI, at node: SimNode) async
+}
+
 extension World {
     func api(of node: SimNode) -> ServiceAPI? {
         guard let process = node.process else { return nil }
@@ -25,9 +34,35 @@ extension World {
         spawn { await body(api) }
     }
 
+    /// Nobody waits for the outcome.
+    func propose(_ command: ClusterCommand, at node: SimNode) {
+        spawn(on: node) { api in _ = try? await api.control.call(.propose(command)) }
+    }
+
+    /// A new job, with the present time of the node.
+    func makeJob(_ kind: Job.Kind, at node: SimNode, using random: inout SplitMix64) -> Job {
+        let now = node.clock.wallMilliseconds(at: time)
+        return Job(
+            id: JobID(at: now, using: &random), kind: kind, createdAt: now, createdBy: "simulator")
+    }
+
+    /// Runs a client until the workload is over.
+    ///
+    /// - Parameter pause: The mean pause before each request, in think times.
+    func start(_ client: some ServiceClient, pause: Int64) {
+        spawn { [self] in
+            var client = client
+            while !isWorkloadOver {
+                await sleep(client.random.exponential(mean: pause * plan.clients.thinkTime))
+                guard let (node, api) = drawContact(using: &client.random) else { continue }
+                await client.ask(api, at: node)
+            }
+        }
+    }
+
     /// Any running node, for the next request of a client. Nil if that node is not in the cluster,
     /// and when the workload is over.
-    func drawContact(using random: inout SplitMix64) -> (node: SimNode, api: ServiceAPI)? {
+    private func drawContact(using random: inout SplitMix64) -> (node: SimNode, api: ServiceAPI)? {
         let running = nodes.filter(\.isUp)
         guard !isWorkloadOver, !running.isEmpty else { return nil }
         let node = random.pick(running)
@@ -37,31 +72,19 @@ extension World {
 
     func startTopologyClients() {
         for number in 0..<plan.clients.topology {
-            spawn { [self] in
-                var client = TopologyClient(
-                    number: number, world: self, random: streams.stream("topology client \(number)")
-                )
-                await client.run()
-            }
+            let random = streams.stream("topology client \(number)")
+            start(TopologyClient(number: number, world: self, random: random), pause: 4)
         }
     }
 }
 
-/// Moves slots about and reads who owns them, one request at a time, through any node.
-private struct TopologyClient {
+/// Moves slots about and reads who owns them.
+private struct TopologyClient: ServiceClient {
     let number: Int
     let world: World
     var random: SplitMix64
 
-    mutating func run() async {
-        while !world.isWorkloadOver {
-            await world.sleep(random.exponential(mean: 4 * world.plan.clients.thinkTime))
-            guard let (node, api) = world.drawContact(using: &random) else { continue }
-            await ask(api, node, api.service.view.state.id)
-        }
-    }
-
-    private mutating func ask(_ api: ServiceAPI, _ node: SimNode, _ cluster: ClusterID) async {
+    mutating func ask(_ api: ServiceAPI, at node: SimNode) async {
         let view = api.service.view
         let slots = drawSlots()
         let request: History.Request
@@ -74,7 +97,7 @@ private struct TopologyClient {
         }
         let position = world.history.begin(
             request, client: number, at: world.time, node: node)
-        let result = await carryOut(request, api, cluster)
+        let result = await carryOut(request, api, view.state.id)
         world.trace(.client, node, UInt64(position)) { "client \(number): \(request): \(result)" }
         world.history.end(position, result, at: world.time)
     }

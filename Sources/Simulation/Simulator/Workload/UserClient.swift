@@ -5,11 +5,8 @@ import EmberCluster
 extension World {
     func startUserClients() {
         for number in 0..<plan.clients.users {
-            spawn { [self] in
-                var client = UserClient(
-                    number: number, world: self, random: streams.stream("user client \(number)"))
-                await client.run()
-            }
+            let random = streams.stream("user client \(number)")
+            start(UserClient(number: number, world: self, random: random), pause: 2)
         }
     }
 }
@@ -31,22 +28,18 @@ extension Plan {
 
 /// An admin that grants and revokes passwords and tokens through any node. The clients use few
 /// names, so their requests collide. No secret is granted twice.
-private struct UserClient {
+private struct UserClient: ServiceClient {
     let number: Int
     let world: World
     var random: SplitMix64
     var requestCount = 0
 
-    mutating func run() async {
+    mutating func ask(_ api: ServiceAPI, at node: SimNode) async {
         guard let checker = world.accessChecker else { return }
-        while !world.isWorkloadOver {
-            await world.sleep(random.exponential(mean: 2 * world.plan.clients.thinkTime))
-            guard let (node, api) = world.drawContact(using: &random) else { continue }
-            requestCount += 1
-            let request = "request-\(number)-\(requestCount)"
-            do throws(ClusterError) { try await send(request, to: api.service, checker) } catch {
-                world.trace(.client, node, 0) { "\(request) has failed: \(error)" }
-            }
+        requestCount += 1
+        let request = "request-\(number)-\(requestCount)"
+        do throws(ClusterError) { try await send(request, to: api.service, checker) } catch {
+            world.trace(.client, node, 0) { "\(request) has failed: \(error)" }
         }
     }
 

@@ -27,9 +27,7 @@ extension World {
         isWorkloadOver = true
         // This is longer than any job or call can take.
         let isDone = run(for: 90_000_000_000) { [self] in differences(slots).isEmpty }
-        if !isDone, violation == nil {
-            fail("D4", "not converged within 90 s: \(differences(slots))")
-        }
+        if !isDone { fail("D4", "not converged within 90 s: \(differences(slots))") }
         enter("resting in \(Set(nodes.compactMap(\.identity?.cluster)).count) clusters")
         // Checks again later, because late messages must not change the result.
         run(for: 5_000_000_000)
@@ -107,15 +105,8 @@ extension World {
     /// Asks the node to bootstrap a cluster. The node is first in the list of nodes.
     func letGather(_ node: SimNode) {
         let order = nodes[node.index...] + nodes[..<node.index]
-        let time = node.clock.wallMilliseconds(at: time)
-        let job = Job(
-            id: JobID(at: time, using: &faultRandom),
-            kind: .bootstrap(BootstrapManifest(nodes: order.map { JoinTarget($0.address) })),
-            createdAt: time,
-            createdBy: "simulator", idempotencyKey: nil)
-        spawn(on: node) { api in
-            _ = try? await api.control.call(.propose(.createJob(job)))
-        }
+        let manifest = BootstrapManifest(nodes: order.map { JoinTarget($0.address) })
+        propose(.createJob(makeJob(.bootstrap(manifest), at: node, using: &faultRandom)), at: node)
     }
 }
 

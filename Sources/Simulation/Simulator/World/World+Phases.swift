@@ -60,18 +60,10 @@ extension World {
         cluster = first.process?.engine.identity.cluster
         let targets = nodes.prefix(plan.nodeCount).map { JoinTarget($0.address) }
         var random = streams.stream("workload")
-        let job = Job(
-            id: JobID(at: first.clock.wallMilliseconds(at: time), using: &random),
-            kind: .bootstrap(BootstrapManifest(nodes: targets)),
-            createdAt: first.clock.wallMilliseconds(at: time), createdBy: "simulator",
-            idempotencyKey: nil)
-        spawn(on: first) { api in
-            _ = try? await api.control.call(.propose(.createJob(job)))
-        }
+        let job = makeJob(.bootstrap(BootstrapManifest(nodes: targets)), at: first, using: &random)
+        propose(.createJob(job), at: first)
         let isDone = run(for: formationLimit) { [self] in isFormed && isConverged }
-        if !isDone, violation == nil {
-            fail("L0", "the cluster does not form in time: \(differences)")
-        }
+        if !isDone { fail("L0", "the cluster does not form in time: \(differences)") }
     }
 
     /// In nanoseconds. Nodes join one after the other.
@@ -155,9 +147,7 @@ extension World {
             }
         }
         let isDone = run(for: 20 * electionTimeout) { flag.isSet }
-        if !isDone, violation == nil {
-            fail("L1", "\(core) commits nothing in 20 T: \(differences)")
-        }
+        if !isDone { fail("L1", "\(core) commits nothing in 20 T: \(differences)") }
         flag.isSet = true
     }
 
