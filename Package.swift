@@ -336,7 +336,7 @@ let simulation: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "RESPCodec", "Keyspace",
             "ShardReplication", "SlotMigration", "WireCodec", "DurableLog", "ClusterEngine",
             "ClusterService", "DataPath", "NodeDriver", "KeyStorage", "LuaSandbox", "RDBFormat",
-            heap,
+            "KeyImport", heap,
         ]),
     Layer.simulation.executable("ember-sim", ["EmberCluster", "Simulator", argumentParser]),
 

@@ -329,7 +329,7 @@ package struct Scenario: Sendable {
         Scenario(name: "scans", summary: "all keys are listed while they move and primaries fail") {
             .scanning(&$0)
         },
-        Scenario(name: "surveys", summary: "hot keys and usage are asked for while nodes fail") {
+        Scenario(name: "surveys", summary: "nodes ask each other for reports while they fail") {
             .surveying(&$0)
         },
         Scenario(name: "blackouts", summary: "all machines lose power while slots change hands") {

@@ -1,21 +1,28 @@
 import ClusterEngine
 import ClusterService
 import EmberCluster
+import ShardReplication
 
 /// Judges what the ``SurveyClient`` hears.
 ///
 /// Q1: the rate of a hot key is the sum of its rates on the members that are not named as
-/// unreported. Q2: a usage or a memory is that of the node that it is given for, and not older than
-/// the question. Q3: all members answer when the cluster is healed.
+/// unreported. Q2: a usage, a memory or the status of an import is that of the node that it is
+/// given for, and not older than the question. Q3: each report is heard when the cluster is healed.
+/// Q4: a replica begins a backup only with all that its primary had at the request.
 ///
 /// Confined to the thread that runs the world.
 final class SurveyChecker: Checker, @unchecked Sendable {
+    /// The names label random streams.
+    enum Report: Comparable {
+        case survey, streamEnd, importStatus
+    }
+
     /// No client writes it.
     static let key = Array("surveyed".utf8)
     /// On each node.
     static let readsPerSecond = 100
 
-    var isOwedAllAnswers = false
+    var owed: Set<Report> = []
 
     /// - Parameter steady: So many of the nodes have executed all reads. The others may lack any.
     func received(_ rates: KeyRates, of nodeCount: Int, steady: Int, in world: World) {
@@ -44,7 +51,29 @@ final class SurveyChecker: Checker, @unchecked Sendable {
         }
     }
 
+    /// ``SimReports`` says what the nodes report.
+    func received(_ status: ImportStatus, from node: SimNode, since begin: Int64, in world: World) {
+        if status.keysTotal == node.index, status.bytesCopied ?? 0 >= begin { return }
+        world.fail("Q2", "the status of an import is not that of n\(node.index) now: \(status)")
+    }
+
+    /// No process of the primary has ended since the request, and the shard has had no other one.
+    ///
+    /// - Parameter end: Of the primary's stream at the request; nil if it had none.
+    func exported(
+        by node: SimNode, from primary: SimNode, whichWasAt end: HistoryPosition?, in world: World
+    ) {
+        let own = node.process?.replicator.store.position
+        guard let store = primary.process?.replicator.store else {
+            return world.fail("Q4", "n\(node.index) begins a backup without its primary")
+        }
+        // A primary that has just started, or taken over, begins a new history.
+        guard let end, end.history == store.position?.history else { return }
+        if let own, own.history == end.history, own.offset >= end.offset { return }
+        world.fail("Q4", "n\(node.index) begins a backup before offset \(end.offset)")
+    }
+
     func finished(in world: World) {
-        if isOwedAllAnswers { world.fail("Q3", "no survey has the answers of all members") }
+        if let report = owed.min() { world.fail("Q3", "no \(report) is heard after the faults") }
     }
 }

@@ -42,7 +42,7 @@ package final class SimControl: ControlPlane, @unchecked Sendable {
 /// The keys of a simulated node, for the service layer.
 ///
 /// Confined to the thread that runs the world.
-package struct SimKeys: SlotKeys, InspectedKeyspace, @unchecked Sendable {
+package struct SimKeys: SlotKeys, InspectedKeyspace, RDBSource, @unchecked Sendable {
     private let process: SimProcess
 
     init(_ process: SimProcess) { self.process = process }
@@ -81,4 +81,14 @@ package struct SimKeys: SlotKeys, InspectedKeyspace, @unchecked Sendable {
     package func endSampling(_ id: UInt64, limit: Int) -> HotKeys {
         process.keyspace.endSampling(id, limit: limit)
     }
+
+    package var loadCount: Int { process.keyspace.loadCount }
+
+    package func read(
+        _ reader: inout RDBSlotReader, into bytes: inout [UInt8]
+    ) -> RDBSlotReader.Piece {
+        process.keyspace.read(&reader, into: &bytes)
+    }
+
+    package func cancel(_ reader: inout RDBSlotReader) { process.keyspace.cancel(&reader) }
 }

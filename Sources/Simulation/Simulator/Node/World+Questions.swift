@@ -4,6 +4,8 @@
 import ClusterEngine
 import ClusterService
 import EmberCluster
+import KeyImport
+import ShardReplication
 
 /// Keeps all questions and answers of a run. A message has only the position of its content.
 ///
@@ -31,6 +33,48 @@ final class SimQuestionCodec: QuestionCodec, @unchecked Sendable {
     func answer(in reply: ForwardedReply, to question: NodeQuestion) -> NodeAnswer? {
         Int(String(decoding: reply.body, as: UTF8.self))
             .flatMap { answers.indices.contains($0) ? answers[$0] : nil }
+    }
+}
+
+/// The ports behind the end of a stream and the status of an import. Nothing is imported: in place
+/// of the keys of the source, a node reports its index; in place of the bytes, the true time.
+///
+/// Confined to the thread that runs the world.
+struct SimReports: ShardReplicas, KeyImports, @unchecked Sendable {
+    unowned let world: World
+    let node: SimNode
+    let process: SimProcess
+
+    func position() async -> ReplicationPosition? {
+        // The clock stops with the run, so a replica that waits would never reach its deadline.
+        if world.isOver { withUnsafeCurrentTask { $0?.cancel() } }
+        guard node.process === process, let end = process.replicator.store.position
+        else { return nil }
+        return ReplicationPosition(historyID: end.history.replicationID, offset: end.offset)
+    }
+
+    func progress(of _: JobID) -> ImportProgress? {
+        var progress = ImportProgress()
+        progress.totalKeyCount = node.index
+        progress.byteCount = Int(world.time)
+        return progress
+    }
+
+    // The rest is as on a node without replication and without a network.
+    var status: ReplicationStatus? { nil }
+    func wait(for _: Int, until _: Instant) async -> Int { 0 }
+    func compare() async -> ReplicaComparison? { nil }
+    func begin(_: JobID, _: ImportOrder, _: SourceCredentials?, reportingTo _: ClusterService) {}
+    func upload(_: [UInt8], at _: Int, to _: JobID) async {}
+    func resume(_: JobID, _: ImportOrder, reportingTo _: ClusterService) {}
+    func fence(_: ImportRoutes) async {}
+
+    func survey(_: ImportOrder, _: SourceCredentials?, _: ImportRoutes) async -> ImportSurvey {
+        ImportSurvey(sources: [])
+    }
+
+    func connect(by delivery: KeyDelivery) async throws(ImportError) -> any KeyTarget {
+        try await NoImports().connect(by: delivery)
     }
 }
 

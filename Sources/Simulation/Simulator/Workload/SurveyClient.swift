@@ -1,46 +1,101 @@
-// An operator asks any node for the hot keys, the usage and the memory of all members, while nodes
-// crash, pause and are cut off.
+// An operator asks any node for the hot keys, the usage and the memory of all members, for a backup
+// and for the status of an import, while nodes crash, pause and are cut off.
 
 import ClusterEngine
 import ClusterService
 import EmberCluster
+import ShardReplication
 
 /// Confined to the thread that runs the world.
 final class SurveyClient: @unchecked Sendable {
     private unowned let world: World
-    private var random: SplitMix64
+    private let checker: SurveyChecker
     private var isMeasuring = false
     /// The nodes that have executed every read of the present measurement, by their indexes.
     private var steady: Set<Int> = []
 
-    init(in world: World) {
+    init(in world: World, reportingTo checker: SurveyChecker) {
         self.world = world
-        random = world.streams.stream("survey client")
+        self.checker = checker
     }
 
-    /// After the workload it goes on until all members have answered once.
-    func run(reportingTo checker: SurveyChecker) async {
-        checker.isOwedAllAnswers = true
-        while !world.isOver, checker.isOwedAllAnswers {
+    /// Sends requests through any node. After the workload it goes on until the report is heard.
+    private func poll(
+        for report: SurveyChecker.Report, _ ask: (SimNode, ServiceAPI) async -> Bool
+    ) async {
+        var random = world.streams.stream("\(report) client")
+        checker.owed.insert(report)
+        while !world.isOver, checker.owed.contains(report) {
             await world.sleep(1_000_000 + random.exponential(mean: 100_000_000))
             let node = random.pick(world.nodes)
-            guard node.process?.isOpen == true, !node.isPaused,
-                let service = world.api(of: node)?.service
+            guard node.process?.isOpen == true, !node.isPaused, let api = world.api(of: node)
             else { continue }
+            if await ask(node, api), world.isWorkloadOver { checker.owed.remove(report) }
+        }
+    }
+
+    /// Ends when all members have answered.
+    func survey() async {
+        await poll(for: .survey) { _, api in
+            let service = api.service
             let (view, begin) = (service.localReading.view, world.time)
             let members = view.state.nodes.map(\.id)
             let usage = await service.usage(of: members, in: view)
             let memory = await service.memory(of: members, in: view)
             checker.received(usage, memory, since: begin, in: world)
-            if !world.isWorkloadOver {
-                await measure(at: service, for: checker)
-            } else if usage.count == world.members.count, memory.count == usage.count {
-                checker.isOwedAllAnswers = false
+            if world.isWorkloadOver {
+                return usage.count == world.members.count && memory.count == usage.count
             }
+            await measure(at: service)
+            return false
         }
     }
 
-    private func measure(at service: ClusterService, for checker: SurveyChecker) async {
+    /// Has nodes confirm the slots of their shards, and reads no keys. Ends when a replica has done
+    /// that, because only a replica asks for the end of the stream.
+    func prepareBackups() async {
+        await poll(for: .streamEnd) { node, api in
+            let view = api.service.view
+            guard let shard = view.selfNode.flatMap({ view.state.shards[$0.shard] }),
+                let primary = world.nodes.first(where: { $0.identity?.node == shard.primary })
+            else { return false }
+            let (asked, end) = (primary.processID, primary.process?.replicator.store.position)
+            let export = try? await api.service.exportKeys(
+                of: shard.id, slots: nil, openRevision: nil)
+            // Another primary, or another process of this one, may have lost writes.
+            guard export != nil, primary !== node, primary.processID == asked,
+                api.service.view.state.shards[shard.id]?.primarySince == shard.primarySince
+            else { return false }
+            checker.exported(by: node, from: primary, whichWasAt: end, in: world)
+            return true
+        }
+    }
+
+    /// One import runs until its process fails, or the workload is over. Ends when the import has
+    /// ended, and its node has answered another one.
+    func followImport() async {
+        var random = world.streams.stream("import")
+        let runner = world.nodes[random.below(world.plan.nodeCount)]
+        guard let view = runner.process?.published.view else { return }
+        let order = ImportOrder(from: .file("dump.rdb"), by: view.selfID, boot: view.boot)
+        let wanted = world.makeJob(.keyImport(order), at: runner, using: &random)
+        await poll(for: .importStatus) { node, api in
+            let (state, begin) = (api.service.view.state, world.time)
+            guard let job = state.jobs[wanted.id] else {
+                if state.id == world.cluster { world.propose(.createJob(wanted), at: node) }
+                return false
+            }
+            if world.isWorkloadOver, !job.status.isEnded {
+                world.propose(.endJob(job.id, .cancelled, at: api.control.wallMilliseconds()), at: node)
+            }
+            guard let status = await api.service.status(ofImport: job, order, in: state)
+            else { return false }
+            checker.received(status, from: runner, since: begin, in: world)
+            return job.status.isEnded && node !== runner
+        }
+    }
+
+    private func measure(at service: ClusterService) async {
         let view = service.localReading.view
         isMeasuring = true
         steady = Set(world.nodes.map(\.index))
@@ -74,8 +129,10 @@ extension World {
         guard plan.clients.hasSurveys,
             let checker = checkers.lazy.compactMap({ $0 as? SurveyChecker }).first
         else { return }
-        let client = SurveyClient(in: self)
-        spawn { await client.run(reportingTo: checker) }
+        let client = SurveyClient(in: self, reportingTo: checker)
+        spawn { await client.survey() }
+        spawn { await client.prepareBackups() }
+        spawn { await client.followImport() }
     }
 }
 

@@ -22,8 +22,11 @@ extension World {
         guard let process = node.process else { return nil }
         let control = SimControl(world: self, node: node, process: process)
         let keys = SimKeys(process)
-        return ServiceAPI(
-            service: ClusterService(control: control, keys: keys, store: keys), control: control)
+        let reports = SimReports(world: self, node: node, process: process)
+        let service = ClusterService(
+            control: control, keys: keys, replicas: reports, imports: reports,
+            exports: KeyExports(keys), store: keys)
+        return ServiceAPI(service: service, control: control)
     }
 
     /// Runs service code on the world's own thread.

@@ -73,7 +73,7 @@ package struct ClientMix: Sendable {
     package var openSlots = 0
     /// They scan the keys of the whole cluster.
     package var scans = 0
-    /// Whether an operator asks for the hot keys and the usage of all members.
+    /// Whether an operator asks for the reports that nodes fetch from each other.
     package var hasSurveys = false
     /// Whether operators delete, expire and count keys by pattern.
     package var hasKeyJobs = false
