@@ -9,6 +9,14 @@ package struct Scenario: Sendable {
     package let summary: String
     let draw: @Sendable (inout SplitMix64) -> Plan
 
+    private init(
+        _ name: String, _ summary: String, draw: @escaping @Sendable (inout SplitMix64) -> Plan
+    ) {
+        self.name = name
+        self.summary = summary
+        self.draw = draw
+    }
+
     /// The plan of one seed, with its schedule.
     package func plan(seed: UInt64) -> Plan {
         var random = RandomStreams(seed: seed).stream("plan of \(name)")
@@ -18,30 +26,28 @@ package struct Scenario: Sendable {
     package static func named(_ name: String) -> Scenario? { all.first { $0.name == name } }
 
     package static let all: [Scenario] = [
-        Scenario(name: "raft-1", summary: "one node, its disk and its process") { random in
+        Scenario("raft-1", "one node, its disk and its process") { random in
             var plan = Plan.varied(nodeCount: 1, &random)
             plan.addFaults([.crash, .pause, .disk, .clock], count: 8, &random)
             return plan
         },
-        Scenario(name: "raft-3", summary: "three nodes; crashes, pauses, partitions") { random in
+        Scenario("raft-3", "three nodes; crashes, pauses, partitions") { random in
             var plan = Plan.varied(nodeCount: 3, &random)
             plan.addFaults([.crash, .pause, .partition, .network], count: 12, &random)
             return plan
         },
-        Scenario(name: "raft-5", summary: "five nodes; crashes, pauses, partitions") { random in
+        Scenario("raft-5", "five nodes; crashes, pauses, partitions") { random in
             var plan = Plan.varied(nodeCount: 5, &random)
             plan.addFaults([.crash, .pause, .partition, .network], count: 16, &random)
             return plan
         },
-        Scenario(name: "raft-membership", summary: "nodes join and leave while others fail") {
-            random in
+        Scenario("raft-membership", "nodes join and leave while others fail") { random in
             var plan = Plan.varied(nodeCount: 3, spareCount: 3, &random)
             plan.addFaults([.membership], count: 6, &random)
             plan.addFaults([.crash, .pause, .partition, .network], count: 6, &random)
             return plan
         },
-        Scenario(name: "voters", summary: "operators say who votes and leads while others fail") {
-            random in
+        Scenario("voters", "operators say who votes and leads while others fail") { random in
             var plan = Plan.varied(nodeCount: 4 + random.below(3), &random)
             plan.settings.autopilot.stabilizationTime = .milliseconds(500)
             plan.settings.autopilot.deadVoterTimeout = .milliseconds(1_000 + random.below(2_000))
@@ -51,38 +57,35 @@ package struct Scenario: Sendable {
             plan.addFaults([.partition, .pause, .crash], count: 8, &random)
             return plan
         },
-        Scenario(name: "raft-storage", summary: "disks tear, fail, fill, rot and crawl") { random in
+        Scenario("raft-storage", "disks tear, fail, fill, rot and crawl") { random in
             var plan = Plan.varied(nodeCount: random.chance(500) ? 3 : 5, &random)
             plan.addFaults([.crash, .disk], count: 14, &random)
             plan.addLoss([.rot], &random)
             return plan
         },
-        Scenario(name: "swim-10", summary: "ten nodes under loss, crashes and one-way cuts") {
-            random in
+        Scenario("swim-10", "ten nodes under loss, crashes and one-way cuts") { random in
             var plan = Plan.varied(nodeCount: 10, &random)
             plan.network.loss = random.below(50)
             plan.faultDuration = 8_000_000_000
             plan.addFaults([.crash, .partition, .network], count: 8, &random)
             return plan
         },
-        Scenario(name: "swim-stall", summary: "six nodes that stall for seconds") { random in
+        Scenario("swim-stall", "six nodes that stall for seconds") { random in
             var plan = Plan.varied(nodeCount: 6, &random)
             plan.addFaults([.pause], count: 14, &random)
             return plan
         },
-        Scenario(name: "partition-heal", summary: "five nodes, splits of every kind") { random in
+        Scenario("partition-heal", "five nodes, splits of every kind") { random in
             var plan = Plan.varied(nodeCount: 5, &random)
             plan.addFaults([.partition], count: 10, &random)
             return plan
         },
-        Scenario(name: "isolation", summary: "one is cut off or stopped for long, then another") {
-            random in
+        Scenario("isolation", "one is cut off or stopped for long, then another") { random in
             var plan = Plan.varied(nodeCount: 4 + random.below(3), &random)
             plan.addIsolations(&random)
             return plan
         },
-        Scenario(name: "stale-reads", summary: "many readers while leaders stop and are cut off") {
-            random in
+        Scenario("stale-reads", "many readers while leaders stop and are cut off") { random in
             var plan = Plan.varied(nodeCount: 3, &random)
             plan.clients.thinkTime = 20_000_000
             plan.clients.topology = 6
@@ -91,8 +94,7 @@ package struct Scenario: Sendable {
             plan.addFaults([.pause, .partition], count: 9, &random)
             return plan
         },
-        Scenario(name: "slow-disks", summary: "leaders are lost while their disks are behind") {
-            random in
+        Scenario("slow-disks", "leaders are lost while their disks are behind") { random in
             var plan = Plan.varied(nodeCount: random.chance(500) ? 3 : 5, &random)
             plan.diskLatencyMean = Int64(20 + random.below(100)) * 1_000_000
             plan.clients.thinkTime = 30_000_000
@@ -101,8 +103,7 @@ package struct Scenario: Sendable {
             plan.addFaults([.partition, .pause], count: 9, &random)
             return plan
         },
-        Scenario(name: "lease-drift", summary: "clocks at the bound of drift, leaders cut off") {
-            random in
+        Scenario("lease-drift", "clocks at the bound of drift, leaders cut off") { random in
             var plan = Plan.varied(nodeCount: 3, &random)
             // Two clocks may differ by the bound, so each by half of it.
             plan.driftMax = plan.settings.clockDriftPermille * 1_000 / 2
@@ -110,9 +111,7 @@ package struct Scenario: Sendable {
             plan.addFaults([.clock, .partition, .pause], count: 14, &random)
             return plan
         },
-        Scenario(
-            name: "slots-return", summary: "slots go from shard to shard and back, under writes"
-        ) { random in
+        Scenario("slots-return", "slots go from shard to shard and back, under writes") { random in
             var plan = Plan.varied(nodeCount: 2 + random.below(2), &random)
             plan.clients.thinkTime = 30_000_000
             plan.clients.topology = 4
@@ -120,76 +119,69 @@ package struct Scenario: Sendable {
             plan.addFaults([.crash, .pause, .partition], count: 4, &random)
             return plan
         },
-        Scenario(name: "rolling-restart", summary: "one after the other stops and comes back") {
-            random in
+        Scenario("rolling-restart", "one after the other stops and comes back") { random in
             var plan = Plan.varied(nodeCount: random.chance(500) ? 3 : 5, &random)
             plan.addRollingRestart(&random)
             return plan
         },
-        Scenario(name: "lost-disk", summary: "a node comes back without its disk, or its log") {
-            random in
+        Scenario("lost-disk", "a node comes back without its disk, or its log") { random in
             var plan = Plan.varied(nodeCount: random.chance(500) ? 3 : 5, &random)
             plan.addLoss([.wipe, .log], &random)
             plan.addFaults([.crash, .partition], count: 6, &random)
             return plan
         },
-        Scenario(name: "old-disk", summary: "a node comes back with an old copy of its disk") {
-            random in
+        Scenario("old-disk", "a node comes back with an old copy of its disk") { random in
             var plan = Plan.varied(nodeCount: random.chance(500) ? 3 : 5, &random)
             plan.addRollBack(&random)
             return plan
         },
-        Scenario(name: "equal-boots", summary: "an old disk that has started as often as its node")
-        { random in
+        Scenario("equal-boots", "an old disk that has started as often as its node") { random in
             var plan = Plan.varied(nodeCount: 3, &random)
             plan.addEqualBoots(&random)
             return plan
         },
-        Scenario(name: "copies", summary: "processes are started on copies of running nodes' disks")
-        { random in
+        Scenario("copies", "processes are started on copies of running nodes' disks") { random in
             var plan = Plan.varied(nodeCount: random.chance(300) ? 1 : 3, spareCount: 2, &random)
             plan.addCopies(&random)
             return plan
         },
-        Scenario(name: "wrong-topology", summary: "nodes come back with a topology that is wrong") {
-            random in
+        Scenario("wrong-topology", "nodes come back with a topology that is wrong") { random in
             var plan = Plan.varied(nodeCount: 3 + random.below(6), &random)
             plan.addMisleadings(&random)
             return plan
         },
-        Scenario(name: "full-disk", summary: "disks without space") { random in
+        Scenario("full-disk", "disks without space") { random in
             var plan = Plan.varied(nodeCount: 3, &random)
             plan.addFaults([.fullDisk], count: 6, &random)
             plan.addFaults([.crash, .network], count: 3, &random)
             return plan
         },
-        Scenario(name: "hanging-disk", summary: "writes that do not end for seconds") { random in
+        Scenario("hanging-disk", "writes that do not end for seconds") { random in
             var plan = Plan.varied(nodeCount: random.chance(500) ? 3 : 5, &random)
             plan.clients.topology = 3
             plan.addHangingDisks(&random)
             plan.addFaults([.pause, .partition], count: 3, &random)
             return plan
         },
-        Scenario(name: "clock-jump", summary: "wall clocks jump, monotonic ones drift") { random in
+        Scenario("clock-jump", "wall clocks jump, monotonic ones drift") { random in
             var plan = Plan.varied(nodeCount: 3, &random)
             plan.addFaults([.clock], count: 12, &random)
             plan.addFaults([.crash, .pause], count: 4, &random)
             return plan
         },
-        Scenario(name: "joining", summary: "a cluster grows while it is being hurt") { random in
+        Scenario("joining", "a cluster grows while it is being hurt") { random in
             var plan = Plan.varied(nodeCount: 1 + random.below(3), spareCount: 4, &random)
             plan.addJoins(&random)
             plan.addFaults([.crash, .partition, .network], count: 5, &random)
             return plan
         },
-        Scenario(name: "functions", summary: "libraries change while nodes join and fail") {
+        Scenario("functions", "libraries change while nodes join and fail") {
             .changingFunctions(&$0)
         },
-        Scenario(name: "users", summary: "credentials are revoked while nodes join and fail") {
+        Scenario("users", "credentials are revoked while nodes join and fail") {
             .changingUsers(&$0)
         },
-        Scenario(name: "meetings", summary: "lone nodes meet, all at once, while others fail") {
-            random in
+        Scenario("meetings", "lone nodes meet, all at once, while others fail") { random in
             var plan = Plan(nodeCount: 2 + random.below(4))
             plan.isScattered = true
             plan.spreadsSlots = random.chance(500)
@@ -201,16 +193,13 @@ package struct Scenario: Sendable {
             }
             return plan
         },
-        Scenario(name: "versions", summary: "binaries are upgraded and rolled back under faults") {
-            random in
+        Scenario("versions", "binaries are upgraded and rolled back under faults") { random in
             var plan = Plan.varied(nodeCount: 3 + random.below(3), spareCount: 2, &random)
             plan.addVersions(&random)
             plan.addFaults([.crash, .pause, .partition, .network], count: random.below(8), &random)
             return plan
         },
-        Scenario(name: "failovers", summary: "primaries with replicas stop, stall and are cut off")
-        {
-            random in
+        Scenario("failovers", "primaries with replicas stop, stall and are cut off") { random in
             var plan = Plan.replicated(&random)
             plan.addFaults([.crash, .pause, .partition, .network, .clock], count: 8, &random)
             plan.addHandovers(&random)
@@ -218,87 +207,77 @@ package struct Scenario: Sendable {
             plan.workload = Workload(drawnBy: &random)
             return plan
         },
-        Scenario(name: "last-effects", summary: "primaries die while effects are on their way") {
-            random in
+        Scenario("last-effects", "primaries die while effects are on their way") { random in
             var plan = Plan(nodeCount: 3)
             plan.drawReplicas(&random)
             (plan.hasWitness, plan.promisingShare, plan.killsAfterWrites) = (true, 0, true)
             plan.network.latencyMin = 2_000_000
             return plan
         },
-        Scenario(name: "own-settings", summary: "nodes differ in their settings, and leases change")
-        {
+        Scenario("own-settings", "nodes differ in their settings, and leases change") {
             .ownSettings(&$0)
         },
-        Scenario(name: "lease-timing", summary: "timings follow a lease that changes") {
+        Scenario("lease-timing", "timings follow a lease that changes") {
             .ownSettings(&$0, followsLease: true)
         },
-        Scenario(name: "stuck-threads", summary: "threads of the data path stop for seconds") {
-            random in
+        Scenario("stuck-threads", "threads of the data path stop for seconds") { random in
             var plan = Plan.replicated(&random)
             plan.addStalls(&random)
             plan.addFaults([.pause, .network], count: random.below(3), &random)
             return plan
         },
-        Scenario(name: "late-replicas", summary: "a primary dies before its replica is listed") {
-            random in
+        Scenario("late-replicas", "a primary dies before its replica is listed") { random in
             var plan = Plan.replicated(&random)
             plan.addLateReplica(&random)
             plan.hasWitness = random.chance(700)
             return plan
         },
-        Scenario(name: "power-cuts", summary: "machines with keys on their disks lose power") {
-            random in
+        Scenario("power-cuts", "machines with keys on their disks lose power") { random in
             var plan = Plan.replicated(&random)
             plan.keepingShare = 1_000
             plan.addPowerCuts(&random)
             plan.workload = Workload(drawnBy: &random)
             return plan
         },
-        Scenario(name: "full-key-disks", summary: "the disks of the keys fill up and hang") {
-            random in
+        Scenario("full-key-disks", "the disks of the keys fill up and hang") { random in
             var plan = Plan.keepingKeys(&random)
             plan.addFullKeyDisks(&random)
             return plan
         },
-        Scenario(name: "damaged-keys", summary: "flushed keys are damaged, and members are away") {
-            random in
+        Scenario("damaged-keys", "flushed keys are damaged, and members are away") { random in
             var plan = Plan.keepingKeys(&random)
             plan.addKeyDamage(&random)
             return plan
         },
-        Scenario(name: "broken-copies", summary: "a second failure while a replica is copied") {
-            random in
+        Scenario("broken-copies", "a second failure while a replica is copied") { random in
             var plan = Plan.keepingKeys(&random)
             plan.addInterruptedCopies(&random)
             return plan
         },
-        Scenario(name: "slot-moves", summary: "slots move with their keys while others fail") {
+        Scenario("slot-moves", "slots move with their keys while others fail") {
             .moving(&$0) { $0.addSlotMoves(count: $1, &$2) }
         },
-        Scenario(name: "migrations", summary: "slots move in ranges, and jobs are cancelled") {
+        Scenario("migrations", "slots move in ranges, and jobs are cancelled") {
             .moving(&$0) { $0.addMigrations(count: $1, &$2) }
         },
-        Scenario(
-            name: "migration-steps", summary: "each party of a migration dies at each of its steps"
-        ) { random in
+        Scenario("migration-steps", "each party of a migration dies at each of its steps") {
+            random in
             var plan = Plan.replicated(&random)
             plan.addAmbushes(on: MoveParty.processes, at: MoveStep.allCases, &random)
             plan.hasWitness = random.chance(700)
             return plan
         },
-        Scenario(name: "busy-copies", summary: "keys change in every way while they are copied") {
+        Scenario("busy-copies", "keys change in every way while they are copied") {
             .busyCopies(&$0)
         },
-        Scenario(name: "collections", summary: "values of all types change while they are copied") {
+        Scenario("collections", "values of all types change while they are copied") {
             var plan = Plan.busyCopies(&$0)
             plan.workload.flushShare = $0.pick([0, 3])
             plan.workload.collectionShare = 850
             plan.workload.blockingShare = $0.pick([0, 200])
             return plan
         },
-        Scenario(name: "scripts", summary: "scripts meet copies, moves, open slots and their limit")
-        {
+        Scenario("scripts", "scripts meet copies, moves, open slots and their limit") {
             var plan = $0.chance(300) ? Plan.openingSlots(&$0) : .busyCopies(&$0)
             plan.workload.flushShare = $0.pick([0, 3])
             plan.workload.collectionShare = $0.pick([0, 700])
@@ -306,43 +285,39 @@ package struct Scenario: Sendable {
             plan.workload.scriptShare = 600
             return plan
         },
-        Scenario(name: "full-memory", summary: "clients and moves meet the memory limits of nodes")
-        {
+        Scenario("full-memory", "clients and moves meet the memory limits of nodes") {
             .fullMemory(&$0)
         },
-        Scenario(name: "full-caches", summary: "nodes evict for clients and for moves") { random in
+        Scenario("full-caches", "nodes evict for clients and for moves") { random in
             var plan = Plan.fullMemory(&random)
             plan.workload.evictionPolicy = random.pick(EvictionPolicy.allCases.filter(\.evicts))
             return plan
         },
-        Scenario(name: "open-slots", summary: "keys move one by one, and clients follow by ASK") {
+        Scenario("open-slots", "keys move one by one, and clients follow by ASK") {
             .openingSlots(&$0)
         },
-        Scenario(name: "key-jobs", summary: "keys are deleted by pattern while primaries fail") {
+        Scenario("key-jobs", "keys are deleted by pattern while primaries fail") {
             .keyJobs(&$0)
         },
-        Scenario(
-            name: "messages", summary: "clients subscribe and publish while nodes join and fail"
-        ) {
+        Scenario("messages", "clients subscribe and publish while nodes join and fail") {
             .messages(&$0)
         },
-        Scenario(name: "scans", summary: "all keys are listed while they move and primaries fail") {
+        Scenario("scans", "all keys are listed while they move and primaries fail") {
             .scanning(&$0)
         },
-        Scenario(name: "surveys", summary: "nodes ask each other for reports while they fail") {
+        Scenario("surveys", "nodes ask each other for reports while they fail") {
             .surveying(&$0)
         },
-        Scenario(name: "blackouts", summary: "all machines lose power while slots change hands") {
-            random in
+        Scenario("blackouts", "all machines lose power while slots change hands") { random in
             var plan = Plan.replicated(&random)
             plan.keepingShare = 1_000
             plan.addAmbushes(on: [.everybody], at: [.complete, .moved, .moved, .moved], &random)
             return plan
         },
-        Scenario(name: "founders", summary: "nodes form and grow their cluster by themselves") {
+        Scenario("founders", "nodes form and grow their cluster by themselves") {
             .founders(&$0)
         },
-        Scenario(name: "swarm", summary: "everything drawn anew for each seed") { random in
+        Scenario("swarm", "everything drawn anew for each seed") { random in
             var plan = Plan.varied(
                 nodeCount: [1, 2, 3, 3, 4, 5, 5, 7][random.below(8)], spareCount: random.below(3),
                 &random)

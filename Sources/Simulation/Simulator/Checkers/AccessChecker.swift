@@ -111,7 +111,3 @@ final class AccessChecker: Checker {
         }
     }
 }
-
-extension World {
-    var accessChecker: AccessChecker? { checkers.lazy.compactMap { $0 as? AccessChecker }.first }
-}

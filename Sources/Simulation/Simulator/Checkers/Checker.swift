@@ -129,6 +129,13 @@ package func standardCheckers() -> [any Checker] {
     ]
 }
 
+extension World {
+    /// The checker to which a client reports; nil in a run without it.
+    func checker<Kind: Checker>(_: Kind.Type) -> Kind? {
+        checkers.lazy.compactMap { $0 as? Kind }.first
+    }
+}
+
 extension EngineAction {
     /// The entry that has changed a node's state. After a restart of everything, all nodes may find
     /// an entry in their logs that none of them has applied before.

@@ -9,9 +9,7 @@ import ShardReplication
 final class CopyChecker: Checker {
     private var digests: [HistoryPosition: (digest: SlotDigest, node: Int)] = [:]
 
-    func started(
-        _ node: SimNode, from recovered: RecoveredLog<ClusterCommand>, in world: World
-    ) {
+    func started(_ node: SimNode, from recovered: RecoveredLog<ClusterCommand>, in world: World) {
         moved(node, in: world)
     }
 

@@ -51,9 +51,7 @@ final class LogMatchingChecker: Checker {
     private var chains: [Int: Chain] = [:]
     private var known: [Position: Writing] = [:]
 
-    func started(
-        _ node: SimNode, from recovered: RecoveredLog<ClusterCommand>, in world: World
-    ) {
+    func started(_ node: SimNode, from recovered: RecoveredLog<ClusterCommand>, in world: World) {
         guard let identity = node.process?.engine.identity else { return }
         if !node.isRotten {
             forgetDrafts(of: node, identity.cluster, after: recovered.hardState.term)

@@ -132,9 +132,3 @@ final class OpenSlotChecker: Checker {
         bytes.map { String(decoding: $0, as: UTF8.self) } ?? "nothing"
     }
 }
-
-extension World {
-    var openSlotChecker: OpenSlotChecker? {
-        checkers.lazy.compactMap { $0 as? OpenSlotChecker }.first
-    }
-}

@@ -47,9 +47,7 @@ final class PromiseChecker: Checker {
         promises[member] = promise
     }
 
-    func started(
-        _ node: SimNode, from recovered: RecoveredLog<ClusterCommand>, in world: World
-    ) {
+    func started(_ node: SimNode, from recovered: RecoveredLog<ClusterCommand>, in world: World) {
         guard !node.hasForgotten, let identity = node.process?.engine.identity,
             let promise = promises[Member(cluster: identity.cluster, id: identity.raftID)]
         else { return }

@@ -15,9 +15,7 @@ final class ScanChecker: Checker {
 
     func began(by client: Int) { listed[client] = [] }
 
-    func received(
-        _ page: KeyPage, after cursor: ScanCursor?, by client: Int, in world: World
-    ) {
+    func received(_ page: KeyPage, after cursor: ScanCursor?, by client: Int, in world: World) {
         listed[client]?.formUnion(page.keys.map(\.name.bytes))
         if let next = page.cursor {
             guard let cursor, next.slot.index < cursor.slot.index else { return }
@@ -46,8 +44,4 @@ final class ScanChecker: Checker {
                 "n\(node.index) has \(name); a scan ended without it at \(time / 1_000_000) ms")
         }
     }
-}
-
-extension World {
-    var scanChecker: ScanChecker? { checkers.lazy.compactMap { $0 as? ScanChecker }.first }
 }

@@ -51,9 +51,7 @@ package final class SimDisk: Disk {
         names[name]?.cached.count
     }
 
-    package func read(
-        _ name: String, from offset: Int, count: Int
-    ) throws(DiskError) -> [UInt8] {
+    package func read(_ name: String, from offset: Int, count: Int) throws(DiskError) -> [UInt8] {
         let bytes = try file(name, .read).cached
         return Array(bytes[min(offset, bytes.count)..<min(offset + count, bytes.count)])
     }
@@ -227,9 +225,7 @@ package final class SimDisk: Disk {
 
     // MARK: Steps
 
-    private func file(
-        _ name: String, _ operation: DiskError.Operation
-    ) throws(DiskError) -> File {
+    private func file(_ name: String, _ operation: DiskError.Operation) throws(DiskError) -> File {
         guard let file = names[name] else {
             throw DiskError(operation, file: name, reason: .failed(code: 2))
         }

@@ -88,14 +88,12 @@ extension Plan {
     mutating func addStalls(_ random: inout SplitMix64) {
         settings.threadTimeout = .seconds(2)
         faultDuration = 20_000_000_000
-        let faults = (0..<4).map { _ in
+        for _ in 0..<4 {
             let node = random.below(allNodes)
-            return Fault(
-                at: Int64(random.below(11_000)) * 1_000_000,
-                random.chance(600) ? .stall(node) : .stallData(node),
-                for: Int64(1_000 + random.below(8_000)) * 1_000_000)
+            let at = Int64(random.below(11_000)) * 1_000_000
+            let action: Fault.Action = random.chance(600) ? .stall(node) : .stallData(node)
+            schedule.add(Fault(at: at, action, for: Self.drawDuration(1_000, 9_000, &random)))
         }
-        schedule = Schedule(schedule.faults + faults)
     }
 
     mutating func drawSwarm(_ random: inout SplitMix64) {
@@ -113,9 +111,7 @@ extension Plan {
         clients.data = random.below(4)
     }
 
-    mutating func addFaults(
-        _ families: [FaultFamily], count: Int, _ random: inout SplitMix64
-    ) {
+    mutating func addFaults(_ families: [FaultFamily], count: Int, _ random: inout SplitMix64) {
         for _ in 0..<count {
             let at = drawMoment(&random)
             schedule.add(drawFault(random.pick(families), at: at, &random))
@@ -253,25 +249,21 @@ extension Plan {
 
     /// Operators want other primaries.
     mutating func addHandovers(_ random: inout SplitMix64) {
-        let faults = (0..<random.below(6)).map { _ in
+        for _ in 0..<random.below(6) {
             let node = random.below(allNodes)
-            return Fault(
-                at: drawMoment(&random),
-                random.chance(700) ? .handOver(node) : .takeOver(node))
+            let at = drawMoment(&random)
+            schedule.add(Fault(at: at, random.chance(700) ? .handOver(node) : .takeOver(node)))
         }
-        schedule = Schedule(schedule.faults + faults)
     }
 
     /// One slot at a time, as scripts of Redis do it.
     mutating func addSlotMoves(count: Int, _ random: inout SplitMix64) {
-        let faults = (0..<count).map { _ in
-            Fault(
-                at: drawMoment(&random),
-                .migrate(
-                    random.below(allNodes), slot: random.pick(History.watchedSlots).index,
-                    count: 1))
+        for _ in 0..<count {
+            let at = drawMoment(&random)
+            let node = random.below(allNodes)
+            let slot = random.pick(History.watchedSlots).index
+            schedule.add(Fault(at: at, .migrate(node, slot: slot, count: 1)))
         }
-        schedule = Schedule(schedule.faults + faults)
     }
 
     /// Whole ranges. Some of the jobs are cancelled.
@@ -343,9 +335,8 @@ extension Plan {
         settings.levelDelay = .milliseconds(400 + random.below(1_600))
         let (old, new) = (FeatureLevel.oldest.number, FeatureLevel.highest.number)
         let last = random.below(nodeCount)
-        var faults: [Fault] = []
         func install(_ node: Int, _ level: Int, at milliseconds: Int) {
-            faults.append(
+            schedule.add(
                 Fault(
                     at: Int64(milliseconds) * 1_000_000, .install(node, level: level),
                     for: Self.drawDuration(50, 800, &random)))
@@ -363,11 +354,10 @@ extension Plan {
             if random.chance(700) { install(spare, new, at: random.below(3_000)) }
             for _ in 0..<2 {
                 let join = Int64(3_000 + random.below(at)) * 1_000_000
-                faults.append(Fault(at: join, .join(spare)))
+                schedule.add(Fault(at: join, .join(spare)))
             }
         }
         faultDuration = Int64(at + 3_000) * 1_000_000
-        schedule = Schedule(schedule.faults + faults)
     }
 
     private static func drawDuration(
@@ -376,9 +366,7 @@ extension Plan {
         Int64(least + random.below(most - least)) * 1_000_000
     }
 
-    private func drawFault(
-        _ family: FaultFamily, at: Int64, _ random: inout SplitMix64
-    ) -> Fault {
+    private func drawFault(_ family: FaultFamily, at: Int64, _ random: inout SplitMix64) -> Fault {
         let node = random.below(nodeCount)
         switch family {
         case .crash:

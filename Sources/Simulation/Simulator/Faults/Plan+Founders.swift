@@ -44,9 +44,7 @@ extension Plan {
         return plan
     }
 
-    private static func drawTime(
-        _ milliseconds: Range<Int>, _ random: inout SplitMix64
-    ) -> Int64 {
+    private static func drawTime(_ milliseconds: Range<Int>, _ random: inout SplitMix64) -> Int64 {
         Int64(milliseconds.lowerBound + random.below(milliseconds.count)) * 1_000_000
     }
 

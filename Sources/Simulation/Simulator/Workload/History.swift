@@ -53,9 +53,7 @@ package struct History: Sendable {
 
     package private(set) var operations: [Operation] = []
 
-    mutating func begin(
-        _ request: Request, client: Int, at time: Int64, node: SimNode
-    ) -> Int {
+    mutating func begin(_ request: Request, client: Int, at time: Int64, node: SimNode) -> Int {
         operations.append(
             Operation(
                 client: client, request: request, start: time, end: nil, node: node.index,

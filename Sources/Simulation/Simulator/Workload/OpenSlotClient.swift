@@ -91,7 +91,7 @@ final class OpenSlotClient: @unchecked Sendable {
             return takeTurnLater()
         }
         guard bytes.first == UInt8(ascii: "-") else {
-            world.openSlotChecker?.acknowledged(call, bytes, by: node, in: world)
+            world.checker(OpenSlotChecker.self)?.acknowledged(call, bytes, by: node, in: world)
             return takeTurnLater()
         }
         let words = String(decoding: bytes, as: UTF8.self).split { " \r\n".contains($0) }
@@ -148,7 +148,7 @@ extension World {
         }
         call.askedIn = reply.bytes.starts(with: "-ASK".utf8) ? route?.opening : nil
         if reply.bytes.first != UInt8(ascii: "-") {
-            openSlotChecker?.executed(call, by: node, process, in: self)
+            checker(OpenSlotChecker.self)?.executed(call, by: node, process, in: self)
             if route == nil {
                 for checker in checkers { checker.served(call.slot, by: node, in: self) }
             }

@@ -31,7 +31,8 @@ final class ScanClient: @unchecked Sendable {
 
     /// The last scan goes on after the workload, without pauses.
     private func scan(thinkTime: Int64) async {
-        world.scanChecker?.began(by: number)
+        let checker = world.checker(ScanChecker.self)
+        checker?.began(by: number)
         // The cursor is kept as text, as a client keeps it.
         var token: [UInt8]?
         while !world.isOver {
@@ -42,7 +43,7 @@ final class ScanClient: @unchecked Sendable {
                 continue
             }
             world.counters.operations += 1
-            world.scanChecker?.received(page, after: cursor, by: number, in: world)
+            checker?.received(page, after: cursor, by: number, in: world)
             guard let next = page.cursor else { return }
             token = Array(next.text.utf8)
         }

@@ -86,7 +86,8 @@ final class SurveyClient: @unchecked Sendable {
                 return false
             }
             if world.isWorkloadOver, !job.status.isEnded {
-                world.propose(.endJob(job.id, .cancelled, at: api.control.wallMilliseconds()), at: node)
+                world.propose(
+                    .endJob(job.id, .cancelled, at: api.control.wallMilliseconds()), at: node)
             }
             guard let status = await api.service.status(ofImport: job, order, in: state)
             else { return false }
@@ -126,9 +127,7 @@ final class SurveyClient: @unchecked Sendable {
 
 extension World {
     func startSurveyClient() {
-        guard plan.clients.hasSurveys,
-            let checker = checkers.lazy.compactMap({ $0 as? SurveyChecker }).first
-        else { return }
+        guard plan.clients.hasSurveys, let checker = checker(SurveyChecker.self) else { return }
         let client = SurveyClient(in: self, reportingTo: checker)
         spawn { await client.survey() }
         spawn { await client.prepareBackups() }

@@ -35,7 +35,7 @@ private struct UserClient: ServiceClient {
     var requestCount = 0
 
     mutating func ask(_ api: ServiceAPI, at node: SimNode) async {
-        guard let checker = world.accessChecker else { return }
+        guard let checker = world.checker(AccessChecker.self) else { return }
         requestCount += 1
         let request = "request-\(number)-\(requestCount)"
         do throws(ClusterError) { try await send(request, to: api.service, checker) } catch {

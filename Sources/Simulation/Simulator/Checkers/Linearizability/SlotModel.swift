@@ -68,9 +68,7 @@ package struct SlotModel: SequentialModel {
         }
     }
 
-    private func unassigned(
-        from shard: ShardID?, _ outcome: Outcome?, _ state: State
-    ) -> State? {
+    private func unassigned(from shard: ShardID?, _ outcome: Outcome?, _ state: State) -> State? {
         let applies = state.owner != nil && (shard == nil || shard == state.owner)
         return switch outcome {
         case nil: applies ? State(owner: nil, revision: state.revision) : state
