@@ -1,4 +1,4 @@
-// A new type of value needs three things, and nothing elsewhere:
+// A new type of value needs three things; the guide in DESIGN.md also lists who shows it:
 //
 // 1) Storage: a packed form for small values with its `ValueCodec`, and a `ValueObject` for large
 //    ones. Both write themselves to a `ValueOutput`, which serves `DUMP`, files, replicas,

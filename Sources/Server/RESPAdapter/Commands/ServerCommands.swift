@@ -1,7 +1,6 @@
-// The table of the commands that the server executes itself, in the order of `COMMAND`. This is the
-// only place that names them. The descriptions are those of Redis 7.0.15; CLIENT SETINFO,
-// CLUSTER MYSHARDID and WAITAOF have those of Redis 7.2. Positional: name, arity (negative: at
-// least), flags, handler.
+// The table of the commands that the server executes itself, in the order of `COMMAND`. The
+// descriptions are those of Redis 7.0.15; CLIENT SETINFO, CLUSTER MYSHARDID and WAITAOF have those
+// of Redis 7.2. Positional: name, arity (negative: at least), flags, handler.
 
 import ClusterService
 import EmberCluster
