@@ -31,6 +31,11 @@ struct KeyDiskBudget: Sendable {
 
     static func deletionReserve(of space: DiskSpace) -> Int { space.reserve / 2 }
 
+    /// A base needs so much more than its size. If it is interrupted, deletions still have room.
+    static func margin(for keyByteCount: Int, in space: DiskSpace) -> Int {
+        min(keyByteCount, deletionReserve(of: space)) / 2
+    }
+
     /// Before the first measurement.
     init() { (checkByteCount, mayRewrite) = (0, false) }
 
@@ -62,8 +67,7 @@ struct KeyDiskBudget: Sendable {
             log.byteCount - keyByteCount >= max(slack, reserve / 4)
             || slack <= 0 && log.grownByteCount >= reserve / 4
         let isWanted = mayRewrite || mayBegin && isTight
-        // A base that is interrupted for lack of room leaves some for deletions.
-        let margin = min(keyByteCount, reserve) / 2
+        let margin = Self.margin(for: keyByteCount, in: space)
         mayRewrite = isWanted && free >= needed + (isUnderWay ? margin * 3 / 4 : margin)
         isRewriteBlocked = isWanted && !mayRewrite
         freeByteCount = free

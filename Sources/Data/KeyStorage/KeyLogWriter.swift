@@ -3,7 +3,7 @@
 //
 //     open → stalled        the kernel refuses a batch, or only the Raft log's reserve is left
 //     stalled → open        a later attempt has written that batch and all that followed it
-//     stalled → replacing   the batch does not fit, but a base does; the batch is dropped
+//     stalled → replacing   a base fits, and the batch does not, or would leave no room for one
 //     replacing → open      that base is whole. Until then the writer counts as stalled.
 //
 // Writes of clients are refused long before a stall, by ``KeyDiskBudget``. It takes another user of
@@ -127,7 +127,7 @@ package struct KeyLogWriter<Storage: Disk> {
         } catch {
             guard error.isRetryable else { throw error }
             // The space is checked before each further attempt, so the estimate is fresh then.
-            if stall != nil, isBaseSmallerThanBatch {
+            if prefersBase {
                 batch.removeAll()
                 replacement = .awaited
             }
@@ -156,14 +156,16 @@ package struct KeyLogWriter<Storage: Disk> {
     /// Whether the writer goes on with the journal although it is stalled.
     var isReplacing: Bool { replacement != nil && batch.isEmpty }
 
-    /// Whether the disk has room for a base, but not for the batch. A copy of another store is
-    /// never dropped, because the store does not have all keys yet.
-    private var isBaseSmallerThanBatch: Bool {
-        guard !log.isCopyUnderWay, !batch.contains(.restart), let space = disk.space() else {
-            return false
-        }
+    /// Whether a base should replace the batch of a stall: the base fits, and the batch does not, or
+    /// would leave a log that can never be rewritten. A copy of another store is never dropped,
+    /// because the store does not have all keys yet.
+    private var prefersBase: Bool {
+        guard stall != nil, !log.isCopyUnderWay, !batch.contains(.restart), let space = disk.space()
+        else { return false }
         let free = KeyDiskBudget.freeByteCount(of: space)
+        let slack = free - estimates.last - KeyDiskBudget.margin(for: estimates.last, in: space)
         return estimates.last <= free && free < batch.byteCount
+            || replacement == nil && (0..<batch.byteCount).contains(slack)
     }
 
     private mutating func continueReplacement() {
@@ -176,10 +178,11 @@ package struct KeyLogWriter<Storage: Disk> {
         }
     }
 
-    /// Refuses a batch that would take the reserve of the Raft log.
+    /// Refuses a batch that would take the reserve of the Raft log, or that a base should replace.
     private mutating func checkFloor() throws(KeyLogError) {
         guard stall != nil || batch.byteCount > min(budget.freeByteCount, budget.checkByteCount),
-            let space = disk.space(), batch.byteCount > KeyDiskBudget.freeByteCount(of: space)
+            let space = disk.space(),
+            batch.byteCount > KeyDiskBudget.freeByteCount(of: space) || prefersBase
         else { return }
         let file = log.segments.last?.name ?? KeySegment.name(log.nextNumber)
         throw .disk(.diskFull(DiskError(.write, file: file, reason: .full)))
