@@ -278,17 +278,14 @@ extension ClusterCommand {
     fileprivate var isAllowedWhileSealed: Bool {
         switch self {
         case .seal, .unseal, .form, .found, .advanceJob, .endJob, .obstructJob, .releaseSlots,
-            .updateNode,
-            .admitProcess:
+            .updateNode, .admitProcess:
             true
         case .addNode, .removeNode, .assignSlots, .unassignSlots, .bumpEpoch, .createJob,
             .labelNode, .preferVoting, .readmitNode, .admitNode, .withdrawNode, .arriveNode,
-            .announceTLS, .formation,
-            .raiseLevel, .replicate, .setInSync, .failOver, .configure,
-            .describeNode, .automate, .pauseSlots, .moveSlots, .resumeSlots, .updateJob,
-            .openSlot, .closeSlot, .changeAccess:
+            .announceTLS, .formation, .raiseLevel, .replicate, .setInSync, .failOver, .configure,
+            .describeNode, .automate, .pauseSlots, .moveSlots, .resumeSlots, .updateJob, .openSlot,
+            .closeSlot, .changeAccess, .audit, .changeFunctions, .expireLeases:
             false
-        case .audit, .changeFunctions, .expireLeases: false
         case .once, .guarded, .requested: action.isAllowedWhileSealed
         }
     }

@@ -38,9 +38,7 @@ extension FailoverOrder: JobOrder {
                 message: "the shard has no replica; give it one with PUT "
                     + "/v1/nodes/{id}/replication or CLUSTER REPLICATE")
         }
-        guard let successor, !shard.replicas.contains(successor) else {
-            return nil
-        }
+        guard let successor, !shard.replicas.contains(successor) else { return nil }
         return .invalidArgument(
             pointer: "/target_node_id", message: "node \(successor) is no replica of the shard")
     }
