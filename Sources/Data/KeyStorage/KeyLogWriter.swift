@@ -156,8 +156,8 @@ package struct KeyLogWriter<Storage: Disk> {
     /// Whether the writer goes on with the journal although it is stalled.
     var isReplacing: Bool { replacement != nil && batch.isEmpty }
 
-    /// Whether a base should replace the batch of a stall: the base fits, and the batch does not, or
-    /// would leave a log that can never be rewritten. A copy of another store is never dropped,
+    /// Whether a base should replace the batch of a stall: the base fits, and the batch does not,
+    /// or would leave a log that can never be rewritten. A copy of another store is never dropped,
     /// because the store does not have all keys yet.
     private var prefersBase: Bool {
         guard stall != nil, !log.isCopyUnderWay, !batch.contains(.restart), let space = disk.space()

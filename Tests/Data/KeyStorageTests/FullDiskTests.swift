@@ -113,6 +113,23 @@ import Testing
         #expect(next.store.keyspace.storedKeyCount() == 3)
     }
 
+    @Test func `a base replaces the batch of a stall that would leave no room for one`() throws {
+        let kept = try primary()
+        volume.root.foreignByteCount = 16 << 20
+        for number in 0..<260 { kept.send("SET", "{t0}large", "\(number)" + value) }
+        #expect(!kept.writeJournal())
+        try kept.flush()
+        volume.root.foreignByteCount = 0
+        #expect(!kept.writeJournal())
+        try kept.flush()
+        try #require(kept.mayRewrite && kept.store.beginBase())
+        while kept.store.copyNext(byteLimit: 10_000) {}
+        try kept.commit()
+        try kept.flush()
+        #expect(try set(0, in: kept))
+        #expect(try KeptStore(volume).digest == kept.digest)
+    }
+
     @Test func `a stall that waits for a base ends when the store gives up its keys`() throws {
         let kept = try primary()
         for number in 0..<400 { kept.send("SET", "{t0}large", "\(number)" + value) }
