@@ -12,7 +12,7 @@ import WireCodec
 /// A member that has come back with the data of its disk may lack what others have. It is chosen at
 /// once only if it certainly lacks nothing. Otherwise all nodes of the set are waited for: in
 /// `async` for a while, and in `sync` until an operator gives the missing ones up. If nobody who
-/// answers has any keys, all replicas are waited for, for a while. A member with damaged files is
+/// answers is fit, all replicas are waited for, for a while. A member with damaged files is
 /// chosen only by an operator, and nobody with less data is chosen in its place.
 struct FailoverPlan: Equatable, Sendable {
     /// The report of a member. Its data has not changed since.
@@ -238,9 +238,9 @@ extension FailoverPlan.Situation {
             return []
         }
         let promised = shard.inSync.map(\.node)
-        // A replica can have keys without having been in sync, and nobody else has any.
-        let isEmpty = judged.allSatisfy { $0.answer?.report.position == nil }
-        let others = isEmpty && !isLate ? shard.replicas.filter { !promised.contains($0) } : []
+        // If nobody is fit, a replica outside the set may have the most.
+        let isOpen = !isLate && !judged.contains(where: \.isFit)
+        let others = isOpen ? shard.replicas.filter { !promised.contains($0) } : []
         return (promised + others).filter { answers[$0] == nil }
     }
 

@@ -210,6 +210,14 @@ import WireCodec
         #expect(found.successor?.process.id == Self.node(4))
     }
 
+    @Test func `old data waits for a replica that was not in sync, which may have more`() {
+        let old = answer(2, 10, history: 11)
+        let answers = [answer(1, nil, boot: 2), old, answer(3, nil, boot: 2)]
+        #expect(plan(answers, hasReturned: true).awaited == [Self.node(4)])
+        #expect(plan(answers, hasReturned: true, isLate: true).successor == old)
+        #expect(plan(answers + [answer(4, 90)], hasReturned: true).successor == answer(4, 90))
+    }
+
     @Test func `after a restart of everything all nodes of the set are waited for`() {
         let empty = [answer(1, nil, boot: 2), answer(2, nil, boot: 2)]
         #expect(plan(empty, hasReturned: true).successor == nil)
