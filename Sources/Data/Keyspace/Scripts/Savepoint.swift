@@ -58,9 +58,9 @@ package final class Savepoint {
             eventMark = partition.events?.pending.mark
             partition.undoLog = log
             partition.watches.beginJournal()
-            for snapshot in partition.snapshots {
-                copyMarks.append((snapshot, snapshot.catchUp?.byteCount ?? 0))
-            }
+            // A mark would keep an abandoned copy alive, and it would go on collecting effects.
+            partition.sweepSnapshots()
+            copyMarks += partition.snapshots.map { ($0, $0.catchUp?.byteCount ?? 0) }
         }
     }
 
