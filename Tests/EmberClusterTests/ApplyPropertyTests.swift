@@ -55,7 +55,7 @@ import Testing
             after.nodes != before.nodes
             || after.shards.map(\.visible) != before.shards.map(\.visible)
             || after.slots != before.slots || after.settings != before.settings
-            || after.pauses != before.pauses
+            || after.automation.pauses != before.automation.pauses
             || after.skippedFailovers != before.skippedFailovers || after.outages != before.outages
             || after.failovers != before.failovers || after.pausedSlots != before.pausedSlots
         #expect(after.revision == (hasMoved ? index : before.revision), comment)

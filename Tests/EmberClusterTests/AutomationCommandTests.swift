@@ -104,7 +104,7 @@ import Testing
                 return #expect(Bool(false), "\(command) was taken")
             }
         }
-        #expect(journal.state.pauses.isEmpty)
+        #expect(journal.state.automation.pauses.isEmpty)
     }
 
     // MARK: Failovers

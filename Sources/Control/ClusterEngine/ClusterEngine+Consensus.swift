@@ -116,7 +116,8 @@ extension ClusterEngine {
         if case .admitNode(let admission) = command.action, outcome == .changed {
             noteMixedHosts(admission)
         }
-        if case .removeNode(let node) = command.action, outcome == .changed {
+        if let node = command.removedNode, state.tombstones[node]?.revision == entry.index.rawValue
+        {
             endMeetings(with: node)
         }
         let position = LogPosition(index: entry.index, term: entry.term)

@@ -314,7 +314,7 @@ extension WireReader {
         let skipped: [SkippedFailover] = try table(
             "skipped failovers", limit: ClusterState.failoverLimit)
         try refuseDefaults("automation", pauses.isEmpty && skipped.isEmpty)
-        state.pauses = OrderedTable(pauses)
+        state.automation.pauses = OrderedTable(pauses)
         state.skippedFailovers = OrderedTable(skipped)
     }
 }

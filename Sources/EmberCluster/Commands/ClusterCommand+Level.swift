@@ -6,7 +6,10 @@ extension ClusterCommand {
         return switch action {
         case .automate(.report(let outages)) where outages.contains { $0.kind == .memoryFull }:
             .seventh
-        case .expireLeases: .seventh
+        case .automate(.pause(let pause)) where pause.id == .autopilot: .seventh
+        case .describeNode(_, let new) where new.host != nil || new.isLeaving != nil: .seventh
+        case .expireLeases, .automate(.specify), .automate(.resume(.autopilot)): .seventh
+        case .createJob(let job) where job.createdBy == Job.autopilot: .seventh
         case .configure(let change): change.level
         case .createJob(let job): job.kind.order.level
         case .updateJob(_, let update): update.content.level

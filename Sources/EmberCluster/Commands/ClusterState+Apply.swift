@@ -142,7 +142,7 @@ extension ClusterState {
         revision = index
     }
 
-    private mutating func remove(_ id: NodeID, _ index: Revision) -> ApplyOutcome {
+    mutating func remove(_ id: NodeID, _ index: Revision) -> ApplyOutcome {
         guard let node = nodes[id] else {
             return tombstones[id] == nil ? .refused(.unknownNode(id)) : .unchanged
         }

@@ -16,10 +16,12 @@ extension ClusterState {
         newcomer.predecessors.compactMap { nodes[$0] }.filter { $0.address == .none }
     }
 
-    /// The shards without slots whose primaries are newcomers. Such a node may still become a
-    /// replica, so it gets slots only if somebody names it.
+    /// The shards without slots whose primaries are newcomers, or spares of a spec. Such a node may
+    /// still become a replica, so it gets slots only if somebody names it.
     package var provisionalShards: Set<ShardID> {
-        let waiting = shards.filter { formation.newcomers[$0.primary] != nil }
+        let waiting = shards.filter {
+            formation.newcomers[$0.primary] != nil || shapingSpec != nil && $0.replicas.isEmpty
+        }
         return Set(waiting.map(\.id).filter { slots.slots(of: $0).isEmpty })
     }
 

@@ -17,7 +17,10 @@ extension ClusterState {
         _ id: NodeID, _ description: NodeDescription, _ index: Revision
     ) -> ApplyOutcome {
         if let refusal = refusal(ofZone: description.zone ?? "") { return .refused(refusal) }
+        if let refusal = refusal(ofZone: description.host ?? "") { return .refused(refusal) }
         return change(id, index) { node in
+            node.hostLabel = description.host ?? node.hostLabel
+            node.isLeaving = description.isLeaving ?? node.isLeaving
             node.promotion = description.promotion ?? node.promotion
             guard let zone = description.zone else { return }
             node.hasFixedZone = !zone.isEmpty

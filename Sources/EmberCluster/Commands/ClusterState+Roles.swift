@@ -40,6 +40,21 @@ extension ClusterState {
         return .changed
     }
 
+    /// The replica leaves its shard, and becomes the primary of a new one without slots.
+    mutating func release(replica id: NodeID, _ index: Revision) -> ApplyOutcome {
+        guard let node = nodes[id] else { return .refused(.unknownNode(id)) }
+        guard role(of: id) == .replica else { return .unchanged }
+        shards.update(node.shard) { shard in
+            shard.remove(id)
+            shard.beginEpoch(at: index)
+        }
+        let own = ShardID(madeAt: index, in: self.id)
+        var shard = Shard(id: own, primary: id, configEpoch: index, revision: index)
+        shard.setPrimary(boot: processes[id]?.boot ?? .none, at: index)
+        shards[own] = shard
+        return change(id, index) { $0.shard = own }
+    }
+
     private func refusal(of node: ClusterNode, replicating shard: Shard) -> ClusterError? {
         guard shard.primary != node.id else {
             return .invalidArgument(

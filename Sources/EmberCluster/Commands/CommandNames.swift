@@ -42,6 +42,7 @@ extension ClusterCommand {
         case .automate(.resume): "resume"
         case .automate(.skip): "skip_failover"
         case .automate(.acknowledge): "acknowledge_failover"
+        case .automate(.specify(let spec)): spec == nil ? "remove_spec" : "put_spec"
         case .automate(.report): "report_outages"
         case .pauseSlots: "pause_slots"
         case .moveSlots: "move_slots"

@@ -126,7 +126,15 @@ extension Job {
         case migration(MigrationGoal)
         /// A failover or a migration that leaves the node without slots to serve.
         case drain(NodeID)
+        /// A step of the planner. The reason is a clause.
+        case step(ClusterSpec.Goal, reason: String)
     }
+
+    /// The ``createdBy`` of the planner's steps.
+    package static let autopilot = "autopilot"
+
+    /// Whether a client has asked for it, and no node by itself.
+    package var isOfClient: Bool { createdBy.hasPrefix("rest:") || createdBy.hasPrefix("resp:") }
 
     /// The ``createdBy`` of a client: `rest:10.0.0.9`, or `rest:ann@10.0.0.9` if it has logged in.
     package static func author(port: String, user: String, at address: String) -> String {

@@ -16,6 +16,10 @@ extension Job {
         case keyImport(ImportOrder)
         /// Count, analyze, delete or expire the keys that match a pattern.
         case keyJob(KeyJobOrder)
+        /// Give a shard a replica, or take a member from it.
+        case membership(MemberChange)
+        /// Take the steps that bring the cluster to its spec.
+        case plan(PlanOrder)
 
         /// The parameters, which know the rules of their kind.
         package var order: any JobOrder {
@@ -26,6 +30,8 @@ extension Job {
             case .migration(let order): order
             case .keyImport(let order): order
             case .keyJob(let order): order
+            case .membership(let order): order
+            case .plan(let order): order
             }
         }
     }

@@ -229,6 +229,18 @@ public enum Mutant: String, CaseIterable, Sendable {
     case fullLinkNeverFed = "D30-full-link-never-fed"
     case lastEffectsUnread = "D30-last-effects-unread"
 
+    // The planner.
+    case stepGuardIgnored = "D26-step-guard-ignored"
+    case massFailureRepaired = "D26-mass-failure-repaired"
+    case repairWaitSkipped = "D26-repair-wait-skipped"
+    case deadCopyCounted = "D26-dead-copy-counted"
+    case removedBeforeSuccessor = "D26-removed-before-successor"
+    case operatorOverruled = "D26-operator-overruled"
+    case handoverForced = "D26-handover-unsafe"
+    case slotsGoToThinShard = "D26-slots-go-to-thin-shard"
+    case spareIgnoresDomain = "D26-spare-ignores-domain"
+    case primariesNeverRest = "D26-primaries-never-rest"
+
     /// Whether this run is to have this bug.
     @inlinable
     public var isPlanted: Bool {

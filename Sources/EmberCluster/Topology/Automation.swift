@@ -5,11 +5,14 @@ public struct AutomationPause: Identifiable, Hashable, Sendable {
         /// No shard gets another primary, or a replica of another shard, unless an operator orders
         /// it.
         case failover = 0
+        /// The planner starts no step. Those under way go on.
+        case autopilot = 1
 
         /// As documents and paths name it.
         public var name: String {
             switch self {
             case .failover: "failover"
+            case .autopilot: "autopilot"
             }
         }
 
@@ -116,16 +119,22 @@ public enum AutomationChange: Hashable, Sendable {
     case acknowledge(Revision)
     /// Replaces the list of outages.
     case report([Outage])
+    /// Replaces the spec; nil removes it.
+    case specify(ClusterSpec?)
 }
 
 extension ClusterState {
     mutating func automate(_ change: AutomationChange, _ index: Revision) -> ApplyOutcome {
-        let before = (pauses, skippedFailovers, failovers, outages)
+        let before = (automation, skippedFailovers, failovers, outages)
         switch change {
         case .pause(let pause):
             guard pause.isValid else { return .refused(.wrongPause) }
-            pauses[pause.id] = pause
-        case .resume(let scope): pauses[scope] = nil
+            automation.pauses[pause.id] = pause
+        case .resume(let scope): automation.pauses[scope] = nil
+        case .specify(let spec):
+            if let refusal = spec?.refusal { return .refused(refusal) }
+            if spec != automation.spec { automation.specRevision = index }
+            automation.spec = spec
         case .skip(var skipped):
             guard let shard = shards[skipped.shard] else {
                 return .refused(.unknownShard(skipped.shard))
@@ -150,7 +159,9 @@ extension ClusterState {
             outages = OrderedTable(
                 reported.filter { shards[$0.id]?.primarySince == $0.primarySince })
         }
-        guard before != (pauses, skippedFailovers, failovers, outages) else { return .unchanged }
+        guard before != (automation, skippedFailovers, failovers, outages) else {
+            return .unchanged
+        }
         // Nodes that are not in the Raft group poll for a later revision.
         revision = index
         return .changed
@@ -167,7 +178,7 @@ extension ClusterState {
     ///   - scope: The kind of automatic action.
     ///   - now: Wall-clock milliseconds since 1970.
     public func pause(of scope: AutomationPause.Scope, at now: Int64) -> AutomationPause? {
-        pauses[scope].flatMap { $0.expiresAt > now ? $0 : nil }
+        automation.pauses[scope].flatMap { $0.expiresAt > now ? $0 : nil }
     }
 }
 

@@ -22,6 +22,11 @@ public struct ClusterNode: Identifiable, Hashable, Sendable {
     public var zone: String
     /// Whether an operator has set the zone. Otherwise the node reports it at each start.
     public var hasFixedZone = false
+    /// The machine that it runs on, if its address does not say that; else empty. At most
+    /// ``zoneByteLimit`` bytes. The node reports it at each start.
+    public var hostLabel = ""
+    /// Whether the planner empties it, and gives it nothing.
+    public var isLeaving = false
     /// Whether its operator wants it to vote.
     public var voting: VotingPreference
     /// Its rank when a failover chooses between replicas with equal data.
@@ -48,6 +53,9 @@ public struct ClusterNode: Identifiable, Hashable, Sendable {
         self.voting = voting
         self.revision = revision
     }
+
+    /// The machine that it runs on: its ``hostLabel``, or else the host that it announces.
+    public var host: String { hostLabel.isEmpty ? address.host : hostLabel }
 
     /// Its address for a client that speaks TLS, or for one that does not. A node that has only the
     /// other kind of port is named by that one.

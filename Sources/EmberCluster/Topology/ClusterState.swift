@@ -38,8 +38,8 @@ public struct ClusterState: Hashable, Sendable {
     public internal(set) var failovers: OrderedTable<FailoverRecord> = OrderedTable()
     /// Changed by ``ClusterCommand/configure(_:)``.
     public package(set) var settings = ClusterSettings()
-    /// The automation that operators have stopped. A pause may have run out.
-    public package(set) var pauses: OrderedTable<AutomationPause> = OrderedTable()
+    /// The spec, and the pauses of automation.
+    public package(set) var automation = AutomationState()
     /// The latest failovers that did not happen, by the index of their entries.
     public package(set) var skippedFailovers: OrderedTable<SkippedFailover> = OrderedTable()
     /// For those of ``failovers`` that have one. No decision depends on them.
@@ -174,6 +174,8 @@ public struct Tombstone: Identifiable, Hashable, Sendable {
     /// The shard that was removed with its primary. Some of its slots may still be quarantined. Nil
     /// for a replica.
     public let shard: ShardID?
+    /// Whether the planner has removed it, and no operator. It then comes back as a spare.
+    public var mayReturn = false
 
     /// Restores a tombstone. ``ClusterCommand/removeNode(_:)`` makes new ones.
     public init(id: NodeID, revision: Revision, shard: ShardID? = nil) {

@@ -39,6 +39,10 @@ public struct NodeDescription: Hashable, Sendable {
     /// At most ``ClusterNode/zoneByteLimit`` bytes. Empty: from now on the node reports its zone
     /// itself.
     public var zone: String?
+    /// The new ``ClusterNode/hostLabel``.
+    public var host: String?
+    /// The new ``ClusterNode/isLeaving``.
+    public var isLeaving: Bool?
 
     /// Creates the change for ``ClusterCommand/describeNode(_:_:)``.
     public init(promotion: PromotionRule? = nil, zone: String? = nil) {

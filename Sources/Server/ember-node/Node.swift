@@ -89,7 +89,9 @@ struct Node {
         let imports = Task { await service.resumeImports() }
         let audit = Task { await service.flushAudit() }
         defer { audit.cancel() }
+        let autopilot = Task { await service.runAutopilot() }
         await waitForShutdown(of: service, reloading: runtime, certificates)
+        autopilot.cancel()
         imports.cancel()
         log.info("stopping")
         await handOver(service, resp)

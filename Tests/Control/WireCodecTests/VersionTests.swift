@@ -98,7 +98,7 @@ import WireSpecimens
         var state = draw.state()
         state.unknownSections = []
         state.settings = ClusterSettings()
-        (state.pauses, state.skippedFailovers) = (OrderedTable(), OrderedTable())
+        (state.automation.pauses, state.skippedFailovers) = (OrderedTable(), OrderedTable())
         (state.pausedSlots, state.jobRecords.migrations) = (OrderedTable(), OrderedTable())
         state.openSlots = OrderedTable()
         (state.outages, state.failoverEstimates) = (OrderedTable(), OrderedTable())

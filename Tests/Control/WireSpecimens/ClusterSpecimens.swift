@@ -440,7 +440,7 @@ extension Draw {
             })
         if bool() { state.settings = settings() }
         if bool() {
-            state.pauses = OrderedTable([pause()])
+            state.automation.pauses = OrderedTable([pause()])
             state.skippedFailovers = OrderedTable(list(0...2) { $0.skippedFailover() })
         }
         if bool() {

@@ -74,7 +74,7 @@ extension ClusterEngine {
         if case .guarded(let condition, let change) = command {
             return state.refusal(of: condition) == nil && mustYieldVote(change, at: now)
         }
-        guard case .removeNode(let id) = command, let node = state.nodes[id],
+        guard let id = command.removedNode, let node = state.nodes[id],
             raft.configuration.isVoter(RaftID(node.raftID)),
             state.removalBlockers(of: node).isEmpty
         else { return false }

@@ -2,6 +2,7 @@
 // job that every node sees.
 
 import EmberCluster
+import GossipProtocol
 
 extension ClusterEngine {
     /// Refusals of younger meetings are not recorded, because each record costs a log entry.
@@ -17,7 +18,8 @@ extension ClusterEngine {
             switch job.kind {
             case .bootstrap, .join: gatherNodes(for: job, at: now)
             // These have controllers of their own.
-            case .failover, .migration: continue
+            case .failover, .migration, .plan: continue
+            case .membership(let change): watchCopy(job, change, at: now)
             case .keyImport(let order): watchImport(job, order, at: now)
             case .keyJob: watchKeyJob(job, at: now)
             }
@@ -38,6 +40,19 @@ extension ClusterEngine {
     private mutating func watchKeyJob(_ job: Job, at now: Instant) {
         let isDone = state.remainingSlots(ofKeyJob: job.id).isEmpty
         take(isDone ? .end(.succeeded) : .setPhase("scanning"), for: job, at: now)
+    }
+
+    /// A new replica's job ends when it is in sync, or never will be.
+    private mutating func watchCopy(_ job: Job, _ change: MemberChange, at now: Instant) {
+        guard let node = state.nodes[change.node], node.shard == change.shard else {
+            let error = ClusterError.notReady("node \(change.node.short) has left the shard")
+            return take(.end(.failed(error)), for: job, at: now)
+        }
+        if state.shards[change.shard]?.isInSync(anyOf: [node.id]) == true {
+            take(.end(.succeeded), for: job, at: now)
+        } else if gossip.health(of: node.id)?.isPresent == false {
+            take(.end(.failed(.unreachable(address: node.address.resp))), for: job, at: now)
+        }
     }
 
     /// The refusals that the meetings of the job have heard, by the position of the target.

@@ -8,6 +8,7 @@ extension ClusterEngine {
     mutating func migrateReplica(at now: Instant) -> Bool {
         let barrier = state.settings.replicaMigrationBarrier
         guard controllers.replicas.isCheckDue(at: now), state.settings.migratesReplicas,
+            state.shapingSpec == nil,
             state.pause(of: .failover, at: clock.wallTime(at: now)) == nil,
             state.shards.contains(where: { $0.replicas.count > barrier })
         else { return false }

@@ -32,7 +32,8 @@ struct NewcomerPlan {
                 commands.append(.removeNode(former.id))
             }
             guard !state.awaitsFounders, alive.contains(node.id) else { continue }
-            if predecessors.isEmpty, isSpare(node) {
+            // With a spec, a new node is a spare until the planner gives it a role.
+            if predecessors.isEmpty, isSpare(node), state.shapingSpec == nil {
                 spares.append((node, newcomer.replicasPerShard))
             } else if let command = step(of: node, replacing: predecessors) {
                 commands.append(command)

@@ -65,11 +65,13 @@ package struct Impact: Sendable {
     /// How many more voters may be lost before nothing can be decided.
     package var failureTolerance: Int { max(0, liveVoterCount - (voterCount / 2 + 1)) }
 
-    /// The number of replicas that each shard with slots should have: that of most of them.
+    /// The number of replicas that each shard with slots should have: that of the spec, or else
+    /// that of most of them.
     ///
     /// Of two numbers that are equally common the higher counts, so that the loss of a replica
     /// never makes a cluster of two shards appear whole. A single shard sets its own standard.
     package var wantedReplicaCount: Int {
+        if let spec = state.shapingSpec { return spec.replicasPerShard }
         let counts = shards.map(\.replicaCount)
         let ranks = Set(counts).sorted().map { count in (counts.count { $0 == count }, count) }
         return ranks.max(by: <)?.1 ?? 0

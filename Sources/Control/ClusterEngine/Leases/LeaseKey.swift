@@ -35,6 +35,9 @@ extension ClusterState {
             return leaseKey(of: process.id, boot: former)
         case .removeNode(let id), .withdrawNode(let id, _), .replicate(let id, _, _):
             return leaseKey(of: id, boot: processes[id]?.boot ?? .none)
+        case .createJob:
+            guard let id = command.memberChange?.node else { return nil }
+            return leaseKey(of: id, boot: processes[id]?.boot ?? .none)
         case .failOver(let failover):
             guard let primary = shards[failover.shard]?.primary else { return nil }
             return leaseKey(of: primary, boot: processes[primary]?.boot ?? .none)
@@ -42,7 +45,7 @@ extension ClusterState {
         // A layout ends only the leases of shards that have never had a slot.
         case .formation: return nil
         case .form, .addNode, .updateNode, .assignSlots, .unassignSlots, .releaseSlots, .bumpEpoch,
-            .seal, .unseal, .createJob, .advanceJob, .endJob, .once, .labelNode, .preferVoting,
+            .seal, .unseal, .advanceJob, .endJob, .once, .labelNode, .preferVoting,
             .readmitNode, .guarded, .admitNode, .arriveNode, .obstructJob, .found, .announceTLS,
             .raiseLevel, .setInSync, .configure, .describeNode, .automate, .pauseSlots,
             .moveSlots, .resumeSlots, .openSlot, .closeSlot, .changeAccess:

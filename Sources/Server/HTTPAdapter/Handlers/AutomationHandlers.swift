@@ -12,7 +12,7 @@ extension ControlHandlers {
     func listPauses(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
         _ = try request.listQuery("consistency")
         let now = service.wallMilliseconds()
-        let pauses = reading.view.state.pauses.filter { $0.expiresAt > now }
+        let pauses = reading.view.state.automation.pauses.filter { $0.expiresAt > now }
         let page = try request.page(of: pauses) { PageKey($0.id.name) }
         return try reply(
             PauseListDocument(

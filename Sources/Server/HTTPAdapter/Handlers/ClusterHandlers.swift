@@ -110,7 +110,10 @@ extension ClusterDocument {
                 ActiveOperationDocument(
                     id: job.id.description, kind: job.kindName.rawValue,
                     phase: Job.name(ofPhase: job.phase))
-            }, pauses: view.state.pauses.filter { $0.expiresAt > now }.map { PauseDocument($0) })
+            },
+            pauses: view.state.automation.pauses.filter { $0.expiresAt > now }.map {
+                PauseDocument($0)
+            })
     }
 }
 

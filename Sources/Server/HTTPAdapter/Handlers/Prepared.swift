@@ -45,7 +45,8 @@ extension ClusterView {
     /// For how long something that was rendered now stays true: until a pause ends. Other effects
     /// of the clock show within a second.
     fileprivate func validity(from now: Int64) -> Range<Int64> {
-        now..<state.pauses.map(\.expiresAt).filter { $0 > now }.reduce(now + 1_000, Swift.min)
+        now..<state.automation.pauses.map(\.expiresAt).filter { $0 > now }.reduce(
+            now + 1_000, Swift.min)
     }
 }
 

@@ -172,7 +172,7 @@ final class FailoverMetrics: Sendable {
         page.family(
             "ember_cluster_pause_expires_timestamp_seconds", .gauge,
             "When the pause ends by itself.")
-        for pause in state.pauses where pause.expiresAt > now {
+        for pause in state.automation.pauses where pause.expiresAt > now {
             page.sample(["scope": pause.id.name], Double(pause.expiresAt) / 1e3)
         }
     }

@@ -1,0 +1,89 @@
+package import EmberCluster
+
+/// How a cluster differs from its spec, the steps that follow, and what blocks the rest.
+package struct ClusterPlan: Hashable, Sendable {
+    package typealias Goal = ClusterSpec.Goal
+
+    /// One way in which the cluster is not as its spec says now.
+    package struct Difference: Hashable, Sendable {
+        package let goal: Goal
+        /// `cluster:<id>`, `shard:<id>`, `node:<id>` or `slot:<number>`.
+        package let subject: String
+        /// A clause, such as "shard 1a2b3c4d has 1 of 2 copies".
+        package let message: String
+    }
+
+    package struct Step: Hashable, Sendable {
+        package let goal: Goal
+        /// A change of members, a handover or a migration. A step that is not ready may name a
+        /// shard that an earlier step will make under another id.
+        package let job: Job.Kind
+        /// A clause, such as "node 1a2b3c4d is lost".
+        package let reason: String
+        /// Whether it can start now. The others wait for earlier steps, for operations under way,
+        /// or for an obstacle.
+        package internal(set) var isReady: Bool
+    }
+
+    /// Why a difference has no step, or why steps do not start.
+    package struct Obstacle: Hashable, Sendable {
+        /// The raw value is its name in the REST API.
+        package enum Code: String, Hashable, Sendable, CaseIterable {
+            /// A node may still come back, a copy is under way, or the load is being watched.
+            case waiting
+            /// There are too few spares.
+            case needsNodes = "needs_nodes"
+            /// No spare is in a failure domain that the shard lacks.
+            case tooFewDomains = "too_few_domains"
+            /// The keys do not fit into the memory or the disk of the nodes that could take them.
+            case noRoom = "no_room"
+            /// A shard has lost its primary, and no replica has taken over.
+            case noPrimary = "no_primary"
+            /// No replica may become the primary.
+            case noCandidate = "no_candidate"
+            /// More than a third of the nodes are down.
+            case tooManyDown = "too_many_down"
+            /// Some slots have no owner, so any node may have the only copy of their keys.
+            case slotsUnassigned = "slots_unassigned"
+            /// An operator has paused the autopilot, or has cancelled its step.
+            case paused
+            /// The same step has failed a short while ago.
+            case stepFailed = "step_failed"
+            /// One slot has more load than a shard should have.
+            case hotSlot = "hot_slot"
+            /// All shards are nearly full.
+            case needsShards = "needs_shards"
+        }
+
+        package let code: Code
+        package let goal: Goal
+        /// As ``Difference/subject``.
+        package let subject: String
+        /// A clause that says what is missing, such as "needs one more node in zone c".
+        package let message: String
+    }
+
+    /// By goal, the most important first.
+    package internal(set) var differences: [Difference] = []
+    /// In the order in which they are taken.
+    package internal(set) var steps: [Step] = []
+    package internal(set) var obstacles: [Obstacle] = []
+
+    /// Whether the cluster matches its spec in all goals that are not off.
+    package var isInShape: Bool { differences.isEmpty }
+
+    /// The obstacles that do not pass by themselves.
+    package var blockers: [Obstacle] { obstacles.filter { $0.code != .waiting } }
+}
+
+/// What the planner needs beyond a view. Only the nodes know it, and any part may be missing.
+package struct PlannerReadings: Sendable {
+    /// A node that is missing is taken to have room.
+    package var memory: [NodeID: NodeMemory] = [:]
+    /// The memory of the keys of each slot, in bytes.
+    package var slotBytes: SlotWeights?
+    /// The load of each slot in the spec's measure; nil until it was watched for a whole window.
+    package var load: SlotWeights?
+
+    package init() {}
+}

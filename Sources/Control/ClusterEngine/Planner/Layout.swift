@@ -1,0 +1,212 @@
+@_spi(Mutants) import EmberCluster
+import GossipProtocol
+
+/// The planner's model of a cluster: which nodes make which shard, and which are spare.
+struct Layout {
+    struct Member {
+        enum Status {
+            case up
+            /// Down, and may still come back within the wait.
+            case away
+            /// Down for longer.
+            case lost
+        }
+
+        let node: ClusterNode
+        /// Numbers that stand for names, so that they can index arrays.
+        let zone: Int
+        let host: Int
+        let domain: Int
+        let status: Status
+        /// For how long it has been alive without a doubt; nil if it is not.
+        let aliveFor: Duration?
+        /// How the log lists it in the shard that it has in the model; nil unless it is alive and
+        /// has all data.
+        var inSync: InSyncMember?
+        /// Whether a step of the plan changes its role.
+        var isTouched = false
+
+        var id: NodeID { node.id }
+        /// Whether it counts as a member of the shard to come.
+        var isStaying: Bool { status != .lost && !node.isLeaving }
+        /// Whether it can be given a role.
+        var isUsable: Bool { status == .up && !node.isLeaving }
+    }
+
+    /// A shard. One without slots has replicas, or is about to get some.
+    struct Group {
+        let id: ShardID
+        /// The primary first.
+        var members: [Member]
+        var slotCount: Int
+        /// Whether it has slots, or a running migration is bringing it some.
+        var isServing: Bool
+        /// Whether it is getting another primary, or exists only in the model.
+        var isChanging = false
+        /// Whether a step of the plan concerns it.
+        var isTouched = false
+        /// Copies that its primary is sending, or is about to.
+        var copyCount = 0
+
+        var primary: Member { members[0] }
+        var replicas: ArraySlice<Member> { members.dropFirst() }
+        var staying: [Member] { members.filter(\.isStaying) }
+        var copies: [InSyncMember] { members.compactMap(\.inSync) }
+        var subject: String { "shard:\(id)" }
+        var name: String { "shard \(id.short)" }
+    }
+
+    /// The state of the log after the steps.
+    var state: ClusterState
+    var groups: [Group] = []
+    /// Members with no slots and no replicas, also those that are down or leaving.
+    var spares: [Member] = []
+    /// No zone, host or domain has this number or a higher one.
+    let nameCount: Int
+    let downCount: Int
+    /// Whether slots are on their way, by an operation or by a step of the plan.
+    var isMoving: Bool
+    var handoverCount = 0
+
+    /// A shard that refuses writes for lack of a replica waits no longer than this.
+    private static let urgentWait = Duration.seconds(5)
+
+    /// Running handovers count as done. Running migrations do after ``finishMoves(_:)``.
+    init(_ view: ClusterView, _ spec: ClusterSpec, at now: Instant) {
+        state = view.state
+        let moves = state.movesUnderWay
+        let targets = Set(moves.map(\.target))
+        let slotCounts = state.slots.countsByShard
+        var census = Census(view, spec, at: now)
+        for shard in state.shards {
+            let isServing = slotCounts[shard.id] != nil || targets.contains(shard.id)
+            let members = census.members(of: shard, isServing: isServing, Self.urgentWait)
+            guard !members.isEmpty else { continue }
+            if isServing || !shard.replicas.isEmpty {
+                let count = slotCounts[shard.id] ?? 0
+                groups.append(
+                    Group(id: shard.id, members: members, slotCount: count, isServing: isServing))
+            } else if state.formation.newcomers[shard.primary] == nil {
+                spares += members
+            }
+        }
+        nameCount = census.nameCount
+        downCount = state.nodes.count { !view.health(of: $0.id).isPresent }
+        isMoving = !moves.isEmpty
+        for job in state.jobs where job.status == .running { follow(job.kind) }
+    }
+
+    private mutating func follow(_ job: Job.Kind) {
+        if case .membership(let change) = job, let index = index(of: change.shard) {
+            if groups[index].isServing { groups[index].copyCount += 1 }
+        } else if case .failover(let order) = job, let index = index(of: order.shard) {
+            handOver(index, to: order.successor)
+        }
+    }
+
+    // MARK: Queries
+
+    var serving: [Int] { groups.indices.filter { groups[$0].isServing } }
+    var idle: [Int] { groups.indices.filter { !groups[$0].isServing } }
+    var copyCount: Int { groups.reduce(0) { $0 + $1.copyCount } }
+    var awayCount: Int { groups.reduce(0) { $0 + $1.members.count { $0.status == .away } } }
+
+    func index(of shard: ShardID) -> Int? { groups.firstIndex { $0.id == shard } }
+
+    // MARK: Changes
+
+    mutating func make(_ change: MemberChange) { _ = state.make(change, at: state.revision + 1) }
+
+    mutating func handOver(_ index: Int, to successor: NodeID?) {
+        let position = groups[index].members.firstIndex { $0.id == successor } ?? 0
+        groups[index].members.swapAt(0, position)
+        groups[index].isChanging = true
+        groups[index].isTouched = true
+        handoverCount += 1
+    }
+
+    /// The running migrations and this one are through.
+    mutating func finishMoves(_ plan: MigrationPlan = MigrationPlan([])) {
+        let moves = state.movesUnderWay + plan.moves
+        guard !moves.isEmpty else { return }
+        isMoving = true
+        state = state.projected(after: plan)
+        let (counts, moved) = (
+            state.slots.countsByShard, Set(moves.flatMap { [$0.source, $0.target] })
+        )
+        for index in groups.indices where moved.contains(groups[index].id) {
+            groups[index].slotCount = counts[groups[index].id] ?? 0
+            groups[index].isServing = groups[index].slotCount > 0
+            groups[index].isTouched = true
+            // Its members are needed until the last slot has left.
+            if !groups[index].isServing { groups[index].isChanging = true }
+        }
+    }
+}
+
+/// Makes the members of a layout from a view.
+private struct Census {
+    private let view: ClusterView
+    private let spec: ClusterSpec
+    private let now: Instant
+    private var numbers: [String: Int] = [:]
+    /// Lost members whose address a newcomer has taken over. That one replaces them.
+    private let predecessors: Set<NodeID>
+
+    init(_ view: ClusterView, _ spec: ClusterSpec, at now: Instant) {
+        self.view = view
+        self.spec = spec
+        self.now = now
+        let newcomers = view.state.formation.newcomers.filter {
+            view.state.nodes[$0.id] != nil && view.health(of: $0.id).isPresent
+        }
+        predecessors = Set(newcomers.flatMap(\.predecessors))
+    }
+
+    var nameCount: Int { numbers.count }
+
+    /// Empty for the shard of a node that has not arrived.
+    mutating func members(
+        of shard: Shard, isServing: Bool, _ urgentWait: Duration
+    ) -> [Layout.Member] {
+        guard isServing || view.state.arrivals[shard.primary] == nil else { return [] }
+        let hasReplica = shard.replicas.contains {
+            view.health(of: $0).isPresent && view.isInSync($0, in: shard)
+        }
+        let isUrgent = isServing && view.state.settings.requiresReplicas && !hasReplica
+        var wait = isUrgent ? min(spec.repairWait, urgentWait) : spec.repairWait
+        if Mutant.repairWaitSkipped.isPlanted { wait = .zero }
+        let nodes = ([shard.primary] + shard.replicas).compactMap { view.state.nodes[$0] }
+        return nodes.map { member($0, of: shard, wait: wait) }
+    }
+
+    private mutating func member(
+        _ node: ClusterNode, of shard: Shard, wait: Duration
+    ) -> Layout.Member {
+        let health = view.health(of: node.id)
+        // This node has no report of itself, and has been up for long enough to lead.
+        let age = view.members[node.id]?.since.duration(to: now) ?? spec.repairWait
+        let isLost = age >= wait && !predecessors.contains(node.id)
+        let (zone, host) = (number(of: node.zone), number(of: node.host))
+        let isWhole = node.id == shard.primary || view.isInSync(node.id, in: shard)
+        var isCopy = health == .alive && isWhole
+        if Mutant.deadCopyCounted.isPlanted { isCopy = isWhole }
+        return Layout.Member(
+            node: node, zone: zone, host: host, domain: spec.failureDomain == .zone ? zone : host,
+            status: health.isPresent ? .up : isLost ? .lost : .away,
+            aliveFor: health == .alive ? age : nil,
+            inSync: isCopy ? shard.inSync.first { $0.node == node.id } : nil)
+    }
+
+    private mutating func number(of name: String) -> Int {
+        if numbers[name] == nil { numbers[name] = numbers.count }
+        return numbers[name, default: 0]
+    }
+}
+
+extension SlotMap {
+    /// Shards without slots are missing.
+    fileprivate var countsByShard: [ShardID: Int] {
+        runs.reduce(into: [:]) { $0[$1.shard, default: 0] += $1.range.count }
+    }
+}

@@ -1,0 +1,256 @@
+// The first two goals: each shard has its copies, and these are in different failure domains.
+// Both add a member first, and drop the one that is too many when the new one is in sync.
+
+@_spi(Mutants) import EmberCluster
+
+extension Planner {
+    // MARK: Differences
+
+    mutating func noteShapeDifferences() {
+        for group in layout.groups where group.isServing {
+            let count = group.copies.count
+            if count != copyCount || group.members.count > copyCount {
+                let members = count < copyCount ? "" : " and \(group.members.count.of("member"))"
+                differ(
+                    .copies, group.subject,
+                    "\(group.name) has \(count.of("copy", "copies")) in sync\(members), and "
+                        + "should have \(copyCount)")
+            }
+            for member in group.members where member.node.isLeaving {
+                differ(.copies, "node:\(member.id)", "node \(member.id.short) is leaving")
+            }
+        }
+        for member in layout.spares + layout.idle.flatMap({ layout.groups[$0].members })
+        where member.status == .lost {
+            differ(.copies, "node:\(member.id)", "node \(member.id.short) is lost")
+        }
+        for group in layout.groups where group.isServing && isCrowded(group) {
+            differ(.failureDomains, group.subject, crowding(of: group))
+        }
+        noteShardCount()
+    }
+
+    /// Says which differences may pass without a step.
+    mutating func noteWaits(in present: Layout) {
+        for group in present.groups where group.isServing {
+            for member in group.members where member.status != .lost && member.inSync == nil {
+                let state = member.aliveFor == nil ? "may come back" : "is not in sync yet"
+                obstruct(.waiting, .copies, "node:\(member.id)", "node \(member.id.short) \(state)")
+            }
+        }
+    }
+
+    // MARK: Copies
+
+    mutating func keepCopies() {
+        for index in layout.serving {
+            relievePrimary(of: index)
+            trim(index)
+        }
+        // The shards with the fewest copies get the spares.
+        var lacking = layout.serving.filter { layout.groups[$0].staying.count < copyCount }
+        for count in 0..<copyCount where !lacking.isEmpty {
+            for index in lacking where layout.groups[index].staying.count == count {
+                repair(index, among: lacking)
+            }
+            lacking.removeAll { layout.groups[$0].staying.count == copyCount }
+        }
+        for index in layout.serving {
+            relievePrimary(of: index)
+            trim(index)
+            explainLack(of: layout.groups[index])
+        }
+        removeLostSpares()
+    }
+
+    /// Gives the group one more member: a spare, or else one of a shard that waits for slots.
+    private mutating func repair(_ index: Int, among lacking: [Int]) {
+        let group = layout.groups[index]
+        guard group.primary.status == .up else { return }
+        let gone = group.members.first { !$0.isStaying }
+        let reason =
+            gone.map(departure)
+            ?? "\(group.name) has \(group.members.count) of \(copyCount.of("copy", "copies"))"
+        if bestSpare(for: group) == nil, spec.shardCount != nil {
+            let donor = layout.idle.last { donor in
+                layout.groups[donor].members.contains { $0.isUsable && fits($0, group) }
+            }
+            if let donor { dissolve(donor, for: .copies, because: reason) }
+        }
+        guard let spare = bestSpare(for: group, among: lacking) else { return }
+        add(spare: spare, to: index, for: .copies, because: reason)
+    }
+
+    private mutating func relievePrimary(of index: Int) {
+        let group = layout.groups[index]
+        guard group.primary.node.isLeaving, group.primary.status == .up, !group.isChanging,
+            let successor = group.replicas.filter({ mayLead($0, group) }).min(by: {
+                ($0.inSync == nil ? 1 : 0, $0.node.promotion.rank)
+                    < ($1.inSync == nil ? 1 : 0, $1.node.promotion.rank)
+            })
+        else { return }
+        handOver(index, to: successor, for: .copies, because: departure(of: group.primary))
+    }
+
+    /// Drops the replicas that the group can do without. One that is away is waited for.
+    mutating func trim(_ index: Int) {
+        while true {
+            let group = layout.groups[index]
+            let usableCount = group.members.count(where: \.isUsable)
+            guard usableCount >= copyCount || !group.isServing else { return }
+            let gone = group.replicas.first { !$0.isStaying && $0.status != .away }
+            if let gone {
+                drop(gone.id, from: index, for: .copies, because: departure(of: gone))
+            } else if usableCount > copyCount, let surplus = surplus(of: group) {
+                let reason = "\(group.name) has more than \(copyCount.of("copy", "copies"))"
+                drop(surplus.id, from: index, for: .copies, because: reason)
+            } else {
+                return
+            }
+        }
+    }
+
+    /// The replica that the group needs least.
+    private func surplus(of group: Layout.Group) -> Layout.Member? {
+        let crowded = layout.groups.filter { $0.isServing && $0.id != group.id && isCrowded($0) }
+        func need(_ member: Layout.Member) -> [Bool] {
+            let others = group.members.filter { $0.isUsable && $0.id != member.id }
+            return [
+                !others.contains { $0.domain == member.domain },
+                !crowded.contains { separates(member, $0) }, member.inSync != nil,
+                member.node.promotion != .mustNot, !others.contains { $0.host == member.host },
+                spec.preferredZones.contains(member.node.zone),
+            ]
+        }
+        return group.replicas.filter(\.isUsable).map { (member: $0, need: need($0)) }
+            .min { $0.need.lexicographicallyPrecedes($1.need) { !$0 && $1 } }?.member
+    }
+
+    private mutating func explainLack(of group: Layout.Group) {
+        let lack = copyCount - group.staying.count
+        if group.primary.status == .lost {
+            obstruct(
+                .noPrimary, .copies, group.subject,
+                "\(group.name) has lost its primary, and no replica has taken over")
+        } else if lack > 0, group.primary.status == .up {
+            let hasSpares = layout.spares.contains(where: \.isUsable)
+            let room = hasSpares ? " with memory and disk for its keys" : ""
+            obstruct(
+                hasSpares ? .noRoom : .needsNodes, .copies, group.subject,
+                "\(group.name) needs \(more(lack))\(room)\(whereabouts(beside: group))")
+        } else if group.primary.node.isLeaving, !group.isChanging, lack <= 0 {
+            obstruct(
+                .noCandidate, .copies, group.subject,
+                "the primary of \(group.name) is leaving, and no replica may take over")
+        }
+    }
+
+    private func departure(of member: Layout.Member) -> String {
+        "node \(member.id.short) is \(member.status == .lost ? "lost" : "leaving")"
+    }
+
+    // MARK: Spares
+
+    /// The position of the spare that adds most to the group; nil if none can hold its keys.
+    ///
+    /// - Parameter lacking: These groups want spares too. A failure domain that most of them have
+    ///   already, or that has many spares, is taken first, so that the last group has a choice.
+    func bestSpare(for group: Layout.Group, among lacking: [Int] = []) -> Int? {
+        var plenty = [Int](repeating: 0, count: layout.nameCount)
+        for spare in layout.spares where spare.isUsable { plenty[spare.domain] += 1 }
+        for index in lacking where layout.groups[index].staying.count < copyCount {
+            for member in layout.groups[index].staying { plenty[member.domain] += 1 }
+        }
+        var members = group.staying
+        if Mutant.spareIgnoresDomain.isPlanted { members = [] }
+        var best: (position: Int, rank: (Int, Int, Int, Int, Int))?
+        for (position, spare) in layout.spares.enumerated() where spare.isUsable {
+            let rank = (
+                members.count { $0.domain == spare.domain },
+                spare.node.promotion == .mustNot ? 1 : 0,
+                members.count { $0.host == spare.host } + members.count { $0.zone == spare.zone },
+                spare.isTouched ? 1 : 0, -plenty[spare.domain]
+            )
+            if best.map({ rank < $0.rank }) ?? true, fits(spare, group) { best = (position, rank) }
+        }
+        return best?.position
+    }
+
+    /// "one more node", "3 more nodes".
+    func more(_ count: Int) -> String { count == 1 ? "one more node" : "\(count) more nodes" }
+
+    /// Where a new member should stand, as the end of a clause.
+    private func whereabouts(beside group: Layout.Group) -> String {
+        guard spec.failureDomain == .zone else { return " on another host" }
+        let taken = Set(group.staying.map(\.node.zone))
+        let free = Set(view.state.nodes.map(\.zone)).subtracting(taken).subtracting([""]).sorted()
+        return free.isEmpty ? " in another zone" : " in zone \(free.joined(separator: " or "))"
+    }
+
+    // MARK: Failure domains
+
+    mutating func separateMembers() {
+        for index in layout.serving where isCrowded(layout.groups[index]) {
+            // Each exchange adds a failure domain to the group.
+            while isWhole(layout.groups[index]), isCrowded(layout.groups[index]) {
+                let group = layout.groups[index]
+                guard exchange(in: index) || rotate(for: group) && exchange(in: index) else {
+                    obstruct(
+                        .tooFewDomains, .failureDomains, group.subject,
+                        "\(group.name) needs \(more(1))\(whereabouts(beside: group))")
+                    break
+                }
+            }
+        }
+    }
+
+    /// Gives the group a spare in a failure domain that it lacks, and drops a replica for it.
+    private mutating func exchange(in index: Int) -> Bool {
+        let group = layout.groups[index]
+        guard let spare = bestSpare(for: group), separates(layout.spares[spare], group) else {
+            return false
+        }
+        add(spare: spare, to: index, for: .failureDomains, because: crowding(of: group))
+        trim(index)
+        return true
+    }
+
+    /// Gives another group a spare, so that it can release a replica which the crowded one needs.
+    private mutating func rotate(for crowded: Layout.Group) -> Bool {
+        guard layout.spares.contains(where: \.isUsable) else { return false }
+        for index in layout.serving {
+            let group = layout.groups[index]
+            guard group.replicas.contains(where: { separates($0, crowded) }), isWhole(group),
+                !isCrowded(group), let spare = bestSpare(for: group),
+                separates(layout.spares[spare], group)
+            else { continue }
+            add(spare: spare, to: index, for: .failureDomains, because: crowding(of: crowded))
+            trim(index)
+            return true
+        }
+        return false
+    }
+
+    private func isWhole(_ group: Layout.Group) -> Bool {
+        group.members.count == copyCount && group.members.allSatisfy(\.isUsable)
+    }
+
+    /// Whether the group has fewer failure domains than it has members, or should have.
+    private func isCrowded(_ group: Layout.Group) -> Bool {
+        let members = group.staying
+        let domainCount = members.indices.count { index in
+            !members[..<index].contains { $0.domain == members[index].domain }
+        }
+        return domainCount < min(members.count, copyCount)
+    }
+
+    /// Whether the node would give the group another failure domain.
+    private func separates(_ member: Layout.Member, _ group: Layout.Group) -> Bool {
+        !group.members.contains { $0.isStaying && $0.domain == member.domain }
+            && fits(member, group)
+    }
+
+    private func crowding(of group: Layout.Group) -> String {
+        "members of \(group.name) share a \(spec.failureDomain)"
+    }
+}

@@ -1,0 +1,149 @@
+// The third goal: as many shards have slots as the spec says. A new shard is formed from spares,
+// and gets slots when it is whole. A shard that is too many is emptied, and then dissolved.
+
+@_spi(Mutants) import EmberCluster
+
+extension Planner {
+    mutating func noteShardCount() {
+        guard let wanted = spec.shardCount else { return }
+        let count = layout.serving.count
+        let isGrowing = view.state.jobs.contains { job in
+            guard job.status == .running, case .migration = job.kind else { return false }
+            if case .step(.shards, _)? = job.purpose { return true } else { return false }
+        }
+        if count != wanted {
+            differ(.shards, wholeCluster, "the cluster has \(count.of("shard")), not \(wanted)")
+        } else if isGrowing {
+            differ(.shards, wholeCluster, "slots are on their way to new shards")
+        } else {
+            for group in layout.groups where !group.isServing {
+                differ(.shards, group.subject, "\(group.name) has replicas and no slots")
+            }
+        }
+    }
+
+    mutating func keepShardCount() {
+        layout.finishMoves()
+        let count = layout.serving.count
+        let wanted = spec.shardCount ?? count
+        let reason = "the spec has \(wanted.of("shard"))"
+        if count > wanted { empty(count - wanted, because: reason) }
+        let kept = keepIdleGroups(upTo: wanted - count, because: reason)
+        if count < wanted { form(wanted - count, from: kept, because: reason) }
+        removeLostSpares()
+        layout.groups.removeAll(where: \.members.isEmpty)
+    }
+
+    // MARK: Fewer
+
+    /// The shards with the fewest members that stay go first, and then those with few slots.
+    private mutating func empty(_ count: Int, because reason: String) {
+        let groups = layout.groups.filter(\.isServing).sorted {
+            ($0.staying.count, $0.slotCount, $1.id) < ($1.staying.count, $1.slotCount, $0.id)
+        }
+        let emptied = Set(groups.prefix(count).map(\.id))
+        let moves = balancingMoves(among: groups, excluding: emptied)
+        var migration = MigrationPlan(moves.filter { emptied.contains($0.source) })
+        migration.drained = emptied.sorted()
+        move(migration, for: .shards, because: reason)
+    }
+
+    /// Gives the members of a shard without slots back to the spares. The group stays, without
+    /// members, so that the positions of the others hold.
+    mutating func dissolve(_ index: Int, for goal: Goal, because reason: String) {
+        for replica in layout.groups[index].replicas {
+            drop(replica.id, from: index, for: goal, because: reason)
+        }
+        var primary = layout.groups[index].members.removeFirst()
+        primary.isTouched = true
+        layout.spares.append(primary)
+    }
+
+    // MARK: More
+
+    /// Dissolves the shards without slots that cannot become whole, or are not needed. Without a
+    /// number in the spec they are the operator's, and only lose members that are gone.
+    ///
+    /// - Returns: The positions of the others.
+    private mutating func keepIdleGroups(upTo missing: Int, because reason: String) -> [Int] {
+        let idle = layout.idle.filter { !layout.groups[$0].members.isEmpty }.sorted {
+            (layout.groups[$1].staying.count, $0) < (layout.groups[$0].staying.count, $1)
+        }
+        let limit = spec.shardCount == nil ? idle.count : min(missing, freeCount / copyCount)
+        var kept: [Int] = []
+        for index in idle {
+            let primary = layout.groups[index].primary
+            if primary.isUsable, kept.count < limit {
+                kept.append(index)
+                trim(index)
+            } else if primary.status != .away {
+                dissolve(index, for: spec.shardCount == nil ? .copies : .shards, because: reason)
+            }
+        }
+        return kept
+    }
+
+    /// The nodes that new shards can have. One is left for each member that may not come back.
+    private var freeCount: Int {
+        let idle = layout.idle.flatMap { layout.groups[$0].members }
+        return max(0, (layout.spares + idle).count(where: \.isUsable) - layout.awayCount)
+    }
+
+    private mutating func form(_ missing: Int, from kept: [Int], because reason: String) {
+        let freeCount = freeCount
+        var forming = kept
+        while forming.count < min(missing, freeCount / copyCount), let index = beginGroup() {
+            forming.append(index)
+        }
+        for count in 1..<copyCount {
+            for index in forming where layout.groups[index].staying.count == count {
+                guard let spare = bestSpare(for: layout.groups[index], among: forming) else {
+                    break
+                }
+                add(spare: spare, to: index, for: .shards, because: reason)
+            }
+        }
+        let whole = forming.map { layout.groups[$0] }.filter { $0.staying.count >= copyCount }
+        if whole.count < missing {
+            let lack = max(1, missing * copyCount - freeCount)
+            obstruct(.needsNodes, .shards, wholeCluster, "the cluster needs \(more(lack))")
+        }
+        guard !whole.isEmpty else { return }
+        let new = Set(whole.map(\.id))
+        let moves = balancingMoves(among: layout.groups.filter(\.isServing) + whole)
+        move(MigrationPlan(moves.filter { new.contains($0.target) }), for: .shards, because: reason)
+        // A spare is a shard already, so a group that has got nothing needs no step to undo it.
+        for index in forming where !layout.groups[index].isServing {
+            guard layout.groups[index].replicas.isEmpty else { continue }
+            layout.spares.append(layout.groups[index].members.removeFirst())
+        }
+    }
+
+    /// Makes a group of the spare whose failure domain has the most spares.
+    private mutating func beginGroup() -> Int? {
+        var counts = [Int](repeating: 0, count: layout.nameCount)
+        for spare in layout.spares where spare.isUsable { counts[spare.domain] += 1 }
+        func rank(_ spare: Layout.Member) -> (Int, Int) {
+            (spare.isTouched ? 1 : 0, -counts[spare.domain])
+        }
+        let spares = layout.spares
+        let best = spares.indices
+            .filter { spares[$0].isUsable && spares[$0].node.promotion != .mustNot }
+            .min { rank(spares[$0]) < rank(spares[$1]) }
+        guard let best, let shard = layout.state.nodes[spares[best].id]?.shard else { return nil }
+        let primary = layout.spares.remove(at: best)
+        layout.groups.append(
+            Layout.Group(
+                id: shard, members: [primary], slotCount: 0, isServing: false,
+                isChanging: primary.isTouched))
+        return layout.groups.count - 1
+    }
+
+    /// The moves that give these groups equal numbers of slots.
+    private func balancingMoves(
+        among groups: [Layout.Group], excluding excluded: Set<ShardID> = []
+    ) -> [SlotMove] {
+        let others = Set(layout.state.shards.map(\.id)).subtracting(groups.map(\.id))
+        return layout.state.balancingPlan(excluding: excluded, leaving: others).moves
+    }
+}

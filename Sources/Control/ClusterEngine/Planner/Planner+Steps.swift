@@ -1,0 +1,154 @@
+// The five kinds of steps. Each changes the model, and says whether it is safe in the cluster as it
+// is. So the goals only choose, and the rules of safety stand here.
+
+@_spi(Mutants) import EmberCluster
+
+extension Planner {
+    /// Copies that one primary sends at a time.
+    private static let copiesPerPrimary = 2
+    /// Handovers at a time. Each pauses the clients of one shard for some milliseconds.
+    private static let handoverLimit = 4
+    /// A node gets a shard when it has been alive for so long, or for the wait if that is shorter.
+    private static let stabilizationTime = Duration.seconds(10)
+
+    /// Copies at a time in the whole cluster.
+    private var copyLimit: Int { max(4, view.state.nodes.count / 20) }
+
+    // MARK: Members
+
+    /// Makes a spare a replica of the group.
+    mutating func add(spare position: Int, to index: Int, for goal: Goal, because reason: String) {
+        var (member, group) = (layout.spares.remove(at: position), layout.groups[index])
+        let hasBudget = group.copyCount < Self.copiesPerPrimary && layout.copyCount < copyLimit
+        let isReady =
+            !member.isTouched && member.aliveFor != nil && !group.isChanging
+            && group.primary.aliveFor != nil && (hasBudget || !group.isServing)
+        member.inSync = nil
+        member.isTouched = true
+        group.members.append(member)
+        group.isTouched = true
+        if isReady, group.isServing { group.copyCount += 1 }
+        layout.groups[index] = group
+        take(MemberChange(.add, member.id, shard: group.id), goal, isReady: isReady, reason)
+    }
+
+    /// Makes a replica a spare, or removes it from the cluster if it is lost. A shard with slots
+    /// must keep as many copies in sync as the spec says.
+    mutating func drop(_ id: NodeID, from index: Int, for goal: Goal, because reason: String) {
+        var group = layout.groups[index]
+        guard let position = group.replicas.firstIndex(where: { $0.id == id }) else {
+            preconditionFailure("\(id) is no replica of \(group.id)")
+        }
+        var member = group.members.remove(at: position)
+        let remaining = group.isServing ? group.copies : []
+        var isSafe = !group.isServing || remaining.count >= copyCount
+        if Mutant.removedBeforeSuccessor.isPlanted { isSafe = true }
+        let isReady = isSafe && !group.isChanging && !member.isTouched
+        group.isTouched = true
+        layout.groups[index] = group
+        let action: MemberChange.Action = member.status == .lost ? .remove : .release
+        let change = MemberChange(action, id, shard: group.id, remaining: remaining)
+        take(change, goal, isReady: isReady, reason)
+        member.isTouched = true
+        if action == .release { layout.spares.append(member) }
+    }
+
+    /// Removes the lost spares from the cluster.
+    mutating func removeLostSpares() {
+        for spare in layout.spares where spare.status == .lost {
+            guard let shard = layout.state.nodes[spare.id]?.shard else { continue }
+            let change = MemberChange(.remove, spare.id, shard: shard)
+            take(change, .copies, isReady: !spare.isTouched, "node \(spare.id.short) is lost")
+        }
+        layout.spares.removeAll { $0.status == .lost }
+    }
+
+    private mutating func take(
+        _ change: MemberChange, _ goal: Goal, isReady: Bool, _ reason: String
+    ) {
+        layout.make(change)
+        step(goal, .membership(change), isReady: isReady, because: reason)
+    }
+
+    // MARK: Primaries
+
+    /// Whether the member may be asked to lead its shard, as soon as it is in sync.
+    func mayLead(_ member: Layout.Member, _ group: Layout.Group) -> Bool {
+        member.isUsable && member.node.promotion != .mustNot && fits(member, group)
+    }
+
+    /// Hands the group over to one of its replicas.
+    mutating func handOver(
+        _ index: Int, to successor: Layout.Member, for goal: Goal, because reason: String
+    ) {
+        let group = layout.groups[index]
+        let delay = restraints.handoverDelays[group.id]
+        if let delay { obstruct(delay.code, goal, group.subject, delay.message) }
+        let isStable = successor.aliveFor ?? .zero >= min(Self.stabilizationTime, spec.repairWait)
+        let isReady =
+            successor.inSync != nil && isStable && group.primary.aliveFor != nil
+            && !group.isChanging && layout.handoverCount < Self.handoverLimit && delay == nil
+        var order = FailoverOrder(shard: group.id, successor: successor.id, mode: .graceful)
+        if Mutant.handoverForced.isPlanted {
+            order = FailoverOrder(shard: group.id, successor: successor.id, mode: .unsafe)
+        }
+        order.expectedPrimary = group.primary.id
+        step(goal, .failover(order), isReady: isReady, because: reason)
+        layout.handOver(index, to: successor.id)
+        if !isReady { layout.handoverCount -= 1 }
+    }
+
+    // MARK: Slots
+
+    /// Moves slots, unless their keys do not fit. One migration runs at a time.
+    mutating func move(_ migration: MigrationPlan, for goal: Goal, because reason: String) {
+        guard !migration.moves.isEmpty else { return }
+        if let delay = restraints.migrationDelay {
+            return obstruct(delay.code, goal, wholeCluster, delay.message)
+        }
+        let groups = Dictionary(uniqueKeysWithValues: layout.groups.map { ($0.id, $0) })
+        let isReady =
+            !layout.isMoving
+            && migration.moves.allSatisfy { isSafe(from: groups[$0.source], to: groups[$0.target]) }
+        if isReady, let full = firstFullTarget(of: migration) {
+            return obstruct(
+                .noRoom, goal, "shard:\(full)",
+                "shard \(full.short) lacks the memory or the disk for the keys that it would get")
+        }
+        step(goal, .migration(migration), isReady: isReady, because: reason)
+        layout.finishMoves(migration)
+    }
+
+    /// Keys go only where they have as many copies as they have now, or as the spec says.
+    private func isSafe(from source: Layout.Group?, to target: Layout.Group?) -> Bool {
+        guard let source, let target else { return false }
+        if Mutant.slotsGoToThinShard.isPlanted { return !target.isChanging }
+        return !source.isChanging && !target.isChanging
+            && source.primary.aliveFor != nil && target.primary.aliveFor != nil
+            && target.copies.count >= min(copyCount, source.copies.count)
+            && !target.members.contains(where: \.isTouched)
+    }
+
+    private func firstFullTarget(of migration: MigrationPlan) -> ShardID? {
+        guard let bytes = readings.slotBytes else { return nil }
+        let targets = Set(migration.moves.map(\.target))
+        let impact = Impact(of: .move(migration, weights: bytes), in: view, memory: readings.memory)
+        return impact.shards.first { shard in
+            guard targets.contains(shard.id), let memory = shard.memory else { return false }
+            // Keys from other shards leave a tenth of the limit to the target's own clients.
+            return memory.room < memory.limit.byteCount / 10 || memory.diskRoom ?? 0 < 0
+        }?.id
+    }
+
+    /// Whether the keys of the group fit into the node's memory and, unless it has them, its disk.
+    func fits(_ member: Layout.Member, _ group: Layout.Group) -> Bool {
+        guard group.isServing, let own = readings.memory[member.id],
+            let primary = readings.memory[group.primary.id]
+        else { return true }
+        // A cache with the same limit may be a little above it.
+        let (limit, needed) = (own.limit.byteCount, primary.byteCount - primary.excess)
+        let isMember = group.members.contains { $0.id == member.id }
+        return (limit == 0 || needed <= limit)
+            && (isMember || own.diskRoom ?? .max >= primary.byteCount - primary.fixedByteCount)
+    }
+}

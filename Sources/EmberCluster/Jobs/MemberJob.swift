@@ -1,0 +1,123 @@
+/// A step of the planner that changes the members of one shard (DESIGN D26). The entry that makes
+/// its job also makes the change, so a step whose guard fails leaves nothing behind.
+public struct MemberChange: Hashable, Sendable {
+    /// What happens to the node.
+    public enum Action: UInt8, Hashable, Sendable, CaseIterable {
+        /// A spare becomes a replica. The job ends when it is in sync.
+        case add = 0
+        /// A replica becomes a spare.
+        case release = 1
+        /// A lost member leaves the cluster. If it comes back, it becomes a spare.
+        case remove = 2
+    }
+
+    /// What happens to ``node``.
+    public let action: Action
+    /// A member of the cluster.
+    public let node: NodeID
+    /// The shard that the node joins or leaves.
+    public let shard: ShardID
+    /// The other members of a shard that the node leaves, which must still be in sync. Empty: the
+    /// shard must have no slots, and be getting none.
+    public let remaining: [InSyncMember]
+
+    /// Creates the order for ``Job/Kind/membership(_:)``.
+    public init(_ action: Action, _ node: NodeID, shard: ShardID, remaining: [InSyncMember] = []) {
+        self.action = action
+        self.node = node
+        self.shard = shard
+        self.remaining = remaining
+    }
+}
+
+extension MemberChange: JobOrder {
+    package var level: FeatureLevel { .seventh }
+    package var requiredRole: AccessRole { .operator }
+    package var auditFields: AuditFields { [("action", action), ("node", node), ("shard", shard)] }
+
+    package func refusal(in state: ClusterState) -> ClusterError? {
+        guard let member = state.nodes[node] else { return .unknownNode(node) }
+        guard let shard = state.shards[shard] else { return .unknownShard(shard) }
+        guard action == .add ? state.isSpare(node) : member.shard == shard.id,
+            action != .release || shard.primary != node, state.arrivals[node] == nil
+        else { return .notReady("node \(node.short) has another role by now") }
+        var isSafe = action == .add || keepsCopies(of: shard, in: state)
+        if Mutant.stepGuardIgnored.isPlanted { isSafe = true }
+        guard isSafe else { return .notReady("shard \(shard.id.short) has fewer copies by now") }
+        var trial = state
+        if case .refused(let error) = trial.make(self, at: state.revision + 1) { return error }
+        return nil
+    }
+
+    private func keepsCopies(of shard: Shard, in state: ClusterState) -> Bool {
+        guard !remaining.isEmpty else { return !state.holdsKeys(shard.id) }
+        return remaining.allSatisfy { $0.node != node && shard.inSync.contains($0) }
+    }
+
+    package func didStart(_ id: JobID, in state: inout ClusterState) {
+        guard let job = state.jobs[id] else { preconditionFailure("job \(id) has not started") }
+        let outcome = state.make(self, at: job.revision)
+        precondition(outcome == .changed, "\(self) was accepted, and is \(outcome.name)")
+        _ =
+            action == .add
+            ? state.set(\.phase, of: id, to: "copying", job.revision)
+            : state.end(id, .succeeded, job.createdAt, job.revision)
+    }
+}
+
+/// An operator lets the planner take the steps that it only advises, until none is left.
+public struct PlanOrder: Hashable, Sendable {
+    /// ``AutomationState/specRevision`` of the spec that is meant. The job fails with another one.
+    public let specRevision: Revision
+
+    /// Creates the order for ``Job/Kind/plan(_:)``.
+    public init(specRevision: Revision) { self.specRevision = specRevision }
+}
+
+extension PlanOrder: JobOrder {
+    package var level: FeatureLevel { .seventh }
+    package var requiredRole: AccessRole { .operator }
+
+    package func refusal(in state: ClusterState) -> ClusterError? {
+        guard state.automation.spec != nil else {
+            return .unsupported("the cluster has no spec; give it one with PUT /v1/cluster/spec")
+        }
+        let actual = state.automation.specRevision
+        return actual == specRevision
+            ? nil : .preconditionFailed(expected: specRevision, actual: actual)
+    }
+
+    package func isExcluded(by other: Job) -> Bool {
+        other.status == .running && other.kind == .plan(self)
+    }
+}
+
+extension ClusterState {
+    /// Makes the change without its guards, and without a job.
+    package mutating func make(_ change: MemberChange, at index: Revision) -> ApplyOutcome {
+        switch change.action {
+        case .add: return replicate(change.node, change.shard, expecting: nil, index)
+        case .release: return release(replica: change.node, index)
+        case .remove:
+            let outcome = remove(change.node, index)
+            if outcome == .changed { tombstones.update(change.node) { $0.mayReturn = true } }
+            return outcome
+        }
+    }
+}
+
+extension ClusterCommand {
+    /// The member that the entry removes from the cluster; nil for any other entry.
+    package var removedNode: NodeID? {
+        if case .removeNode(let id) = action { return id }
+        return memberChange.flatMap { $0.action == .remove ? $0.node : nil }
+    }
+
+    /// The step of the planner that the entry takes; nil for any other entry.
+    package var memberChange: MemberChange? {
+        guard case .createJob(let job) = action, case .membership(let change) = job.kind else {
+            return nil
+        }
+        return change
+    }
+}

@@ -1,0 +1,158 @@
+/// The shape that a cluster should have (DESIGN D26). It has counts and rules, and never says who
+/// is a primary, so a failover does not contradict it.
+public struct ClusterSpec: Hashable, Sendable {
+    /// What the cluster does about a difference from its spec.
+    public enum Mode: UInt8, Hashable, Sendable, CaseIterable {
+        /// Nothing. The difference is not reported either.
+        case off = 0
+        /// It shows the steps, and takes them when an operator applies the plan.
+        case advise = 1
+        /// It takes the steps by itself.
+        case auto = 2
+    }
+
+    /// What the members of a shard should not share.
+    public enum FailureDomain: UInt8, Hashable, Sendable, CaseIterable {
+        /// ``ClusterNode/zone``. Nodes without one count as one zone.
+        case zone = 0
+        /// ``ClusterNode/host``.
+        case host = 1
+    }
+
+    /// What the slots are balanced by.
+    public enum Measure: UInt8, Hashable, Sendable, CaseIterable {
+        /// The processor time of their commands. Memory is a limit then.
+        case cpu = 0
+        /// The memory of their keys.
+        case memory = 1
+    }
+
+    /// The aims of the planner, the most important first. None undoes an earlier one.
+    public enum Goal: UInt8, Hashable, Comparable, Sendable, CaseIterable {
+        /// Each shard has its replicas, and no member that is lost or leaving.
+        case copies = 0
+        /// The members of a shard are in different failure domains.
+        case failureDomains = 1
+        /// ``ClusterSpec/shardCount`` shards have slots.
+        case shards = 2
+        /// The primaries are in the preferred zones, and spread over zones and hosts.
+        case primaries = 3
+        /// The shards have about the same load.
+        case load = 4
+
+        public static func < (left: Goal, right: Goal) -> Bool { left.rawValue < right.rawValue }
+    }
+
+    /// The number of shards with slots, in ``shardCountRange``. Nil: as many as there are.
+    public var shardCount: Int?
+    /// From 0 to ``Shard/replicaLimit``.
+    public var replicasPerShard: Int
+    /// Default: ``FailureDomain/zone``.
+    public var failureDomain = FailureDomain.zone
+    /// A shard has its primary in one of these zones if it can. Empty: in any.
+    public var preferredZones: [String] = []
+    /// How long a node may be down before it is replaced. Default 60 s. Lower: a restart costs a
+    /// copy of all keys. Higher: a shard lacks a copy for as much longer.
+    public var repairWait = Duration.seconds(60)
+    /// How long primaries and slots stay where an operator has moved them. Default 1 h.
+    public var holdTime = Duration.seconds(3_600)
+    /// Default: ``Measure/cpu``.
+    public var measure = Measure.cpu
+    /// Slots move when a shard's load is so many percent above the mean. Default 10.
+    public var thresholdPercent = 10
+    /// How long the load is watched before a slot moves. Default 5 min. Lower: bursts move slots.
+    public var loadWindow = Duration.seconds(300)
+    /// For copies, failure domains and the number of shards. Default: ``Mode/auto``.
+    public var shapeMode = Mode.auto
+    /// Default: ``Mode/auto``.
+    public var primariesMode = Mode.auto
+    /// Default: ``Mode/advise``.
+    public var loadMode = Mode.advise
+
+    /// As many as a bootstrap can make.
+    public static let shardCountRange = 1...BootstrapManifest.nodeLimit
+    /// In milliseconds: a second to a day.
+    public static let repairWaitRange: ClosedRange<Int64> = 1_000...86_400_000
+    /// In milliseconds: up to a week.
+    public static let holdTimeRange: ClosedRange<Int64> = 0...604_800_000
+    /// In milliseconds: five seconds to a day.
+    public static let loadWindowRange: ClosedRange<Int64> = 5_000...86_400_000
+    /// A balance is no more exact than the lower end.
+    public static let thresholdRange = 2...100
+    /// The most ``preferredZones``.
+    public static let preferredZoneLimit = 16
+
+    /// A spec with the defaults. ``AutomationChange/specify(_:)`` checks the ranges.
+    public init(shardCount: Int? = nil, replicasPerShard: Int) {
+        self.shardCount = shardCount
+        self.replicasPerShard = replicasPerShard
+    }
+
+    /// The mode that holds for the goal.
+    public func mode(of goal: Goal) -> Mode {
+        switch goal {
+        case .copies, .failureDomains, .shards: shapeMode
+        case .primaries: primariesMode
+        case .load: loadMode
+        }
+    }
+
+    /// The first field that is out of its range, as the API names it; nil if there is none.
+    package var refusal: ClusterError? {
+        func check<Number>(
+            _ pointer: String, _ value: Number?, _ range: ClosedRange<Number>
+        ) -> ClusterError? {
+            guard let value, !range.contains(value) else { return nil }
+            return .invalidArgument(
+                pointer: pointer, message: "must be \(range.lowerBound) to \(range.upperBound)")
+        }
+        return [
+            check("/shards", shardCount, Self.shardCountRange),
+            check("/replicas_per_shard", replicasPerShard, 0...Shard.replicaLimit),
+            check("/repair_wait_ms", repairWait.wholeMilliseconds, Self.repairWaitRange),
+            check("/hold_ms", holdTime.wholeMilliseconds, Self.holdTimeRange),
+            check("/balance/threshold_percent", thresholdPercent, Self.thresholdRange),
+            check("/balance/window_ms", loadWindow.wholeMilliseconds, Self.loadWindowRange),
+            refusalOfZones,
+        ].lazy.compactMap(\.self).first
+    }
+
+    private var refusalOfZones: ClusterError? {
+        let (countLimit, byteLimit) = (Self.preferredZoneLimit, ClusterNode.zoneByteLimit)
+        guard
+            preferredZones.count > min(countLimit, Set(preferredZones).count)
+                || preferredZones.contains(where: { !(1...byteLimit).contains($0.utf8.count) })
+        else { return nil }
+        return .invalidArgument(
+            pointer: "/preferred_zones",
+            message: "must be at most \(countLimit) different names of 1 to \(byteLimit) bytes")
+    }
+}
+
+/// What operators have declared for the cluster's own work.
+public struct AutomationState: Hashable, Sendable {
+    /// The automation that operators have stopped. A pause may have run out.
+    public package(set) var pauses: OrderedTable<AutomationPause> = OrderedTable()
+    /// Nil for a cluster that keeps whatever shape operators give it.
+    public package(set) var spec: ClusterSpec?
+    /// Index of the entry that changed or removed ``spec`` last; 0: none has.
+    public package(set) var specRevision: Revision = 0
+}
+
+extension ClusterState {
+    /// The spec, unless it leaves the members of the shards to operators.
+    package var shapingSpec: ClusterSpec? {
+        automation.spec.flatMap { $0.shapeMode == .off ? nil : $0 }
+    }
+
+    /// Whether the node is a member with no slots and no replicas, and is getting none.
+    package func isSpare(_ id: NodeID) -> Bool {
+        guard let shard = nodes[id].flatMap({ shards[$0.shard] }) else { return false }
+        return shard.primary == id && shard.replicas.isEmpty && !holdsKeys(shard.id)
+    }
+
+    /// Whether the shard has slots, or a migration is bringing it some.
+    package func holdsKeys(_ shard: ShardID) -> Bool {
+        !slots.slots(of: shard).isEmpty || migration(to: [shard]) != nil
+    }
+}
