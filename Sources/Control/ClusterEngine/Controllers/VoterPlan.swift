@@ -77,7 +77,7 @@ package struct VoterPlan: Equatable, Sendable {
         current: RaftConfiguration, candidates: [Candidate], leader: RaftID,
         settings: AutopilotSettings
     ) {
-        let planner = Planner(
+        let planner = VoterChoice(
             current: current, candidates: candidates, leader: leader, settings: settings)
         voterTarget = planner.target
         guard !current.isJoint else {
@@ -106,7 +106,7 @@ package struct VoterPlan: Equatable, Sendable {
     }
 }
 
-private struct Planner {
+private struct VoterChoice {
     typealias Candidate = VoterPlan.Candidate
 
     let current: RaftConfiguration
