@@ -178,8 +178,8 @@ extension ProposalStamp: WireCodable {
     }
 }
 
-// Precondition := cluster, revisions, then 0 for the topology, 1 node, 2 shard, 3 job, 4 user or
-// 5 token.
+// Precondition := cluster, revisions, then 0 for the topology, 1 node, 2 shard, 3 job, 4 user,
+// 5 token, 6 library or 7 for the spec.
 extension Precondition: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.value(cluster)
@@ -192,6 +192,7 @@ extension Precondition: WireCodable {
         case .user(let name): writer.kind(4, text: name)
         case .token(let name): writer.kind(5, text: name)
         case .library(let name): writer.kind(6, text: name)
+        case .spec: writer.uint8(7)
         }
     }
 
@@ -209,6 +210,7 @@ extension Precondition: WireCodable {
         case 4: subject = .user(try reader.text("user", limit: User.nameByteLimit))
         case 5: subject = .token(try reader.text("token", limit: User.nameByteLimit))
         case 6: subject = .library(try reader.text("library", limit: FunctionLibrary.nameByteLimit))
+        case 7: subject = .spec
         case let kind: throw reader.error("subject", .unknownKind(UInt64(kind)))
         }
         self.init(cluster: cluster, subject: subject, revisions: revisions)

@@ -18,12 +18,14 @@ public struct Precondition: Hashable, Sendable {
         case token(String)
         /// One library's record: ``FunctionLibrary/revision``. It is 0 for one that does not exist.
         case library(String)
+        /// The spec: ``AutomationState/specRevision``. It is 0 for a cluster without one.
+        case spec
 
         /// Whether ``ClusterState/revision`` moves with each change of the subject.
         package var isInTopology: Bool {
             switch self {
             case .topology, .node, .shard: true
-            case .job, .user, .token, .library: false
+            case .job, .user, .token, .library, .spec: false
             }
         }
     }
@@ -73,6 +75,7 @@ extension ClusterState {
         case .user(let name): return access.users[name]?.revision ?? 0
         case .token(let name): return access.tokens[name]?.revision ?? 0
         case .library(let name): return functions.libraries[name]?.revision ?? 0
+        case .spec: return automation.spec == nil ? 0 : automation.specRevision
         }
     }
 }

@@ -123,6 +123,8 @@ public struct Blocker: Hashable, Sendable {
         case stopsWrites = "stops_writes"
         /// Keys would be lost for good.
         case losesKeys = "loses_keys"
+        /// The spec has another count, which the autopilot would restore. It never enters the log.
+        case contradictsSpec = "contradicts_spec"
 
         /// The names that a client can give to make a change in spite of its harm.
         public static let overrides: [Code] = [.stopsWrites, .losesKeys, .noMemory]

@@ -17,7 +17,7 @@ public struct PauseRequestDocument: Codable, Hashable, Sendable {
 
 /// An automation of the leader that is paused.
 public struct PauseDocument: Codable, Hashable, Sendable {
-    /// `failover`.
+    /// `failover` or `autopilot`.
     public var scope: String
     /// As the operator has written it.
     public var reason: String

@@ -21,6 +21,8 @@ public enum BlockerCode: String, Hashable, Sendable, CaseIterable {
     case stopsWrites = "stops_writes"
     /// Keys would be lost for good. The override of this name accepts that.
     case losesKeys = "loses_keys"
+    /// The spec has another number of replicas or shards, and the autopilot would undo the change.
+    case contradictsSpec = "contradicts_spec"
     /// Users need a bus that is protected by `--cluster-secret-file`.
     case noClusterSecret = "no_cluster_secret"
     /// The cluster has as many users, or tokens, as it takes.

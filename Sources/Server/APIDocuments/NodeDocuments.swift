@@ -41,6 +41,10 @@ public struct NodeDocument: Codable, Hashable, Sendable {
     public var revision: UInt64
     /// Whether the operator wants it to vote: `auto`, `prefer` or `never`.
     public var voting: String
+    /// The machine that it runs on: its `--host-label`, or else `host`. Older releases lack it.
+    public var host_label: String?
+    /// Whether the autopilot empties it, and gives it nothing. Older releases lack it.
+    public var is_leaving: Bool?
 
     package init(
         id: String, address: String, host: String, resp_port: UInt16, http_port: UInt16,
@@ -122,6 +126,15 @@ public struct NodeDescriptionDocument: Codable, Hashable, Sendable {
     public var zone: String?
     /// `neutral`, `prefer`, `prefer_not` or `must_not`.
     public var promotion_rule: String?
+    /// Whether the autopilot empties it, and gives it nothing.
+    public var is_leaving: Bool?
+
+    /// The body of `PATCH /v1/nodes/{id}`.
+    public init(zone: String? = nil, promotion_rule: String? = nil, is_leaving: Bool? = nil) {
+        self.zone = zone
+        self.promotion_rule = promotion_rule
+        self.is_leaving = is_leaving
+    }
 }
 
 /// Request: whom a node replicates.

@@ -9,6 +9,8 @@ public enum OperationKind: String, Hashable, Sendable, CaseIterable {
     case drain
     case keyImport = "import"
     case keyOperation = "key_operation"
+    case membership
+    case plan
 }
 
 /// Whether an operation runs, and how it ended.
@@ -33,8 +35,13 @@ public struct OperationDocument: Codable, Hashable, Sendable {
     public var subject: String
     /// What was asked for. Null if the cluster began it by itself, or the log does not have it.
     @Nullable public var request: OperationRequestDocument?
-    /// `rest:` or `resp:` and the client's address; `cluster` for an automatic failover.
+    /// `rest:` or `resp:` and the client's address; `cluster` for an automatic failover, and
+    /// `autopilot` for a step toward the spec.
     public var created_by: String
+    /// The goal of the spec that a step of the autopilot serves. Missing in other operations.
+    public var goal: String?
+    /// Why the autopilot takes this step, as a clause. Missing in other operations.
+    public var reason: String?
     /// As the node that took the request read its clock.
     public var created_at: String
     /// Null while it runs.
@@ -132,6 +139,10 @@ public struct OperationRequestDocument: Codable, Hashable, Sendable {
     public var drain: DrainRequestDocument?
     /// The body of `POST /v1/key_operations`.
     public var key_operation: KeyOperationRequestDocument?
+    /// What the autopilot has asked for.
+    public var membership: MembershipDocument?
+    /// The spec that `POST /v1/cluster/plan` was about.
+    public var plan: PlanOrderDocument?
 
     package init() {}
 }
@@ -223,6 +234,11 @@ public struct PlanStepDocument: Codable, Hashable, Sendable {
         case restoreUsers = "restore_users"
         case loadLibrary = "load_library"
         case deleteLibrary = "delete_library"
+        case putSpec = "put_spec"
+        case removeSpec = "remove_spec"
+        case addReplica = "add_replica"
+        case releaseReplica = "release_replica"
+        case handOver = "hand_over"
     }
 
     /// An ``Action``.
@@ -235,6 +251,10 @@ public struct PlanStepDocument: Codable, Hashable, Sendable {
     public var primary_address: String?
     /// In a bootstrap with replicas: the zone of the subject, if it is known. Empty if it has none.
     public var zone: String?
+    /// In a step toward the spec: the goal that it serves.
+    public var goal: String?
+    /// In a step toward the spec: why it is taken, as a clause.
+    public var reason: String?
 
     /// An item of `plan` in a rebalance.
     public init(action: String, subject: String, slots: [SlotRangeDocument]) {

@@ -21,6 +21,7 @@ extension BlockerCode {
         case .locksOut: self = .locksOut
         case .stopsWrites: self = .stopsWrites
         case .losesKeys: self = .losesKeys
+        case .contradictsSpec: self = .contradictsSpec
         }
     }
 }

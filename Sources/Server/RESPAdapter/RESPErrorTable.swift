@@ -67,7 +67,7 @@ package enum RESPErrorTable {
             return "ERR \(first.message); to do it anyway, use emberctl with --override "
                 + first.code.rawValue
         case .servesSlots, .hasReplicas, .lastNode, .olderRelease, .noCandidate, .noMemory,
-            .noClusterSecret, .limitReached, .roleTooHigh, .locksOut:
+            .noClusterSecret, .limitReached, .roleTooHigh, .locksOut, .contradictsSpec:
             return "ERR \(blockers.map(\.message).joined(separator: "; "))"
         }
     }

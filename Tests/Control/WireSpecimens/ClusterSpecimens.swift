@@ -63,9 +63,10 @@ extension Draw {
 
 extension Draw {
     package mutating func blocker() -> Blocker {
-        Blocker(
-            code: Blocker.Code.allCases.randomElement(using: &generator)!, subject: text(),
-            message: text())
+        // The service refuses for the spec before it proposes anything.
+        let codes = Blocker.Code.allCases.filter { $0 != .contradictsSpec }
+        return Blocker(
+            code: codes.randomElement(using: &generator)!, subject: text(), message: text())
     }
 
     private mutating func outline() -> ClusterOutline {
