@@ -30,6 +30,7 @@
 //   19 functions  function table; missing before the first library
 //   24 formation  missing unless nodes have formed or joined the cluster by themselves
 //   26 key jobs   list; missing when there are none
+//   27 spec       varint revision, optional spec; missing before the first spec
 
 private enum Section {
     static let topology: UInt8 = 1
@@ -52,6 +53,7 @@ private enum Section {
     static let receipts: UInt8 = 18
     static let functions: UInt8 = 19
     static let formation: UInt8 = 24
+    static let spec: UInt8 = 27
 }
 
 /// The sections that a snapshot may lack. They are written with their count, by ascending tags.
@@ -95,9 +97,9 @@ extension ClusterState {
     private var optionalSections: OptionalSections {
         var sections = OptionalSections()
         if settings != ClusterSettings() { sections.add(Section.settings) { $0.value(settings) } }
-        if !pauses.isEmpty || !skippedFailovers.isEmpty {
+        if !automation.pauses.isEmpty || !skippedFailovers.isEmpty {
             sections.add(Section.automation) { writer in
-                writer.records(pauses)
+                writer.records(automation.pauses)
                 writer.records(skippedFailovers)
             }
         }
@@ -117,6 +119,12 @@ extension ClusterState {
         if Mutant.snapshotLacksFunctions.isPlanted { hasFunctions = false }
         if hasFunctions { sections.add(Section.functions) { $0.value(functions) } }
         if formation != Formation() { sections.add(Section.formation) { $0.value(formation) } }
+        if automation.hasHadSpec {
+            sections.add(Section.spec) { writer in
+                writer.varint(automation.specRevision)
+                writer.optional(automation.spec)
+            }
+        }
         jobRecords.addSections(to: &sections)
         for unknown in unknownSections { sections.add(unknown.tag) { $0.raw(unknown.bytes) } }
         return sections
@@ -196,6 +204,9 @@ extension ClusterState {
             proposals: ProposalTable(sessions: OrderedTable(sessions)),
             generations: topology.generations, failovers: failovers)
         try reader.laterSections(of: &state)
+        guard state.contentLevel <= max(level, .oldest) else {
+            throw reader.error("feature level", .malformed("the state needs a higher one"))
+        }
         return state
     }
 }
@@ -278,6 +289,12 @@ extension WireReader {
                 state.functions = try record("functions")
             case Section.formation:
                 state.formation = try record("formation")
+            case Section.spec:
+                try record("spec") { (reader) throws(WireError) in
+                    state.automation.specRevision = try reader.counter("spec revision")
+                    state.automation.spec = try reader.optional("spec")
+                    try reader.refuseDefaults("spec", !state.automation.hasHadSpec)
+                }
             default:
                 if try state.jobRecords.read(section: tag, from: &self) { continue }
                 let bytes = try record("section") { (reader) throws(WireError) in

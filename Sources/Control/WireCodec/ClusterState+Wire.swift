@@ -222,11 +222,15 @@ extension Tombstone: WireCodable {
         writer.value(id)
         writer.varint(revision)
         writer.optional(shard)
+        if mayReturn { writer.bool(mayReturn) }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(
             id: try reader.value(), revision: try reader.counter("revision"),
             shard: try reader.optional("shard"))
+        guard reader.remaining > 0 else { return }
+        mayReturn = try reader.bool("may return")
+        try reader.refuseDefaults("may return", !mayReturn)
     }
 }

@@ -59,7 +59,8 @@ public struct AuditRecord: Identifiable, Hashable, Sendable {
     /// The address without its port, which is another one for each connection.
     package var host: Substring { address[..<(address.lastIndex(of: ":") ?? address.endIndex)] }
 
-    private static func truncated(_ text: String) -> String {
+    /// The whole scalars of the text that fit into ``textByteLimit``.
+    static func truncated(_ text: String) -> String {
         guard text.utf8.count > textByteLimit else { return text }
         var room = textByteLimit
         let scalars = text.unicodeScalars.prefix { scalar in

@@ -9,7 +9,8 @@ extension ClusterCommand {
         case .automate(.pause(let pause)) where pause.id == .autopilot: .seventh
         case .describeNode(_, let new) where new.host != nil || new.isLeaving != nil: .seventh
         case .expireLeases, .automate(.specify), .automate(.resume(.autopilot)): .seventh
-        case .createJob(let job) where job.createdBy == Job.autopilot: .seventh
+        case .createJob(let job) where job.createdBy == Job.autopilot || job.hasStepPurpose:
+            .seventh
         case .configure(let change): change.level
         case .createJob(let job): job.kind.order.level
         case .updateJob(_, let update): update.content.level
@@ -23,6 +24,18 @@ extension ClusterCommand {
             .announceTLS, .formation:
             .sixth
         case .once, .guarded, .requested: preconditionFailure("\(name) is no action")
+        }
+    }
+}
+
+extension ClusterState {
+    /// The lowest level of a cluster that can have these jobs, and these records of the planner.
+    package var contentLevel: FeatureLevel {
+        let hasPlannerRecords =
+            automation.hasHadSpec || automation.pauses[.autopilot] != nil
+            || nodes.contains(where: \.hasPlannerFields) || tombstones.contains(where: \.mayReturn)
+        return jobs.reduce(hasPlannerRecords ? FeatureLevel.seventh : .sixth) {
+            max($0, ClusterCommand.createJob($1).level)
         }
     }
 }

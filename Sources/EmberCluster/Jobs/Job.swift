@@ -126,12 +126,20 @@ extension Job {
         case migration(MigrationGoal)
         /// A failover or a migration that leaves the node without slots to serve.
         case drain(NodeID)
-        /// A step of the planner. The reason is a clause.
+        /// A step of the planner. The reason is a clause of at most ``AuditRecord/textByteLimit``.
         case step(ClusterSpec.Goal, reason: String)
+
+        /// A step whose reason is cut as in the audit, so that the log takes it.
+        package static func step(_ goal: ClusterSpec.Goal, because reason: String) -> Purpose {
+            .step(goal, reason: AuditRecord.truncated(reason))
+        }
     }
 
     /// The ``createdBy`` of the planner's steps.
     package static let autopilot = "autopilot"
+
+    /// Whether its purpose is a step of the planner.
+    var hasStepPurpose: Bool { if case .step? = purpose { true } else { false } }
 
     /// Whether a client has asked for it, and no node by itself.
     package var isOfClient: Bool { createdBy.hasPrefix("rest:") || createdBy.hasPrefix("resp:") }

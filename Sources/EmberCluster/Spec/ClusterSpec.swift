@@ -137,6 +137,9 @@ public struct AutomationState: Hashable, Sendable {
     public package(set) var spec: ClusterSpec?
     /// Index of the entry that changed or removed ``spec`` last; 0: none has.
     public package(set) var specRevision: Revision = 0
+
+    /// Whether there is a spec, or one was removed.
+    package var hasHadSpec: Bool { spec != nil || specRevision > 0 }
 }
 
 extension ClusterState {

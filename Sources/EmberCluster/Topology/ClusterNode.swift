@@ -57,6 +57,9 @@ public struct ClusterNode: Identifiable, Hashable, Sendable {
     /// The machine that it runs on: its ``hostLabel``, or else the host that it announces.
     public var host: String { hostLabel.isEmpty ? address.host : hostLabel }
 
+    /// Whether it has a ``hostLabel``, or is leaving. Both need level 7.
+    package var hasPlannerFields: Bool { !hostLabel.isEmpty || isLeaving }
+
     /// Its address for a client that speaks TLS, or for one that does not. A node that has only the
     /// other kind of port is named by that one.
     public func address(forTLS isTLS: Bool) -> NodeAddress {

@@ -98,9 +98,10 @@ import WireSpecimens
         var state = draw.state()
         state.unknownSections = []
         state.settings = ClusterSettings()
-        (state.automation.pauses, state.skippedFailovers) = (OrderedTable(), OrderedTable())
+        state.automation = ClusterState(id: cluster).automation
+        state.skippedFailovers = OrderedTable()
         (state.pausedSlots, state.jobRecords.migrations) = (OrderedTable(), OrderedTable())
-        state.openSlots = OrderedTable()
+        (state.openSlots, state.jobRecords.keyJobs) = (OrderedTable(), OrderedTable())
         (state.outages, state.failoverEstimates) = (OrderedTable(), OrderedTable())
         state.access = AccessState()
         state.audit = AuditLog()

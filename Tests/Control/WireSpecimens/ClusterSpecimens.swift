@@ -212,7 +212,8 @@ extension Draw {
     }
 
     package mutating func commands() -> [ClusterCommand] {
-        let changes = changes() + accessChanges() + purposefulJobs() + functionChanges()
+        let changes: [ClusterCommand] =
+            changes() + accessChanges() + purposefulJobs() + functionChanges() + plannerCommands()
         let guarded = ClusterCommand.guarded(
             condition(), changes.randomElement(using: &generator)!)
         return changes + [
@@ -313,9 +314,9 @@ extension Draw {
         return pause
     }
 
-    private mutating func pause() -> AutomationPause {
+    mutating func pause(of scope: AutomationPause.Scope = .failover) -> AutomationPause {
         AutomationPause(
-            .failover, reason: text(), createdBy: text(), createdAt: time(), expiresAt: time())
+            scope, reason: text(), createdBy: text(), createdAt: time(), expiresAt: time())
     }
 
     private mutating func skippedFailover() -> SkippedFailover {
@@ -353,6 +354,8 @@ extension Draw {
         node.promotion = PromotionRule.allCases.randomElement(using: &generator)!
         node.hasFixedZone = bool()
         if bool() { node.tls = TLSPorts(resp: 6_380, http: 443) }
+        node.hostLabel = zone()
+        node.isLeaving = bool()
         return node
     }
 
@@ -363,7 +366,7 @@ extension Draw {
         return shard
     }
 
-    private mutating func inSyncMembers() -> [InSyncMember] {
+    mutating func inSyncMembers() -> [InSyncMember] {
         list(0...2) { InSyncMember(node: $0.node(), boot: $0.boot()) }.sorted { $0.node < $1.node }
     }
 
@@ -409,20 +412,16 @@ extension Draw {
             owners: slots, former: former.ranges.map { ($0, owner) },
             runs: fewSlots().ranges.map { ($0, max(1, counter())) })
         var state = ClusterState(
-            id: clusterID(), revision: counter(), featureLevel: level(),
+            id: clusterID(), revision: counter(), featureLevel: max(level(), .seventh),
             nodes: list(0...2) { $0.describedNode() },
             shards: shards, slots: slots,
             quarantine: list(0...2) { draw in
                 SlotQuarantine(
                     shard: draw.shardID(), slots: draw.fewSlots(), revision: draw.counter())
             },
-            tombstones: list(0...2) { draw in
-                Tombstone(
-                    id: draw.node(), revision: draw.counter(),
-                    shard: draw.optional { $0.shardID() })
-            },
+            tombstones: list(0...2) { $0.tombstone() },
             jobs: list(0...2) { draw in
-                var job = draw.job()
+                var job = draw.bool() ? draw.job() : draw.plannerJobs()[draw.int(0...2)]
                 job.obstacles = draw.list(0...2) { $0.obstacle() }
                 return job
             }, seal: optional { $0.seal() },
@@ -463,6 +462,7 @@ extension Draw {
         if bool() {
             state.unknownSections = [UnknownSection(tag: 200, bytes: bytes(0...9))]
         }
+        if bool() { addSpec(to: &state) }
         return state
     }
 }

@@ -1,12 +1,14 @@
 package import EmberCluster
 
-// NodeDescription    optional u8 promotion rule, optional text zone
+// NodeDescription    optional u8 promotion rule, optional text zone; then, if one of them is
+//                    there, optional text host, optional bool is leaving
 // AutomationPause    u8 scope, text reason, text created by, signed varint created at, expires at
 // SkippedFailover    varint id, shard, primary, varint primary since, u8 reason, list of
 //                    candidates, signed varint time; then, if one of them is not the default,
 //                    u8 cause, 1 if acknowledged
 // Outage             shard, varint primary since, u8 kind, signed varint time
-// AutomationChange   u8 kind: 0 pause, 1 resume, 2 skip, 3 acknowledge, 4 report; then its subject
+// AutomationChange   u8 kind: 0 pause, 1 resume, 2 skip, 3 acknowledge, 4 report, 5 specify; then
+//                    its subject
 
 /// Text that names a client. A client's address is short.
 private let clientByteLimit = 4_096
@@ -16,12 +18,20 @@ extension NodeDescription: WireCodable {
         writer.bool(promotion != nil)
         if let promotion { writer.uint8(promotion.rawValue) }
         writer.optionalText(zone)
+        guard host != nil || isLeaving != nil else { return }
+        writer.optionalText(host)
+        writer.bool(isLeaving != nil)
+        if let isLeaving { writer.bool(isLeaving) }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
         self.init()
         if try reader.bool("promotion rule") { promotion = try reader.choice("promotion rule") }
         if try reader.bool("zone") { zone = try reader.zone() }
+        guard reader.remaining > 0 else { return }
+        if try reader.bool("host label") { host = try reader.hostLabel() }
+        if try reader.bool("is leaving") { isLeaving = try reader.bool("is leaving") }
+        try reader.refuseDefaults("host label", host == nil && isLeaving == nil)
     }
 }
 
@@ -105,6 +115,9 @@ extension AutomationChange: WireCodable {
         case .skip(let skipped): writer.kind(2, skipped)
         case .acknowledge(let id): writer.kind(3, varint: id)
         case .report(let outages): writer.kind(4, list: outages)
+        case .specify(let spec):
+            writer.uint8(5)
+            writer.optional(spec)
         }
     }
 
@@ -115,6 +128,7 @@ extension AutomationChange: WireCodable {
         case 2: self = .skip(try reader.value())
         case 3: self = .acknowledge(try reader.counter("failover"))
         case 4: self = .report(try reader.list("outages", limit: ClusterState.nodeLimit))
+        case 5: self = .specify(try reader.optional("spec"))
         case let kind: throw reader.error("automation change", .unknownKind(UInt64(kind)))
         }
     }

@@ -7,8 +7,8 @@ package import EmberCluster
 // SlotRange      u16 start, u16 end
 // SlotSet        list of SlotRange, canonical
 // ClusterNode    id, address, shard, varint raft id, u64 join nonce, text zone, u8 voting,
-//                varint revision; if one of them says something: u8
-//                promotion rule, bool has fixed zone; then optional TLS ports
+//                varint revision; up to the last group that says something: u8 promotion rule, bool
+//                has fixed zone; optional TLS ports; text host label, bool is leaving
 // Shard          id, varint epoch, primary, list of replicas, varint config epoch, varint revision
 //                (its in-sync set stands elsewhere in a state)
 // FeatureLevel   varint number, text release
@@ -127,12 +127,15 @@ extension ClusterNode: WireCodable {
         writer.text(zone)
         writer.value(voting)
         writer.varint(revision)
-        guard promotion != .neutral || hasFixedZone || tls != nil else {
+        guard promotion != .neutral || hasFixedZone || tls != nil || hasPlannerFields else {
             return
         }
         writer.uint8(promotion.rawValue)
         writer.bool(hasFixedZone)
-        if tls != nil { writer.optional(tls) }
+        if tls != nil || hasPlannerFields { writer.optional(tls) }
+        guard hasPlannerFields else { return }
+        writer.text(hostLabel)
+        writer.bool(isLeaving)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -148,6 +151,10 @@ extension ClusterNode: WireCodable {
         guard reader.remaining > 0 else { return }
         tls = try reader.optional("TLS ports")
         try reader.refuseDefaults("TLS ports", tls == nil)
+        guard reader.remaining > 0 else { return }
+        hostLabel = try reader.hostLabel()
+        isLeaving = try reader.bool("is leaving")
+        try reader.refuseDefaults("host label", !hasPlannerFields)
     }
 }
 
@@ -220,6 +227,10 @@ extension WireReader {
 
     mutating func zone() throws(WireError) -> String {
         try text("zone", limit: ClusterNode.zoneByteLimit)
+    }
+
+    mutating func hostLabel() throws(WireError) -> String {
+        try text("host label", limit: ClusterNode.zoneByteLimit)
     }
 
     /// A term, index, epoch or incarnation: below ``WireLimit/counter``, so that a machine may add

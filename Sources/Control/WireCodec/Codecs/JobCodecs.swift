@@ -83,6 +83,8 @@ extension Job.Kind: WireCodable {
             if !plan.drained.isEmpty { writer.list(plan.drained) }
         case .keyImport(let order): writer.record(kind: 5) { $0.value(order) }
         case .keyJob(let order): writer.record(kind: 11) { $0.value(order) }
+        case .membership(let order): writer.record(kind: 12) { $0.value(order) }
+        case .plan(let order): writer.record(kind: 13) { $0.value(order) }
         }
     }
 
@@ -111,6 +113,8 @@ extension Job.Kind: WireCodable {
             order.expectedPrimary = try reader.value(as: NodeID.self)
             self = .failover(order)
         case 11: self = .keyJob(try reader.record("key job"))
+        case 12: self = .membership(try reader.record("member change"))
+        case 13: self = .plan(try reader.record("plan"))
         case 63:
             let nodes: [JoinTarget] = try reader.list("nodes", limit: BootstrapManifest.nodeLimit)
             let replicas = try reader.number("replicas", limit: Shard.replicaLimit)

@@ -6,6 +6,7 @@ import EmberCluster
 //             | 2 balance   list of (shard, varint weight), optional measure, list of excluded
 //                           shards, varint tolerance
 //             | 3 reviewed  list of (shard, slots), varint revision
+//             | 4 step      u8 goal, text reason
 // Shards are ascending in each list.
 
 /// A job with its purpose. It must be the whole of a record.
@@ -46,6 +47,10 @@ extension Job.Purpose: WireCodable {
             writer.uint8(3)
             writer.byShard(slots) { $0.value($1) }
             writer.varint(revision)
+        case .step(let goal, let reason):
+            writer.uint8(4)
+            writer.uint8(goal.rawValue)
+            writer.text(reason)
         }
     }
 
@@ -72,6 +77,10 @@ extension Job.Purpose: WireCodable {
                 try reader.value(as: SlotSet.self)
             }
             self = .migration(.reviewed(slots, basedOn: try reader.counter("revision")))
+        case 4:
+            self = .step(
+                try reader.choice("goal"),
+                reason: try reader.text("reason", limit: AuditRecord.textByteLimit))
         case let kind: throw reader.error("purpose", .unknownKind(UInt64(kind)))
         }
     }

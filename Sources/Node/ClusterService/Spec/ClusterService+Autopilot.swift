@@ -66,7 +66,7 @@ extension ClusterService {
         var caller = caller
         caller.reason = step.reason
         _ = try await acting(for: caller).start(
-            step.job, for: .step(step.goal, reason: step.reason), createdBy: Job.autopilot,
+            step.job, for: .step(step.goal, because: step.reason), createdBy: Job.autopilot,
             idempotencyKey: nil, expecting: condition)
         return true
     }

@@ -1,0 +1,70 @@
+package import EmberCluster
+
+extension Draw {
+    /// Within the ranges, and often at their ends.
+    package mutating func spec() -> ClusterSpec {
+        var spec = ClusterSpec(
+            shardCount: optional { $0.number(in: ClusterSpec.shardCountRange) },
+            replicasPerShard: number(in: 0...Shard.replicaLimit))
+        spec.failureDomain = anyCase()
+        spec.preferredZones = Array(["eu-west-1b", "a", "zône"].prefix(int(0...3)))
+        spec.repairWait = .milliseconds(number(in: ClusterSpec.repairWaitRange))
+        spec.holdTime = .milliseconds(number(in: ClusterSpec.holdTimeRange))
+        spec.measure = anyCase()
+        spec.thresholdPercent = number(in: ClusterSpec.thresholdRange)
+        spec.loadWindow = .milliseconds(number(in: ClusterSpec.loadWindowRange))
+        spec.shapeMode = anyCase()
+        spec.primariesMode = anyCase()
+        spec.loadMode = anyCase()
+        return spec
+    }
+
+    /// The entries that have come with the planner. Each needs level 7.
+    package mutating func plannerCommands() -> [ClusterCommand] {
+        var labelled = NodeDescription(zone: optional { $0.zone() })
+        labelled.host = zone()
+        var marked = NodeDescription(promotion: optional { $0.anyCase() })
+        marked.isLeaving = bool()
+        let commands: [ClusterCommand] = [
+            .automate(.specify(spec())), .automate(.specify(nil)),
+            .automate(.pause(pause(of: .autopilot))), .automate(.resume(.autopilot)),
+            .describeNode(node(), labelled), .describeNode(node(), marked),
+        ]
+        return commands + plannerJobs().map { .createJob($0) }
+    }
+
+    mutating func addSpec(to state: inout ClusterState) {
+        state.automation.specRevision = max(1, counter())
+        state.automation.spec = optional { $0.spec() }
+        if bool() { state.automation.pauses[.autopilot] = pause(of: .autopilot) }
+    }
+
+    mutating func tombstone() -> Tombstone {
+        var tombstone = Tombstone(id: node(), revision: counter(), shard: optional { $0.shardID() })
+        tombstone.mayReturn = bool()
+        return tombstone
+    }
+
+    mutating func plannerJobs() -> [Job] {
+        let change = MemberChange(anyCase(), node(), shard: shardID(), remaining: inSyncMembers())
+        var step = job(of: .migration(MigrationPlan([])))
+        step.purpose = .step(anyCase(), reason: text())
+        return [
+            job(of: .membership(change)), job(of: .plan(PlanOrder(specRevision: counter()))), step,
+        ]
+    }
+
+    private mutating func job(of kind: Job.Kind) -> Job {
+        Job(id: jobID(), kind: kind, status: status(), createdAt: time(), createdBy: text())
+    }
+
+    private mutating func anyCase<Value: CaseIterable>() -> Value {
+        Value.allCases.randomElement(using: &generator)!
+    }
+
+    private mutating func number<Number: FixedWidthInteger>(in range: ClosedRange<Number>) -> Number
+    {
+        let inner = Number.random(in: range, using: &generator)
+        return [range.lowerBound, inner, range.upperBound][int(0...2)]
+    }
+}
