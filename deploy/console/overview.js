@@ -34,7 +34,8 @@ function verdict(summary) {
     .map(({ message }) => `${capitalized(message.split(/[;:] /)[0])}.`);
   if (summary.is_stale)
     reasons.push("This node has restarted, and shows the last state on its disk.");
-  const [pause] = summary.pauses;
+  const pauseOf = (scope) => summary.pauses.find((pause) => pause.scope === scope);
+  const [pause, autopilotPause] = ["failover", "autopilot"].map(pauseOf);
   return el(
     `section.verdict.card.${toneOf(health)}`,
     el(
@@ -67,6 +68,7 @@ function verdict(summary) {
       pause
         ? ["Failover paused until", time(pause.expires_at)]
         : ["Durability", summary.durability],
+      autopilotPause && ["Autopilot paused until", time(autopilotPause.expires_at)],
     ),
   );
 }
