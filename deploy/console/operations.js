@@ -31,6 +31,7 @@ import {
   chosenValue,
   facts,
   muted,
+  nodeLink,
   notice,
   operationLink,
   pageHead,
@@ -47,7 +48,13 @@ const KINDS = {
   migration: "Migrations",
   rebalance: "Rebalances",
   drain: "Drains",
+  membership: "Members",
   key_operation: "Keys",
+};
+const MEMBER_STEPS = {
+  add_replica: "Add replica",
+  release_replica: "Release replica",
+  remove_node: "Remove node",
 };
 const RUNNING_LIMIT = 5;
 const MOVES_LIMIT = 50;
@@ -56,6 +63,8 @@ const isRunning = (operation) => operation.state === "running";
 
 function titleOf({ kind, request }) {
   if (request?.import?.upload) return "Import (restore)";
+  if (kind === "plan") return "Apply plan";
+  if (kind === "membership") return MEMBER_STEPS[request?.membership?.action] ?? "Change members";
   return capitalized(request?.key_operation ? `${request.key_operation.action} keys` : words(kind));
 }
 
@@ -120,7 +129,11 @@ const COLUMNS = [
   { title: "Operation", cell: (operation) => operationLink(operation.id, titleOf(operation)) },
   { title: "Subject", kind: "text.minor", cell: subjectOf },
   { title: "State", cell: stateBadge },
-  { title: "Progress", kind: "text", cell: outcome },
+  {
+    title: "Progress",
+    kind: "text",
+    cell: (operation) => [outcome(operation), operation.reason && el("div.hint", operation.reason)],
+  },
   { title: "Started", kind: "number.minor", cell: ({ created_at }) => time(created_at) },
   { title: "Duration", kind: "number.minor", cell: (operation) => duration(elapsed(operation)) },
 ];
@@ -164,6 +177,7 @@ export function operationPage(id) {
   if (!operation)
     return [pageHead({ title: "Operation", parent: "operations" }), pending(resource)];
   const { migration, failover, error } = operation;
+  const member = operation.request?.membership;
   return [
     pageHead({
       title: `${titleOf(operation)} ${shortOperationID(id)}`,
@@ -186,6 +200,10 @@ export function operationPage(id) {
         ["Started", time(operation.created_at)],
         ["Duration", duration(elapsed(operation))],
         ["Asked by", operation.created_by],
+        operation.goal && ["Goal", words(operation.goal)],
+        operation.reason && ["Reason", operation.reason],
+        member && ["Node", nodeLink(member.node_id)],
+        member && ["Shard", shardLink(member.shard_id)],
         migration && ["Keys moved", count(migration.keys_moved)],
         operation.import && ["Keys copied", count(operation.import.keys_copied)],
       ),

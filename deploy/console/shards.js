@@ -60,7 +60,7 @@ const COLUMNS = [
     order: (shard) => Math.max(-1, ...replicasOf(shard).map((node) => node.link?.lag_ms ?? 1e12)),
     cell: (shard) =>
       shard.replica_ids.length === 0
-        ? muted("none")
+        ? muted(shard.slot_count === 0 ? "none (a spare)" : "none")
         : replicasOf(shard).map((node) =>
             el("div.member", nodeLink(node.id), zoneTag(node), lag(node)),
           ),

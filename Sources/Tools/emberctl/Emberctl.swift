@@ -25,7 +25,7 @@ struct Emberctl: ParsableCommand {
             CommandGroup(
                 name: "Changing",
                 subcommands: [
-                    FormationCommand.self, NodeCommand.self, SlotsCommand.self,
+                    FormationCommand.self, SpecCommand.self, NodeCommand.self, SlotsCommand.self,
                     RebalanceCommand.self, FailoverCommand.self, OperationCommand.self,
                     ConfigCommand.self, PauseCommand.self, UpgradeCommand.self,
                 ]),

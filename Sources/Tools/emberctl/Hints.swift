@@ -36,6 +36,7 @@ extension BlockerDocument {
         case .nodeUnreachable?: "check that it runs, and that the node you ask can reach that port"
         case .sourceUnreadable? where message.contains("AUTH") || message.contains("WRONGPASS"):
             "give its credentials with --password-file and --username"
+        case .contradictsSpec?: "change the spec with 'emberctl spec set' instead"
         case .slotUnassigned?: "'emberctl cluster create' gives the slots their first owners"
         default: nil
         }
@@ -49,6 +50,12 @@ extension FaultDocument {
         "/ttl_ms": "--ttl, in milliseconds", "/analysis/top_count": "--top",
         "/analysis/depth": "--depth", "/analysis/delimiter": "--delimiter", "/code": "",
         "top_count": "--top", "window": "--window", "type": "--type",
+        "/shards": "--shards", "/replicas_per_shard": "--replicas-per-shard",
+        "/failure_domain": "--failure-domain", "/preferred_zones": "--preferred-zones",
+        "/repair_wait_ms": "--repair-wait, in milliseconds", "/hold_ms": "--hold, in milliseconds",
+        "/balance/measure": "--balance-by", "/balance/threshold_percent": "--balance-threshold",
+        "/balance/window_ms": "--balance-window, in milliseconds", "/modes/shape": "--shape",
+        "/modes/primaries": "--primaries", "/modes/load": "--load",
     ]
 
     /// The fault as the node words it.
@@ -73,6 +80,9 @@ extension String {
         "POST /v1/failovers,": "'emberctl failover',",
         "PUT /v1/nodes/{id}/replication": "'emberctl node replicate'",
         "PUT /v1/cluster/feature_level": "'emberctl upgrade finalize'",
+        "PUT /v1/cluster/spec": "'emberctl spec set'",
+        "GET /v1/cluster/plan": "'emberctl spec plan'",
+        "POST /v1/cluster/plan": "'emberctl spec apply'",
         "GET /v1/whoami": "'emberctl whoami'",
         "GET /v1/operations": "'emberctl operation list'",
         "GET /v1/nodes": "'emberctl node list'",

@@ -28,6 +28,8 @@ struct Change {
     private static let planLimit = 20
 
     var request: APIRequest
+    /// Runs before each dry run, for a request that is made from what the cluster has.
+    var prepare: (inout APIRequest) throws -> Void = { _ in }
     /// The steps for people. By default each step of the plan gets one line.
     var describe: (PlanDocument, TopologyDocument) throws -> [StyledText] = { plan, topology in
         plan.plan.map { $0.line(in: topology) }
@@ -71,6 +73,7 @@ struct Change {
             clusterID = topology.cluster_id
             let plan: PlanDocument
             do {
+                try prepare(&request)
                 plan = try client.dryRun(request)
             } catch var error as CommandError {
                 error.mayBeApplied = mayBeApplied
@@ -159,16 +162,22 @@ extension PlanStepDocument {
         let name = topology.name(ofSubject: subject)
         let count = Format.count(slots.reduce(0) { $0 + $1.end - $1.start + 1 }, "slot")
         let ranges = "\(count) (\(Format.slots(slots)))"
-        return switch Action(rawValue: action) {
-        case .addNode?: "add \(name) to the cluster"
-        case .removeNode?: "remove \(name) from the cluster"
-        case .assignSlots?: "assign \(ranges) to \(name)"
-        case .unassignSlots?: "take \(ranges) from \(name)"
-        case .moveSlots?: "move \(ranges) to \(name)"
-        case .replicate?: "make \(name) a replica\(primary_address.map { " of \($0)" } ?? "")"
-        case .importKeys?: "import the keys of \(name)"
-        case .failOver?: "fail over \(name)"
-        default: "\(Format.words(action)): \(name)"
-        }
+        let text: StyledText =
+            switch Action(rawValue: action) {
+            case .addNode?: "add \(name) to the cluster"
+            case .removeNode?: "remove \(name) from the cluster"
+            case .assignSlots?: "assign \(ranges) to \(name)"
+            case .unassignSlots?: "take \(ranges) from \(name)"
+            case .moveSlots?: "move \(ranges) to \(name)"
+            case .replicate?, .addReplica?:
+                "make \(name) a replica\(primary_address.map { " of \($0)" } ?? "")"
+            case .importKeys?: "import the keys of \(name)"
+            case .failOver?: "fail over \(name)"
+            case .releaseReplica?: "make \(name) a spare"
+            case .handOver?: "hand over to \(name)"
+            default: "\(Format.words(action)): \(name)"
+            }
+        guard let reason else { return text }
+        return "\(text): \(reason)"
     }
 }

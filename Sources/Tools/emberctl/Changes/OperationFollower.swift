@@ -45,9 +45,11 @@ struct OperationFollower {
     func report(_ operation: OperationDocument) throws {
         let hasFailed = !operation.isRunning && operation.state != "succeeded"
         try output.print(operation) {
-            hasFailed
-                ? []
-                : operation.outcome(in: operation.failover == nil ? nil : try? client.topology())
+            guard !hasFailed else { return [] }
+            let spec = operation.kind == OperationKind.join.rawValue ? try? client.spec() : nil
+            return operation.outcome(
+                in: operation.failover == nil ? nil : try? client.topology(),
+                hasSpec: spec.map { $0.document.modes?.shape != "off" } ?? false)
         }
         guard hasFailed else { return }
         let detail = operation.error?.detail ?? ""

@@ -22,7 +22,9 @@ struct OperationProgress: Hashable {
 
 extension OperationDocument {
     /// Its kind in a sentence.
-    var noun: String { Format.words(kind) }
+    var noun: String {
+        kind == OperationKind.membership.rawValue ? "change of members" : Format.words(kind)
+    }
 
     /// Whether it has done all that it can do before somebody asks for the cut-over.
     var awaitsCutOver: Bool { isRunning && text?.awaitsCutOver(self) == true }
@@ -48,7 +50,7 @@ extension OperationDocument {
     }
 
     /// The last words of a command about an operation that runs, or has succeeded.
-    func outcome(in topology: TopologyDocument? = nil) -> [StyledText] {
+    func outcome(in topology: TopologyDocument? = nil, hasSpec: Bool = false) -> [StyledText] {
         if awaitsCutOver {
             return [
                 "The \(noun) has copied the keys, and follows their changes.",
@@ -65,7 +67,10 @@ extension OperationDocument {
         let clause = result(in: topology).map { ": " + $0 } ?? ""
         var lines: [StyledText] = ["The \(noun) has \("succeeded", .green) in \(time)\(clause)."]
         if kind == OperationKind.join.rawValue {
-            lines.append("'emberctl rebalance' gives the new shard its share of the slots.")
+            lines.append(
+                hasSpec
+                    ? "It is a spare. 'emberctl spec plan' shows what follows."
+                    : "'emberctl rebalance' gives the new shard its share of the slots.")
         }
         return lines + (text?.advice(after: self) ?? [])
     }

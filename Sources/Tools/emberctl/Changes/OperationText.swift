@@ -51,7 +51,11 @@ extension OperationDocument {
 
     func detail(in topology: TopologyDocument) -> String {
         let state = isRunning ? progress.summary : error?.detail ?? result(in: topology)
-        return (text?.prefix(of: self) ?? "") + (state ?? topology.name(ofSubject: subject))
+        var detail = state ?? topology.name(ofSubject: subject)
+        if let step = request?.membership?.text(in: topology) {
+            detail = step + (state.map { " (\($0))" } ?? "")
+        }
+        return (text?.prefix(of: self) ?? "") + detail + (reason.map { ", because \($0)" } ?? "")
     }
 
     var title: String { text?.title(of: self) ?? kind }
@@ -65,6 +69,9 @@ extension OperationDocument {
             ("Subject", "\(topology.name(ofSubject: subject))"),
             ("Started", "\(created_at) by \(created_by)"),
         ]
+        if let step = request?.membership { fields.append(("Step", "\(step.text(in: topology))")) }
+        if let goal { fields.append(("Goal", "\(Format.words(goal))")) }
+        if let reason { fields.append(("Reason", "\(reason)")) }
         if let ended_at {
             let time = Format.duration(from: created_at, to: ended_at)
             fields.append(("Ended", "\(ended_at) after \(time)"))

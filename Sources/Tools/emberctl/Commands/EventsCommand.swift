@@ -41,12 +41,13 @@ struct EventsCommand: ParsableCommand {
     }
 
     func run() throws {
-        let stream = try EventStream(options.client())
+        let client = try options.client()
+        let stream = try EventStream(client)
         let past = try stream.history(limit: types == nil ? tail : EventStream.historyLimit)
             .filter(isShown).suffix(tail)
-        for event in past { try show(event, of: stream) }
+        for event in past { try show(event, of: stream, client) }
         if follow {
-            try stream.follow { if isShown($0) { try show($0, of: stream) } }
+            try stream.follow { if isShown($0) { try show($0, of: stream, client) } }
         } else if past.isEmpty {
             options.output.say("This node has seen no such events since its start.")
         }
@@ -60,7 +61,7 @@ struct EventsCommand: ParsableCommand {
         }
     }
 
-    private func show(_ event: EventDocument, of stream: EventStream) throws {
+    private func show(_ event: EventDocument, of stream: EventStream, _ client: APIClient) throws {
         guard options.output == .table else {
             return Terminal.write(try JSONText.line(event) + "\n")
         }
@@ -68,7 +69,19 @@ struct EventsCommand: ParsableCommand {
         let padding = String(repeating: " ", count: max(20 - event.type.count, 0))
         let type = StyledText(event.type, event.style)
         let text = event.summary { stream.addresses[$0] ?? Format.id($0) }
-        Terminal.print("\(event.time, .dim)  \(type)\(padding)  \(text)")
+        let step = step(of: event, client).map { " (\($0))" } ?? ""
+        Terminal.print("\(event.time, .dim)  \(type)\(padding)  \(text)\(step)")
+    }
+
+    /// The kind and the reason of a step of the autopilot, for its first event. Only its operation
+    /// has them. A node that does not answer must not hold up the events.
+    private func step(of event: EventDocument, _ client: APIClient) -> String? {
+        guard EventType(rawValue: event.type) == .operationChanged, event.old == nil,
+            let id = event.subject?.split(separator: ":").last,
+            let operation = try? client.pinned(to: client.endpoint, retryTimeout: .zero)
+                .get("/v1/operations/\(APIRequest.escape(String(id)))", as: OperationDocument.self)
+        else { return nil }
+        return operation.reason.map { "\(operation.title): \($0)" }
     }
 }
 

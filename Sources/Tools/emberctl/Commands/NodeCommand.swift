@@ -5,7 +5,7 @@ struct NodeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "node", abstract: "Lists, adds, drains and removes nodes.",
         discussion: "A member goes by its id, the first digits of that, or its Redis address.",
-        subcommands: [List.self, Add.self, Replicate.self, Drain.self, Remove.self])
+        subcommands: [List.self, Add.self, Replicate.self, Set.self, Drain.self, Remove.self])
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Lists the members.")
@@ -29,7 +29,8 @@ struct NodeCommand: ParsableCommand {
                 let texts = [
                     Format.id(node.id), node.shownAddress,
                     node.host.isEmpty ? "-" : Endpoint.authority(node.host, node.http_port),
-                    node.role, Format.id(node.shard_id), Format.count(node.slot_count),
+                    node.role + (node.is_leaving == true ? ",leaving" : ""),
+                    Format.id(node.shard_id), Format.count(node.slot_count),
                     node.zone.isEmpty ? "-" : node.zone,
                 ]
                 let raft =
@@ -132,6 +133,44 @@ struct NodeCommand: ParsableCommand {
             let client = try options.client()
             try Replication(of: primary, client, follow, options.output)
                 .attach(client.node(named: node), change)
+        }
+    }
+
+    struct Set: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Marks a node as leaving, or takes that back.",
+            discussion: """
+                A cluster with a spec gives the role of a leaving node to a spare, and gives that \
+                node nothing. 'emberctl wait --in-shape' returns when it can be removed.
+                """)
+
+        enum Mark: EnumerableFlag {
+            case leaving
+            case staying
+
+            static func help(for mark: Mark) -> ArgumentHelp? {
+                mark == .leaving ? "Has the node emptied." : "Lets the node have a role again."
+            }
+        }
+
+        @Argument(help: "Its id or address.") var node: String
+        @Flag var mark: Mark
+
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let member = try client.node(named: node)
+            let body = NodeDescriptionDocument(is_leaving: mark == .leaving)
+            var update = Change(try APIRequest("PATCH", "/v1/nodes/\(member.id)", json: body))
+            let word = mark == .leaving ? "leaving" : "staying"
+            update.describe = { _, _ in ["mark \(member.address) as \(word)"] }
+            guard let reply = try update.apply(with: client, change, output: options.output)
+            else { return }
+            try options.output.print(reply.decode(NodeDocument.self)) {
+                ["\(member.address) is \(word)."]
+            }
         }
     }
 

@@ -3,11 +3,19 @@ import ArgumentParser
 
 struct PauseCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "pause", abstract: "Pauses automatic failovers, for maintenance.",
+        commandName: "pause", abstract: "Pauses automatic failovers or the autopilot.",
         discussion: "To pause a migration, use 'emberctl operation pause'.",
         subcommands: [List.self, Start.self, End.self], defaultSubcommand: List.self)
 
-    private static let path = "/v1/cluster/pauses/failover"
+    /// What can be paused.
+    enum Scope: String, ExpressibleByArgument, CaseIterable {
+        case failover
+        case autopilot
+
+        var path: String { "/v1/cluster/pauses/\(rawValue)" }
+        var noun: String { self == .failover ? "automatic failovers" : "the autopilot" }
+        var endCommand: String { "emberctl pause end" + (self == .failover ? "" : " \(rawValue)") }
+    }
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Shows what is paused.")
@@ -30,11 +38,13 @@ struct PauseCommand: ParsableCommand {
 
     struct Start: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Pauses automatic failovers for some time.",
+            abstract: "Pauses automatic failovers, or the steps toward the spec, for some time.",
             discussion: """
                 Other operators see the --reason, so it is required. You can still order a \
-                failover. A new pause replaces the one before.
+                failover. A new pause replaces the one before of its scope.
                 """)
+
+        @Argument(help: "What is paused.") var scope = Scope.failover
 
         @Option(
             name: .customLong("for"), help: ArgumentHelp("At most 7d.", valueName: "duration"))
@@ -47,16 +57,16 @@ struct PauseCommand: ParsableCommand {
                 throw CommandError("say why with --reason", status: .usage)
             }
             let order = { PauseRequestDocument(reason: reason, expires_at: length.timeFromNow) }
-            var start = Change(try APIRequest("PUT", PauseCommand.path, json: order()))
+            var start = Change(try APIRequest("PUT", scope.path, json: order()))
             start.describe = { _, _ in
-                ["pause automatic failovers for \(Format.duration(length.duration))"]
+                ["pause \(scope.noun) for \(Format.duration(length.duration))"]
             }
             // The time counts from the answer to the question.
             start.bind = { request, _ in try request.setBody(order()) }
             let reply = try start.apply(with: options.client(), change, output: options.output)
             guard let pause = try reply?.decode(PauseDocument.self) else { return }
             try options.output.print(pause) {
-                ["Paused until \(pause.expires_at). 'emberctl pause end' ends it earlier."]
+                ["Paused until \(pause.expires_at). '\(scope.endCommand)' ends it earlier."]
             }
         }
     }
@@ -64,14 +74,20 @@ struct PauseCommand: ParsableCommand {
     struct End: ParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Ends the pause now.")
 
+        @Argument(help: "What is paused.") var scope = Scope.failover
         @OptionGroup var change: ChangeOptions
         @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let client = try options.client()
-            var end = Change(APIRequest("DELETE", PauseCommand.path))
-            end.describe = { _, _ in ["resume automatic failovers"] }
-            end.whenEmpty = "Nothing is paused."
+            var end = Change(APIRequest("DELETE", scope.path))
+            end.describe = { _, _ in ["resume \(scope.noun)"] }
+            let isOtherPaused = try client.list("/v1/cluster/pauses", \PauseListDocument.pauses)
+                .contains { $0.scope != scope.rawValue }
+            end.whenEmpty =
+                isOtherPaused
+                ? "There is no pause of \(scope.noun). 'emberctl pause list' shows the others."
+                : "Nothing is paused."
             guard try end.apply(with: client, change, output: options.output) != nil else { return }
             let pauses = try client.list("/v1/cluster/pauses", \PauseListDocument.pauses)
             try options.output.print(pauses) { ["The pause has ended."] }

@@ -1,0 +1,87 @@
+// A spec, its plan and its steps, for people.
+
+import APIDocuments
+
+extension SpecDocument {
+    /// By the names of their options. A field that is left to its default has no value.
+    var fields: [(name: String, value: String?)] {
+        func time(_ milliseconds: Int64?) -> String? {
+            milliseconds.map { Format.duration(.milliseconds($0)) }
+        }
+        let zones = preferred_zones.map { $0.isEmpty ? "none" : $0.joined(separator: ",") }
+        return [
+            ("shards", shards.map { "\($0)" } ?? "any"),
+            ("replicas-per-shard", "\(replicas_per_shard)"),
+            ("failure-domain", failure_domain), ("preferred-zones", zones),
+            ("repair-wait", time(repair_wait_ms)), ("hold", time(hold_ms)),
+            ("balance-by", balance?.measure),
+            ("balance-threshold", balance?.threshold_percent.map { "\($0)%" }),
+            ("balance-window", time(balance?.window_ms)),
+            ("shape", modes?.shape), ("primaries", modes?.primaries), ("load", modes?.load),
+        ]
+    }
+
+    /// One line for each field that differs.
+    func changes(from old: SpecDocument?) -> [StyledText] {
+        fields.enumerated().compactMap { index, field -> StyledText? in
+            let before = old?.fields[index].value
+            guard let value = field.value, value != before else { return nil }
+            guard let before else { return "set \(field.name) to \(value)" }
+            return "change \(field.name) from \(before) to \(value)"
+        }
+    }
+}
+
+extension SpecPlanDocument {
+    static let inShape: StyledText = "The cluster is \("in shape", .green)."
+
+    /// Why the cluster is not in shape: first what needs an operator.
+    var reasons: [String] {
+        obstacles.filter { $0.code != "waiting" }.map(\.message) + differences.map(\.message)
+    }
+
+    /// - Parameters:
+    ///   - node: Names a node by its id.
+    ///   - shard: Names a shard by its id.
+    func lines(node: (String) -> String, shard: (String) -> String) -> [StyledText] {
+        var lines = [is_in_shape ? Self.inShape : "The cluster is \("not in shape", .yellow)."]
+        func add(_ title: String, _ rows: [(name: String, value: StyledText)]) {
+            guard !rows.isEmpty else { return }
+            lines.append(StyledText(title, .bold))
+            for row in Table.fields(rows) { lines.append("  \(row)") }
+        }
+        add("Differences:", differences.map { ($0.goal, StyledText($0.message)) })
+        add(
+            "Steps:",
+            steps.map { step in
+                let text = stepText(
+                    step.action, node: step.node_id.map(node), shard: step.shard_id.map(shard),
+                    slotCount: step.slot_count)
+                return (step.is_ready ? "ready" : "later", StyledText("\(text): \(step.reason)"))
+            })
+        add("Obstacles:", obstacles.map { ($0.code, StyledText($0.message.inOurTerms)) })
+        return lines
+    }
+}
+
+extension MembershipDocument {
+    func text(in topology: TopologyDocument) -> String {
+        stepText(
+            action, node: topology.name(ofNode: node_id), shard: topology.name(ofShard: shard_id))
+    }
+}
+
+/// A step as an order. An action of a later version is shown by its name.
+private func stepText(
+    _ action: String, node: String?, shard: String?, slotCount: Int? = nil
+) -> String {
+    let name = node ?? "a node"
+    return switch SpecStepDocument.Action(rawValue: action) {
+    case .addReplica?: "make \(name) a replica of \(shard ?? "a shard")"
+    case .releaseReplica?: "make \(name) a spare"
+    case .removeNode?: "remove \(name) from the cluster"
+    case .handOver?: "hand \(shard ?? "a shard") over to \(name)"
+    case .moveSlots?: "move \(Format.count(slotCount ?? 0, "slot")) to \(shard ?? "several shards")"
+    case nil: Format.words(action)
+    }
+}

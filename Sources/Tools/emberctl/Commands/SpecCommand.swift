@@ -1,0 +1,151 @@
+import APIDocuments
+import ArgumentParser
+
+struct SpecCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "spec", abstract: "Shows and changes the shape that the cluster keeps.",
+        discussion: "With a spec, the cluster replaces dead nodes, grows and shrinks by itself.",
+        subcommands: [Show.self, Set.self, Remove.self, Plan.self, Apply.self],
+        defaultSubcommand: Show.self)
+
+    static let path = "/v1/cluster/spec"
+    static let planPath = "/v1/cluster/plan"
+
+    struct Show: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Shows the spec.")
+
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            guard let spec = try options.client().spec()?.document else {
+                throw CommandError.noSpec
+            }
+            try options.output.print(spec) {
+                Table.fields(spec.fields.map { ($0.name, StyledText($0.value ?? "-")) })
+            }
+        }
+    }
+
+    struct Set: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Gives the cluster a spec, or changes some of its fields.",
+            discussion: "What is not named stays. The first spec needs --replicas-per-shard.")
+
+        @OptionGroup var fields: SpecOptions
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            var present: (document: SpecDocument, tag: String?)?
+            var changes: [StyledText] = []
+            var update = Change(APIRequest("PUT", SpecCommand.path))
+            // A PUT replaces all fields, so it holds only for the spec that they were read from.
+            update.prepare = { request in
+                present = try client.spec()
+                let wanted = try fields.applied(to: present?.document)
+                changes = wanted.changes(from: present?.document)
+                try request.setBody(wanted)
+            }
+            update.bind = { request, plan in
+                request.headers["If-Match"] = present?.tag ?? "\"\(plan.based_on_revision)\""
+            }
+            update.describe = { plan, topology in
+                changes
+                    + plan.plan.filter { $0.goal != nil }.map { "then \($0.line(in: topology))" }
+            }
+            guard let reply = try update.apply(with: client, change, output: options.output)
+            else { return }
+            try options.output.print(reply.decode(SpecDocument.self)) {
+                ["The spec is set. 'emberctl spec plan' shows what is left to do."]
+            }
+        }
+    }
+
+    struct Remove: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Removes the spec. The cluster stays as it is, and takes no further step.")
+
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            guard let spec = try client.spec()?.document else { throw CommandError.noSpec }
+            var removal = Change(APIRequest("DELETE", SpecCommand.path))
+            removal.describe = { _, _ in ["remove the spec; dead nodes are no longer replaced"] }
+            do {
+                guard try removal.apply(with: client, change, output: options.output) != nil
+                else { return }
+            } catch let error as CommandError where error.code == .notFound {
+                // An attempt whose reply was lost has removed it.
+            }
+            try options.output.print(spec) { ["The spec is removed."] }
+        }
+    }
+
+    struct Plan: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Shows what differs from the spec, the next steps, and their obstacles.")
+
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let plan = try client.specPlan()
+            try options.output.print(plan) {
+                let topology = try client.topology()
+                return plan.lines(node: topology.name(ofNode:), shard: topology.name(ofShard:))
+            }
+        }
+    }
+
+    struct Apply: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Takes the steps that the spec only advises, until the cluster is in shape.")
+
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var follow: FollowOptions
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let plan = try client.specPlan()
+            var order = Change(APIRequest("POST", SpecCommand.planPath))
+            order.whenEmpty = "Nothing to do: the cluster is in shape."
+            // The operation waits for what passes by itself, and fails with any other obstacle.
+            if !plan.is_in_shape { order.unplannedSteps = ["take the steps that become possible"] }
+            try order.start(with: client, change, follow, output: options.output)
+        }
+    }
+}
+
+extension APIClient {
+    /// The spec and its `ETag`; nil if the cluster has none.
+    func spec() throws -> (document: SpecDocument, tag: String?)? {
+        do {
+            let reply = try send(APIRequest("GET", SpecCommand.path))
+            return (try reply.decode(), reply.headers["etag"])
+        } catch let error as CommandError where error.code == .notFound {
+            return nil
+        }
+    }
+
+    func specPlan(
+        _ request: APIRequest = APIRequest("GET", SpecCommand.planPath)
+    ) throws -> SpecPlanDocument {
+        do {
+            return try send(request).decode()
+        } catch let error as CommandError where error.code == .notFound {
+            throw CommandError.noSpec
+        }
+    }
+}
+
+extension CommandError {
+    static var noSpec: CommandError {
+        CommandError(
+            "the cluster has no spec",
+            hint: "give it one with 'emberctl spec set --replicas-per-shard COUNT'")
+    }
+}

@@ -1,0 +1,104 @@
+import APIDocuments
+import ArgumentParser
+
+/// One option for each field of a spec. The nodes know the limits and the defaults.
+struct SpecOptions: ParsableArguments {
+    /// A number, or `any`.
+    struct ShardCount: ExpressibleByArgument {
+        var count: Int?
+
+        init?(argument: String) {
+            count = Int(argument)
+            if count == nil, argument != "any" { return nil }
+        }
+    }
+
+    private static let modes = ["off", "advise", "auto"]
+
+    @Option(
+        help: ArgumentHelp(
+            "Shards with slots, or 'any' for as many as there are.", valueName: "count"))
+    var shards: ShardCount?
+
+    @Option(help: ArgumentHelp("Replicas of each shard.", valueName: "count"))
+    var replicasPerShard: Int?
+
+    @Option(
+        help: ArgumentHelp(
+            "What the members of a shard must not share: zone or host.", valueName: "domain"),
+        completion: .list(["zone", "host"]))
+    var failureDomain: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Where primaries should be, separated by commas; '' for anywhere.", valueName: "zones"))
+    var preferredZones: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "How long a node may be down before it is replaced.", valueName: "duration"))
+    var repairWait: TimeSpan?
+
+    @Option(
+        help: ArgumentHelp(
+            "How long primaries and slots stay where you move them.", valueName: "duration"))
+    var hold: TimeSpan?
+
+    @Option(
+        help: ArgumentHelp("What counts as load: cpu or memory.", valueName: "measure"),
+        completion: .list(["cpu", "memory"]))
+    var balanceBy: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Slots move when a shard's load is so far above the mean.", valueName: "percent"))
+    var balanceThreshold: Int?
+
+    @Option(
+        help: ArgumentHelp(
+            "How long the load is watched before a slot moves.", valueName: "duration"))
+    var balanceWindow: TimeSpan?
+
+    @Option(
+        help: ArgumentHelp(
+            "For copies, failure domains and the number of shards: off, advise or auto.",
+            valueName: "mode"), completion: .list(modes))
+    var shape: String?
+
+    @Option(
+        help: ArgumentHelp("For the places of primaries: off, advise or auto.", valueName: "mode"),
+        completion: .list(modes))
+    var primaries: String?
+
+    @Option(
+        help: ArgumentHelp("For the balance of the load: off, advise or auto.", valueName: "mode"),
+        completion: .list(modes))
+    var load: String?
+
+    /// The spec with the fields that are named.
+    ///
+    /// - Parameter present: Nil if the cluster has none.
+    func applied(to present: SpecDocument?) throws -> SpecDocument {
+        guard let replicas = replicasPerShard ?? present?.replicas_per_shard else {
+            throw CommandError("the first spec needs --replicas-per-shard", status: .usage)
+        }
+        func milliseconds(_ span: TimeSpan?) -> Int64? {
+            span.map { Int64($0.duration.milliseconds) }
+        }
+        var spec = present ?? SpecDocument(replicas_per_shard: replicas)
+        spec.replicas_per_shard = replicas
+        if let shards { spec.shards = shards.count }
+        spec.failure_domain = failureDomain ?? spec.failure_domain
+        spec.preferred_zones = preferredZones.map(Context.split) ?? spec.preferred_zones
+        spec.repair_wait_ms = milliseconds(repairWait) ?? spec.repair_wait_ms
+        spec.hold_ms = milliseconds(hold) ?? spec.hold_ms
+        spec.balance = SpecBalanceDocument(
+            measure: balanceBy ?? spec.balance?.measure,
+            threshold_percent: balanceThreshold ?? spec.balance?.threshold_percent,
+            window_ms: milliseconds(balanceWindow) ?? spec.balance?.window_ms)
+        spec.modes = SpecModesDocument(
+            shape: shape ?? spec.modes?.shape, primaries: primaries ?? spec.modes?.primaries,
+            load: load ?? spec.modes?.load)
+        return spec
+    }
+}
