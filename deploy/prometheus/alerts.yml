@@ -153,7 +153,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           runbook_url: deploy/docs/runbooks.md#replicasmissing
-          summary: "Shard {{ $labels.shard_id }} has fewer replicas in sync than the others"
+          summary: "Shard {{ $labels.shard_id }} has fewer replicas in sync than it should"
           action: "GET /v1/cluster/problems names the replica that is down, or a spare node."
       - alert: FullSyncLoop
         expr: increase(ember_replication_syncs_total{kind="full",result="failed"}[30m]) > 3
@@ -201,6 +201,29 @@ groups:
           runbook_url: deploy/docs/runbooks.md#automationpausedlong
           summary: "{{ $labels.scope }} has been paused in {{ $labels.job }} for two hours"
           action: "DELETE /v1/cluster/pauses/{{ $labels.scope }} when the work is done."
+
+      # An uneven load is left out: by default the autopilot only advises on it.
+      - alert: SpecNotMet
+        expr: >
+          max by (job, goal) (ember_spec_differences{goal!="load"}
+          and on (job, instance) ember_raft_is_leader == 1) > 0
+        for: 1h
+        labels: { severity: ticket }
+        annotations:
+          runbook_url: deploy/docs/runbooks.md#specnotmet
+          summary: "{{ $labels.job }} has differed from its spec for an hour: {{ $labels.goal }}"
+          action: "GET /v1/cluster/plan says what differs. In mode advise, POST applies the plan."
+      # Pauses and slots that are not served have alerts of their own.
+      - alert: AutopilotBlocked
+        expr: >
+          max by (job, code) (ember_spec_blockers{code!~"paused|no_primary|slots_unassigned"}
+          and on (job, instance) ember_raft_is_leader == 1) > 0
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          runbook_url: deploy/docs/runbooks.md#autopilotblocked
+          summary: "{{ $labels.job }} cannot reach its spec: {{ $labels.code }}"
+          action: "GET /v1/cluster/problems?code=spec_blocked says what is needed."
 
       - alert: DiskSlow
         expr: >

@@ -48,6 +48,8 @@ package final class PublishedState: Sendable {
     package let content = ChangeSignal()
     /// Since when this node sees each finding.
     let findings = FindingHistory()
+    /// The plans for the spec that findings and metrics show.
+    let plans = PlanCache()
     /// The changes of functions that clients have sent to this node.
     let answeredChanges = AnsweredChanges()
     /// The changes from view to view.

@@ -308,3 +308,46 @@ tests:
         exp_samples:
           - { labels: '{alertname="ReplicasMissing",shard_id="short"}', value: 1 }
           - { labels: '{alertname="NoRedundancy",shard_id="alone"}', value: 1 }
+
+  - name: the leader's plan counts, also across a change of leader
+    interval: 1m
+    input_series:
+      - series: 'ember_raft_is_leader{job="j",instance="a"}'
+        values: '1x29 0x60'
+      - series: 'ember_raft_is_leader{job="j",instance="b"}'
+        values: '0x29 1x60'
+      - series: 'ember_raft_is_leader{job="j",instance="cut-off"}'
+        values: '0x90'
+      - series: 'ember_spec_differences{goal="copies",job="j",instance="a"}'
+        values: '1x90'
+      - series: 'ember_spec_differences{goal="load",job="j",instance="a"}'
+        values: '1x90'
+      - series: 'ember_spec_differences{goal="primaries",job="j",instance="a"}'
+        values: '0x40 1x49'
+      - series: 'ember_spec_blockers{code="needs_nodes",job="j",instance="a"}'
+        values: '1x90'
+      - series: 'ember_spec_blockers{code="paused",job="j",instance="a"}'
+        values: '1x90'
+      - series: 'ember_spec_differences{goal="copies",job="j",instance="b"}'
+        values: '1x90'
+      - series: 'ember_spec_differences{goal="load",job="j",instance="b"}'
+        values: '1x90'
+      - series: 'ember_spec_differences{goal="primaries",job="j",instance="b"}'
+        values: '0x40 1x49'
+      - series: 'ember_spec_blockers{code="needs_nodes",job="j",instance="b"}'
+        values: '1x90'
+      - series: 'ember_spec_blockers{code="paused",job="j",instance="b"}'
+        values: '1x90'
+      - series: 'ember_spec_differences{goal="shards",job="j",instance="cut-off"}'
+        values: '1x90'
+      - series: 'ember_spec_blockers{code="too_many_down",job="j",instance="cut-off"}'
+        values: '1x90'
+    promql_expr_test:
+      - expr: count by (alertname, goal, code) (ALERTS{alertstate="firing",job="j"})
+        eval_time: 5m
+        exp_samples: []
+      - expr: count by (alertname, goal, code) (ALERTS{alertstate="firing",job="j"})
+        eval_time: 65m
+        exp_samples:
+          - { labels: '{alertname="SpecNotMet",goal="copies"}', value: 1 }
+          - { labels: '{alertname="AutopilotBlocked",code="needs_nodes"}', value: 1 }

@@ -1,4 +1,7 @@
 import APIDocuments
+import ClusterEngine
+import ClusterService
+import EmberCluster
 import Foundation
 @testable import HTTPAdapter
 import HTTPServer
@@ -84,6 +87,39 @@ import Testing
         let start = try #require(Self.value("process_start_time_seconds", in: page))
         #expect(abs(try #require(Double(start)) - Date.now.timeIntervalSince1970) < 86_400)
         #expect(Self.value("ember_http_requests_in_flight", in: page) == "1")
+    }
+
+    @Test func `the distance from the spec is on the page, and is 0 without one`() async throws {
+        try await RunningAPI.run { api in
+            let provocation = Provocation(api.cluster)
+            let samples = [
+                "ember_cluster_has_spec", #"ember_spec_differences{goal="copies"}"#,
+                #"ember_spec_blockers{code="needs_nodes"}"#,
+                #"ember_spec_steps{goal="copies",mode="advise"}"#, "ember_cluster_spares",
+            ]
+            func values() async throws -> [String?] {
+                let page = try await api.send(.get("/metrics")).text
+                return samples.map { Self.value($0, in: page) }
+            }
+            #expect(try await values() == ["0", "0", "0", "0", "0"])
+            _ = provocation.provoke(.specBlocked)
+            #expect(try await values() == ["1", "2", "2", "0", "0"])
+            _ = provocation.provoke(.stepsAdvised)
+            #expect(try await values() == ["1", "1", "0", "1", "0"])
+
+            let primary = try #require(api.cluster.published.view.state.shards.first)
+            let release = MemberChange(
+                .release, StubCluster.nodeIDs[3], shard: primary.id,
+                remaining: primary.inSync.filter { $0.node == primary.primary })
+            var job = Job(
+                id: Exchanges.job, kind: .membership(release), createdAt: StubCluster.created,
+                createdBy: Job.autopilot)
+            job.purpose = .step(.copies, reason: "one too many")
+            api.cluster.apply(.createJob(job))
+            #expect(try await values() == ["1", "0", "0", "0", "1"])
+            let ended = #"ember_autopilot_operations_total{goal="copies",outcome="succeeded"}"#
+            #expect(Self.value(ended, in: try await api.send(.get("/metrics")).text) == "1")
+        }
     }
 
     @Test func `label values are escaped, and histograms add up`() {

@@ -1,6 +1,7 @@
 package import ClusterEngine
 package import EmberCluster
 import GossipProtocol
+import RaftConsensus
 
 extension ClusterService {
     /// The problems of the whole cluster. Each has its ``Finding/since``.
@@ -32,7 +33,7 @@ extension ClusterService {
     ///   - former: The result of the call before.
     package func trackFindings(release: String, after former: NodeReport?) async -> NodeReport? {
         let view = view.lastKnown
-        if published.findings.isNew(view) {
+        if published.findings.isNew(view) || published.plans.awaitsMember {
             let rules = rules(for: view)
             published.findings.date(rules.all, hasReports: false, at: rules.wallTime)
         }
@@ -50,7 +51,11 @@ extension ClusterService {
     }
 
     private func rules(for view: ClusterView) -> FindingRules {
-        FindingRules(view, ClusterSummary(view), wallTime: wallMilliseconds(), instant: now())
+        var rules = FindingRules(
+            view, ClusterSummary(view), wallTime: wallMilliseconds(), instant: now())
+        // Without a leader no step is taken, and that is a finding already.
+        if view.raft.leader != nil { rules.plan = published.plans.localPlan(in: view, at: now()) }
+        return rules
     }
 
     private func ownReport(release: String) -> NodeReport {
@@ -60,6 +65,9 @@ extension ClusterService {
         }
         if let conflict = view.condition.timingConflict { failing.append(conflict.failure) }
         if let risk = view.condition.leaseRisk { failing.append(risk.failure) }
+        if let plan = published.plans.leaderPlan(in: view, at: now()) {
+            failing += FindingRules.failures(of: plan, in: view.state)
+        }
         return published.findings.report(failing, release: release, at: wallMilliseconds())
     }
 }

@@ -37,15 +37,21 @@ package struct Finding: Hashable, Sendable {
         case nodeDown = "node_down"
         /// One more lost voter would leave the cluster without a leader.
         case lowFailureTolerance = "low_failure_tolerance"
-        /// A shard has fewer replicas than most shards with slots.
+        /// A shard has fewer replicas than the spec says, or else than most shards with slots.
         case replicasMissing = "replicas_missing"
-        /// No replica could take over a shard that has slots.
+        /// No replica could take over a shard that has slots. Only `info` if the spec has none.
         case noPromotableReplica = "no_promotable_replica"
         /// A replica is not in sync with its primary.
         case replicaBehind = "replica_behind"
         /// A replica is in the zone of its primary. Only `info` if the shard also has a replica in
-        /// another zone.
+        /// another zone. Not reported where a spec decides on the members.
         case replicaInPrimaryZone = "replica_in_primary_zone"
+        /// The cluster cannot reach its spec without an operator: it lacks nodes, failure domains
+        /// or room, too many nodes are down, a step has failed, or the autopilot is paused.
+        case specBlocked = "spec_blocked"
+        /// Steps towards the spec wait for an operator, because their mode is `advise`. Only `info`
+        /// if they concern primaries or load.
+        case stepsAdvised = "steps_advised"
         /// The keys of a slot are split between two shards. Only `info` for the first ten minutes.
         case openSlot = "open_slot"
         /// The last import was an upload, as of a restore, and has failed or was cancelled within
@@ -104,7 +110,7 @@ package struct Finding: Hashable, Sendable {
                 .failoverBlocked, .notFormed, .leaseMismatch:
                 .critical
             case .nodeDown, .uploadUnfinished, .lowFailureTolerance, .noPromotableReplica,
-                .replicaBehind, .replicasMissing, .mixedTLS,
+                .replicaBehind, .replicasMissing, .mixedTLS, .specBlocked, .stepsAdvised,
                 .replicaInPrimaryZone, .openSlot, .failoverDisabled, .diskNearlyFull,
                 .memoryNearlyFull, .certificateExpiring, .noCredentials, .nodeCheckFailed,
                 .clockSkew, .leaseTooShort, .leaseAtRisk:

@@ -8,15 +8,18 @@ extension FindingRules {
     var replicasMissing: [Finding] {
         guard !summary.shardsLackingReplicas.isEmpty else { return [] }
         let offers = spareOffers
+        let standard = state.shapingSpec == nil ? "others have" : "the spec has"
         return summary.shardsLackingReplicas.compactMap { state.shards[$0] }.map { shard in
             let offer = replicaOffer(to: shard, among: offers)
             let count = shard.replicas.count
             let own = count == 0 ? "no replica" : count == 1 ? "1 replica" : "\(count) replicas"
             return Finding(
                 .replicasMissing, of: "shard:\(shard.id)",
-                "shard \(shard.id.short) has \(own), and others have \(summary.wantedReplicaCount)",
+                "shard \(shard.id.short) has \(own), and \(standard) \(summary.wantedReplicaCount)",
                 remedy: offer.remedy, offer.commands
-            ).part(of: count == 0 ? refusal(.noReplica, in: shard.id) : [])
+            ).part(
+                of: (count == 0 ? refusal(.noReplica, in: shard.id) : [])
+                    + repairBlockers(of: shard.id))
         }
     }
 
@@ -46,7 +49,8 @@ extension FindingRules {
                 let causes: [Finding.Whole] = [
                     (.replicasMissing, subject), (.slotsUnserved, subject),
                 ]
-                return finding.part(of: refusal(.noReplica, in: shard.id) + causes)
+                return finding.lowered(to: .info, if: state.shapingSpec?.replicasPerShard == 0)
+                    .part(of: refusal(.noReplica, in: shard.id) + causes)
             }
             let causes = shard.replicas.flatMap { replica -> [Finding.Whole] in
                 [(.nodeDown, "node:\(replica)"), (.replicaBehind, "node:\(replica)")]
@@ -94,11 +98,14 @@ extension FindingRules {
         to shard: Shard, among offers: [ShardID: NodeID]
     ) -> (remedy: String, commands: [Finding.Command]) {
         let spare = offers[shard.id]
+        if let spec = state.shapingSpec { return replicaOffer(by: spec, hasSpare: spare != nil) }
         let remedy = spare.map { "make \(name($0)) its replica" } ?? "add a node as its replica"
         return (remedy, attach(spare, to: shard))
     }
 
     func replicasInPrimaryZone(_ shard: Shard) -> [Finding] {
+        // The spec names the failure domain, and its plan separates the members.
+        guard state.shapingSpec == nil else { return [] }
         guard let zone = state.nodes[shard.primary]?.zone, !zone.isEmpty else { return [] }
         let near = shard.replicas.filter { state.nodes[$0]?.zone == zone }
         guard !near.isEmpty else { return [] }
@@ -144,6 +151,7 @@ extension FindingRules {
             }
             return Array(ready.dropFirst(max(1, summary.wantedReplicaCount)))
         }.filter { view.health(of: $0) == .alive }.compactMap { state.nodes[$0] }
+            .filter { !$0.isLeaving }
     }
 
     /// - Parameter node: Nil for a node that must be added first.

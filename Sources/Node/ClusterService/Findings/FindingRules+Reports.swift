@@ -78,6 +78,7 @@ extension FindingRules {
         case .leaderKnown, .lease: view.raft.leader == nil
         default:
             check == Self.credentialsCheck || Self.timingCodes.contains { $0.rawValue == check }
+                || Self.isOfPlan(check)
         }
     }
 

@@ -16,6 +16,8 @@ package struct FindingRules: Sendable {
     let instant: Instant?
     /// The reports of the members, this node's included. Nil if they were not asked.
     package var answers: [ReportAnswer]?
+    /// The plan for the spec, from the view alone. Nil without a spec, or if it was not made.
+    package var plan: ClusterPlan?
 
     /// A move of one slot by hand takes less time, in milliseconds.
     private static let openSlotGrace: Int64 = 600_000
@@ -48,6 +50,8 @@ package struct FindingRules: Sendable {
         case .noPromotableReplica: noPromotableReplica
         case .replicaBehind: summary.replicasBehind.compactMap(replicaBehind)
         case .replicaInPrimaryZone: state.shards.flatMap(replicasInPrimaryZone)
+        case .specBlocked: specBlocked
+        case .stepsAdvised: stepsAdvised
         case .openSlot: state.openSlots.map(openSlot)
         case .uploadUnfinished: uploadUnfinished
         case .failoverDisabled: failoverDisabled
@@ -168,13 +172,23 @@ package struct FindingRules: Sendable {
         guard health != .alive else { return nil }
         let word = health == .suspect ? "suspect" : health == .dead ? "dead" : "stopped"
         let evidence = "\(name(node.id)) is \(word)"
+        var ifLost = "remove it only if it is lost for good"
+        var command = Finding.Command.request(method: "DELETE", path: "/v1/nodes/\(node.id)")
+        if let spec = state.shapingSpec {
+            // The planner removes a member only when its successor is in sync.
+            let wait = spec.repairWait.wholeMilliseconds / 1_000
+            ifLost = "the plan for the spec replaces it when it has been down for \(wait) s"
+            command = Self.showPlan
+        }
         let finding = Finding(
             .nodeDown, of: "node:\(node.id)", since: healthChange(of: node.id), evidence,
-            remedy: "start it again, or fix its network; remove it only if it is lost for good",
-            health.isPresent ? [] : [.request(method: "DELETE", path: "/v1/nodes/\(node.id)")])
-        return state.role(of: node.id) == .primary
-            ? finding.part(of: [(.slotsUnserved, "shard:\(node.shard)")])
-            : finding.part(of: refusal(.noReplica, in: node.shard), adding: evidence)
+            remedy: "start it again, or fix its network; \(ifLost)",
+            health.isPresent ? [] : [command])
+        if state.role(of: node.id) == .primary {
+            return finding.part(of: [(.slotsUnserved, "shard:\(node.shard)")])
+        }
+        let blockers = health.isPresent ? [] : repairBlockers(ofAbsent: node)
+        return finding.part(of: refusal(.noReplica, in: node.shard) + blockers, adding: evidence)
     }
 
     private var lowFailureTolerance: [Finding] {

@@ -51,8 +51,10 @@ extension ClusterService {
         }
         guard let spec = view.state.automation.spec,
             ClusterSpec.Goal.allCases.contains(where: { view.state.isAutomatic($0, by: spec) })
+                || published.plans.needsRefresh(in: view, at: now())
         else { return false }
         let plan = await plan(for: spec, in: view)
+        published.plans.record(plan, in: view, at: now())
         guard
             let step = plan.steps.first(where: {
                 $0.isReady && view.state.isAutomatic($0.goal, by: spec)

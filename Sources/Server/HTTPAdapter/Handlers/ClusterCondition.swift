@@ -71,7 +71,9 @@ struct ClusterCondition {
                 ? "no shard has a replica"
                 : "each of the \(summary.replicaCount) replicas has the data of its primary"
             return ([.replicaBehind], claim)
-        case .replicasComplete: return ([.replicasMissing], "no shard has fewer replicas than most")
+        case .replicasComplete:
+            let standard = view.state.shapingSpec == nil ? "most" : "the spec says"
+            return ([.replicasMissing], "no shard has fewer replicas than \(standard)")
         case .automationEnabled:
             return (
                 [.failoverDisabled, .failoverPaused, .failoverBlocked],

@@ -61,6 +61,8 @@ struct Provocation {
         case .replicaInPrimaryZone:
             for node in [nodes[0], nodes[3]] { cluster.apply(.labelNode(node, zone: "a")) }
             return (replica, false)
+        case .specBlocked: cluster.apply(.automate(.specify(ClusterSpec(replicasPerShard: 1))))
+        case .stepsAdvised: adviseRelease()
         case .uploadUnfinished: return (cancelUpload(), false)
         case .openSlot:
             openSlot()
@@ -119,6 +121,13 @@ struct Provocation {
                 NodeReport.Failure(check: $0, message: "it fails", since: StubCluster.created - age)
             }
         }
+    }
+
+    /// The only replica is one too many.
+    private func adviseRelease() {
+        var spec = ClusterSpec(replicasPerShard: 0)
+        spec.shapeMode = .advise
+        cluster.apply(.automate(.specify(spec)))
     }
 
     private func configure(_ change: SettingsChange) { cluster.apply(.configure(change)) }

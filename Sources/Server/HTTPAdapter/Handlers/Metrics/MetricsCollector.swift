@@ -27,7 +27,10 @@ final class MetricsCollector: Sendable {
         ClusterMetrics.write(service, to: &page)
         counting.withLock { _ in
             let (view, now) = (service.view, service.wallMilliseconds())
-            page.append(cluster.value(for: true, in: view, at: now) { write(view, at: now) })
+            page.append(
+                cluster.value(for: true, in: view, at: now) {
+                    write(view, service.latestPlan(in: view), at: now)
+                })
             OperationMetrics.writeAges(view.state, at: now, to: &page)
         }
         http.write(to: &page)
@@ -36,10 +39,11 @@ final class MetricsCollector: Sendable {
         return ByteBlock(page.text.utf8)
     }
 
-    private func write(_ view: ClusterView, at now: Int64) -> MetricsText {
+    private func write(_ view: ClusterView, _ plan: ClusterPlan?, at now: Int64) -> MetricsText {
         var page = MetricsText()
         ClusterMetrics.writeCluster(view, to: &page)
         failovers.write(view, at: now, to: &page)
+        SpecMetrics.write(plan, in: view, to: &page)
         operations.write(view.state, to: &page)
         return page
     }

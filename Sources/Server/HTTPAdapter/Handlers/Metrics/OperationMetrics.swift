@@ -16,6 +16,7 @@ final class OperationMetrics: Sendable {
         /// The ended operations of the last scrape; nil before the first one.
         var seen: Set<JobID>?
         var durations: [OperationKind: [OperationState: DurationHistogram]] = [:]
+        var steps: [ClusterSpec.Goal: [OperationState: Int]] = [:]
     }
 
     /// The open moves from one shard to another.
@@ -29,7 +30,9 @@ final class OperationMetrics: Sendable {
     private let totals = Mutex(Totals())
 
     func write(_ state: ClusterState, to page: inout MetricsText) {
-        writeDurations(count(state), to: &page)
+        let totals = count(state)
+        writeDurations(totals, to: &page)
+        writeSteps(totals, to: &page)
         Self.writeMigrations(state, to: &page)
     }
 
@@ -55,6 +58,9 @@ final class OperationMetrics: Sendable {
                 outcomes[job.status.name, default: DurationHistogram(Self.bounds)]
                     .add(milliseconds: time)
                 totals.durations[job.kindName] = outcomes
+                if case .step(let goal, _)? = job.purpose {
+                    totals.steps[goal, default: [:]][job.status.name, default: 0] += 1
+                }
             }
             totals.seen = Set(ended.map(\.id))
             return totals
@@ -70,6 +76,18 @@ final class OperationMetrics: Sendable {
             for outcome in [OperationState.succeeded, .failed, .cancelled] {
                 let durations = totals.durations[kind]?[outcome] ?? DurationHistogram(Self.bounds)
                 durations.write(["kind": kind.rawValue, "outcome": outcome.rawValue], to: &page)
+            }
+        }
+    }
+
+    private func writeSteps(_ totals: Totals, to page: inout MetricsText) {
+        page.family(
+            "ember_autopilot_operations_total", .counter,
+            "Steps towards the spec that have ended since the first scrape, by goal and outcome.")
+        for goal in ClusterSpec.Goal.allCases {
+            for outcome in [OperationState.succeeded, .failed, .cancelled] {
+                let count = totals.steps[goal]?[outcome] ?? 0
+                page.sample(["goal": goal.name, "outcome": outcome.rawValue], count)
             }
         }
     }

@@ -1,0 +1,176 @@
+// The rules for a cluster with a spec (DESIGN D26). A difference that the autopilot is removing is
+// no finding. One that needs an operator is: a blocker, or steps that are only advised.
+//
+// Each node plans on its own view. What follows from memory and load is known only to the leader,
+// which reports it as failures.
+
+import ClusterEngine
+import EmberCluster
+
+extension FindingRules {
+    private typealias Obstacle = ClusterPlan.Obstacle
+
+    static let showPlan = Finding.Command.request(method: "GET", path: "/v1/cluster/plan")
+    static let showSpec = Finding.Command.request(method: "GET", path: "/v1/cluster/spec")
+    static let applyPlan = Finding.Command.request(method: "POST", path: "/v1/cluster/plan")
+
+    /// One finding for each kind of blocker, because one cause can block all shards.
+    var specBlocked: [Finding] {
+        guard let plan else { return [] }
+        return Obstacle.Code.allCases.compactMap { code -> Finding? in
+            let own = plan.obstacles.filter { $0.code == code }
+            let reported = leaderFailure(code.check)
+            guard let evidence = own.map(\.message).abridged ?? reported?.message,
+                let (remedy, commands) = remedy(for: code)
+            else { return nil }
+            var finding = Finding(
+                .specBlocked, of: cluster, since: own.isEmpty ? reported?.since : nil, evidence,
+                remedy: remedy, commands)
+            finding.id = Finding.id(of: .specBlocked, blocker(code).subject)
+            let isIntended = code == .paused && own.allSatisfy { $0.goal > .shards }
+            return finding.lowered(to: .info, if: isIntended)
+                .part(of: code == .needsNodes ? [blocker(.tooManyDown)] : [], adding: evidence)
+        }
+    }
+
+    var stepsAdvised: [Finding] {
+        guard let plan else { return [] }
+        let steps = plan.advisedSteps(in: state)
+        let reported = leaderFailure(Finding.Code.stepsAdvised.rawValue)
+        guard let reasons = (steps.map(\.reason) + [reported?.message].compactMap(\.self)).abridged
+        else { return [] }
+        return [
+            Finding(
+                .stepsAdvised, of: cluster, since: steps.isEmpty ? reported?.since : nil,
+                "steps of the plan wait for an operator: \(reasons)",
+                remedy: "review the plan and apply it, or set the mode auto in the spec",
+                [Self.showPlan, Self.applyPlan]
+            ).lowered(to: .info, if: steps.allSatisfy { $0.goal > .shards })
+        ]
+    }
+
+    /// Nil for what passes by itself, and for what the findings about slots report.
+    private func remedy(for code: Obstacle.Code) -> (String, [Finding.Command])? {
+        switch code {
+        case .waiting, .noPrimary, .slotsUnassigned: return nil
+        case .needsNodes:
+            return ("add nodes, start those that are down, or change the spec", [Self.addNode])
+        case .tooFewDomains:
+            let domain = state.automation.spec?.failureDomain == .host ? "host-label" : "zone"
+            return ("add a node there, or correct --\(domain) of the nodes", [Self.addNode])
+        case .noRoom:
+            return ("raise maxmemory, make room on the disks, or add larger nodes", [Self.showPlan])
+        case .noCandidate:
+            let remedy = "change the promotion rule of a replica, or the spec's preferred_zones"
+            return (remedy, [Self.showPlan])
+        case .tooManyDown: return ("repair goes on when two thirds are up", [Self.addNode])
+        case .paused where state.pause(of: .autopilot, at: wallTime) != nil:
+            let resume = Finding.Command.request(
+                method: "DELETE", path: "/v1/cluster/pauses/autopilot")
+            return ("end the pause when the work is done", [resume])
+        case .paused: return ("wait, or lower hold_ms in the spec", [Self.showSpec])
+        case .stepFailed: return ("remove the cause of that failure", [Self.showPlan])
+        case .hotSlot: return ("spread its keys or their load over more slots", [Self.showPlan])
+        case .needsShards:
+            return ("add nodes, and raise shards in the spec", [Self.addNode, Self.showSpec])
+        }
+    }
+
+    private func blocker(_ code: Obstacle.Code) -> Finding.Whole {
+        (.specBlocked, "\(cluster):\(code.rawValue)")
+    }
+
+    // MARK: For other rules
+
+    /// The findings that may say why the autopilot does not repair the shard.
+    func repairBlockers(of shard: ShardID) -> [Finding.Whole] {
+        guard let plan, let spec = state.shapingSpec else { return [] }
+        let subject = "shard:\(shard)"
+        let own = plan.obstacles.filter {
+            $0.goal == .copies && ($0.subject == subject || $0.subject == cluster)
+        }
+        let advice: [Finding.Whole] =
+            state.isAutomatic(.copies, by: spec) ? [] : [(.stepsAdvised, cluster)]
+        return (own.map(\.code) + [.noRoom]).map(blocker) + advice
+    }
+
+    /// The same for a node that is down. Empty while it may still come back.
+    func repairBlockers(ofAbsent node: ClusterNode) -> [Finding.Whole] {
+        let subject = "node:\(node.id)"
+        let isAwaited = plan?.obstacles.contains { $0.code == .waiting && $0.subject == subject }
+        return isAwaited == false ? repairBlockers(of: node.shard) : []
+    }
+
+    /// How a shard gets another replica where a spec decides on the members.
+    func replicaOffer(
+        by spec: ClusterSpec, hasSpare: Bool
+    ) -> (remedy: String, commands: [Finding.Command]) {
+        if spec.replicasPerShard == 0, !state.settings.requiresReplicas {
+            return ("raise replicas_per_shard in the spec", [Self.showSpec])
+        }
+        switch (state.isAutomatic(.copies, by: spec), hasSpare) {
+        case (true, true): return ("wait until the autopilot gives it a spare", [Self.showPlan])
+        case (true, false): return ("add a node for the autopilot to give it", [Self.addNode])
+        case (false, true): return ("apply the plan, which gives it a spare", [Self.applyPlan])
+        case (false, false):
+            return ("add a node and apply the plan", [Self.addNode, Self.applyPlan])
+        }
+    }
+
+    // MARK: The leader's report
+
+    /// What the other nodes cannot find without the readings, as failures of a ``NodeReport``.
+    static func failures(
+        of plan: ClusterPlan, in state: ClusterState
+    ) -> [(name: String, message: String)] {
+        let blockers = plan.blockers.filter {
+            $0.goal == .load || $0.code == .noRoom || $0.code == .needsShards
+        }
+        var failures = Obstacle.Code.allCases.compactMap { code in
+            blockers.filter { $0.code == code }.map(\.message).abridged
+                .map { (name: code.check, message: $0) }
+        }
+        let steps = plan.advisedSteps(in: state).filter { $0.goal == .load }
+        if let reasons = steps.map(\.reason).abridged {
+            failures.append((Finding.Code.stepsAdvised.rawValue, reasons))
+        }
+        return failures
+    }
+
+    /// Whether ``failures(of:in:)`` makes failures of this name.
+    static func isOfPlan(_ check: String) -> Bool {
+        [Finding.Code.specBlocked, .stepsAdvised].contains { check.hasPrefix($0.rawValue) }
+    }
+
+    private func leaderFailure(_ check: String) -> (message: String, since: Int64)? {
+        let leader = view.leader?.id
+        return answers?.first { $0.node == leader }?.report.failures.first { $0.check == check }
+            .map { (message: $0.message, since: max(0, min($0.since, wallTime))) }
+    }
+}
+
+extension ClusterPlan {
+    /// The steps that wait for an operator. Empty unless one of them could start now.
+    fileprivate func advisedSteps(in state: ClusterState) -> [Step] {
+        guard let spec = state.automation.spec else { return [] }
+        let goals = Goal.allCases.filter { !state.isAutomatic($0, by: spec) }
+        let advised = steps.filter { goals.contains($0.goal) }
+        return advised.contains(where: \.isReady) ? advised : []
+    }
+}
+
+extension ClusterPlan.Obstacle.Code {
+    /// The name of its failure in the leader's report.
+    fileprivate var check: String { "\(Finding.Code.specBlocked.rawValue):\(rawValue)" }
+}
+
+extension [String] {
+    /// The first three different clauses, and the number of the others; nil if there is none.
+    fileprivate var abridged: String? {
+        var seen = Set<String>()
+        let clauses = filter { seen.insert($0).inserted }
+        guard !clauses.isEmpty else { return nil }
+        let rest = clauses.count > 3 ? " (and \(clauses.count - 3) more)" : ""
+        return clauses.prefix(3).joined(separator: "; ") + rest
+    }
+}

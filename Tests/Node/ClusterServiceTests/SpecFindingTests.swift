@@ -1,0 +1,169 @@
+@testable import ClusterEngine
+@testable import ClusterService
+import EmberCluster
+import GossipProtocol
+import RaftConsensus
+import Testing
+
+/// The findings of a cluster with a spec.
+struct SpecFindingTests {
+    /// Each shard has a zone for its primary and another one for its replicas.
+    private func cluster(
+        replicas counts: [Int], wanted: Int = 1, _ change: (inout ClusterSpec) -> Void = { _ in }
+    ) -> ViewDraft {
+        var draft = ViewDraft(replicas: counts)
+        for number in 1...draft.state.nodes.count {
+            draft.apply(.labelNode(node(number), zone: number <= counts.count ? "a" : "b"))
+        }
+        var spec = ClusterSpec(replicasPerShard: wanted)
+        (spec.primariesMode, spec.loadMode) = (.off, .off)
+        change(&spec)
+        draft.apply(.automate(.specify(spec)))
+        return draft
+    }
+
+    private func findings(_ draft: ViewDraft) async -> [Finding] {
+        await findings(of: ClusterService(ScriptedControl(draft)))
+    }
+
+    /// The other members of these clusters send no reports, and all are open.
+    private func findings(of service: ClusterService) async -> [Finding] {
+        await service.findings(in: service.view, release: "1.0").merged.filter {
+            ![.reportsMissing, .noCredentials].contains($0.code)
+        }
+    }
+
+    private func plan(with code: ClusterPlan.Obstacle.Code, _ message: String) -> ClusterPlan {
+        let obstacle = ClusterPlan.Obstacle(
+            code: code, goal: .copies, subject: "shard:\(shard(3))", message: message)
+        return ClusterPlan(obstacles: [obstacle])
+    }
+
+    @Test func `a cluster in shape has no finding, also with a replica too many`() async {
+        #expect(await findings(cluster(replicas: [1, 1, 1])) == [])
+        #expect(await findings(cluster(replicas: [2, 1, 1])) == [])
+    }
+
+    @Test func `shards that all lack a node are degraded, with one finding`() async {
+        let draft = cluster(replicas: [0, 0, 0, 0, 0])
+        #expect(ClusterSummary(draft.view).health == .degraded)
+        let found = await findings(draft)
+        #expect(found.map(\.id) == ["spec_blocked:cluster:\(draft.state.id):needs_nodes"])
+        #expect(found.first?.evidence.hasSuffix("one more node in another zone") == true)
+        #expect(found.first?.commands == [FindingRules.addNode])
+    }
+
+    @Test func `a replica that is down is a part of the blocker only after the wait`() async {
+        var draft = cluster(replicas: [1, 1, 1]) { $0.repairWait = .seconds(90) }
+        draft.health[6] = .dead
+        let control = ScriptedControl(draft)
+        let service = ClusterService(control)
+        let early = await findings(of: service)
+        #expect(early.map(\.code) == [.nodeDown])
+        #expect(early.first?.commands == [FindingRules.showPlan])
+        #expect(control.published.plans.awaitsMember)
+        control.advance(by: .seconds(30))
+        let late = await findings(of: service)
+        #expect(late.map(\.code) == [.specBlocked])
+        #expect(late.first?.evidence.contains("needs one more node in zone b; node") == true)
+    }
+
+    @Test func `a repair is left to the autopilot, or advised`() async {
+        let automatic = await findings(cluster(replicas: [2, 1, 0]))
+        #expect(automatic.map(\.code) == [.replicasMissing])
+        #expect(automatic.first?.commands == [FindingRules.showPlan])
+        let advised = await findings(cluster(replicas: [2, 1, 0]) { $0.shapeMode = .advise })
+        #expect(advised.map(\.code) == [.stepsAdvised])
+        #expect(advised.first?.commands.last == FindingRules.applyPlan)
+    }
+
+    @Test func `a pause explains a repair that does not start`() async {
+        var draft = cluster(replicas: [2, 1, 0])
+        let time = ScriptedControl.wallTime
+        let pause = AutomationPause(
+            .autopilot, reason: "work", createdBy: "me", createdAt: time, expiresAt: time + 1_000)
+        draft.apply(.automate(.pause(pause)))
+        let found = await findings(draft)
+        #expect(found.map(\.evidence) == ["the autopilot is paused: work"])
+        #expect(found.first?.severity == .warning)
+    }
+
+    @Test func `only the failure domain of the spec counts`() async {
+        for domain in ClusterSpec.FailureDomain.allCases {
+            var draft = cluster(replicas: [1, 1, 1]) { $0.failureDomain = domain }
+            draft.apply(.labelNode(node(6), zone: "a"))
+            #expect(await findings(draft).map(\.code) == (domain == .zone ? [.specBlocked] : []))
+        }
+    }
+
+    @Test func `a spec without replicas makes their lack no warning`() async {
+        let found = await findings(cluster(replicas: [0, 0, 0], wanted: 0))
+        #expect(found.map(\.severity) == [.info, .info, .info])
+        #expect(found.first?.remedy == "raise replicas_per_shard in the spec")
+    }
+
+    @Test func `a blocker that only the leader knows reaches the others in its report`()
+        async throws
+    {
+        var draft = cluster(replicas: [2, 1, 0])
+        let leader = ClusterService(ScriptedControl(draft))
+        leader.published.plans.record(plan(with: .noRoom, "full"), in: draft.view, at: leader.now())
+        var report = try #require(await leader.trackFindings(release: "1.0", after: nil))
+        report.failures.removeAll { $0.check == FindingRules.credentialsCheck }
+        report.wallTime = ScriptedControl.wallTime + 60_000
+
+        (draft.selfNumber, draft.raftRole) = (2, .follower)
+        var rules = FindingRules(draft.view, ClusterSummary(draft.view), wallTime: report.wallTime)
+        rules.plan = ClusterService(ScriptedControl(draft)).latestPlan(in: draft.view)
+        rules.answers = [ReportAnswer(node: node(1), report: report, clockOffset: 0...0)]
+        let found = rules.all.merged.filter { [.specBlocked, .replicasMissing].contains($0.code) }
+        #expect(found.map(\.evidence) == ["full"])
+        #expect(!rules.findings(.nodeCheckFailed).contains { $0.evidence.hasSuffix("full") })
+        rules.answers = [ReportAnswer(node: node(3), report: report, clockOffset: 0...0)]
+        #expect(rules.findings(.specBlocked) == [])
+    }
+
+    @Test func `the leader reports three blockers of a kind, and the steps for the load`() {
+        let state = cluster(replicas: [1, 1, 1]) { $0.loadMode = .advise }.state
+        var plan = plan(with: .needsNodes, "known to all")
+        plan.obstacles += ["a", "a", "b", "c", "d"].map {
+            ClusterPlan.Obstacle(code: .hotSlot, goal: .load, subject: "slot:1", message: $0)
+        }
+        let move = Job.Kind.migration(MigrationPlan([]))
+        plan.steps = [ClusterPlan.Step(goal: .load, job: move, reason: "uneven", isReady: true)]
+        let failures = FindingRules.failures(of: plan, in: state)
+        #expect(
+            failures.map { "\($0.name): \($0.message)" } == [
+                "spec_blocked:hot_slot: a; b; c (and 1 more)", "steps_advised: uneven",
+            ])
+    }
+
+    @Test func `the leader's plan ends with its age, its role and its spec`() {
+        let (draft, cache) = (cluster(replicas: [1, 1, 1]), PlanCache())
+        func time(_ seconds: Int) -> Instant { Instant.zero.advanced(by: .seconds(seconds)) }
+        cache.record(plan(with: .noRoom, "full"), in: draft.view, at: time(0))
+        #expect(!cache.needsRefresh(in: draft.view, at: time(9)))
+        #expect(cache.needsRefresh(in: draft.view, at: time(10)))
+        #expect(cache.leaderPlan(in: draft.view, at: time(10)) != nil)
+        #expect(cache.leaderPlan(in: draft.view, at: time(60)) == nil)
+        var (follower, unspecified) = (draft, draft)
+        follower.raftRole = .follower
+        unspecified.apply(.automate(.specify(nil)))
+        #expect(cache.leaderPlan(in: follower.view, at: time(0)) == nil)
+        #expect(cache.leaderPlan(in: unspecified.view, at: time(0)) == nil)
+        #expect(cache.localPlan(in: unspecified.view, at: time(0)) == nil)
+    }
+
+    @Test func `a plan is reused for a second while the view is the same`() {
+        var draft = cluster(replicas: [1, 1, 1])
+        draft.health[6] = .dead
+        let cache = PlanCache()
+        func isBlocked(at milliseconds: Int) -> Bool {
+            let now = Instant.zero.advanced(by: .milliseconds(milliseconds))
+            return cache.localPlan(in: draft.view, at: now)?.blockers.isEmpty == false
+        }
+        #expect([59_500, 60_400, 60_500].map(isBlocked) == [false, false, true])
+        draft.health[6] = nil
+        #expect(!isBlocked(at: 60_501))
+    }
+}
