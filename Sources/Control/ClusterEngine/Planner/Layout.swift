@@ -51,6 +51,7 @@ struct Layout {
         var primary: Member { members[0] }
         var replicas: ArraySlice<Member> { members.dropFirst() }
         var staying: [Member] { members.filter(\.isStaying) }
+        var stayingCount: Int { members.count(where: \.isStaying) }
         var copies: [InSyncMember] { members.compactMap(\.inSync) }
         var subject: String { "shard:\(id)" }
         var name: String { "shard \(id.short)" }

@@ -48,12 +48,12 @@ extension Planner {
             trim(index)
         }
         // The shards with the fewest copies get the spares.
-        var lacking = layout.serving.filter { layout.groups[$0].staying.count < copyCount }
+        var lacking = layout.serving.filter { layout.groups[$0].stayingCount < copyCount }
         for count in 0..<copyCount where !lacking.isEmpty {
-            for index in lacking where layout.groups[index].staying.count == count {
+            for index in lacking where layout.groups[index].stayingCount == count {
                 repair(index, among: lacking)
             }
-            lacking.removeAll { layout.groups[$0].staying.count == copyCount }
+            lacking.removeAll { layout.groups[$0].stayingCount == copyCount }
         }
         for index in layout.serving {
             relievePrimary(of: index)
@@ -112,12 +112,15 @@ extension Planner {
 
     /// The replica that the group needs least.
     private func surplus(of group: Layout.Group) -> Layout.Member? {
-        let crowded = layout.groups.filter { $0.isServing && $0.id != group.id && isCrowded($0) }
+        let others = layout.groups.filter { $0.isServing && $0.id != group.id }
+        let crowded = others.filter(isCrowded)
+        let lacking = others.filter { $0.stayingCount < copyCount }
         func need(_ member: Layout.Member) -> [Bool] {
             let others = group.members.filter { $0.isUsable && $0.id != member.id }
             return [
                 !others.contains { $0.domain == member.domain },
                 !crowded.contains { separates(member, $0) }, member.inSync != nil,
+                !lacking.contains { separates(member, $0) },
                 member.node.promotion != .mustNot, !others.contains { $0.host == member.host },
                 spec.preferredZones.contains(member.node.zone),
             ]
@@ -127,7 +130,7 @@ extension Planner {
     }
 
     private mutating func explainLack(of group: Layout.Group) {
-        let lack = copyCount - group.staying.count
+        let lack = copyCount - group.stayingCount
         if group.primary.status == .lost {
             obstruct(
                 .noPrimary, .copies, group.subject,
@@ -158,7 +161,7 @@ extension Planner {
     func bestSpare(for group: Layout.Group, among lacking: [Int] = []) -> Int? {
         var plenty = [Int](repeating: 0, count: layout.nameCount)
         for spare in layout.spares where spare.isUsable { plenty[spare.domain] += 1 }
-        for index in lacking where layout.groups[index].staying.count < copyCount {
+        for index in lacking where layout.groups[index].stayingCount < copyCount {
             for member in layout.groups[index].staying { plenty[member.domain] += 1 }
         }
         var members = group.staying

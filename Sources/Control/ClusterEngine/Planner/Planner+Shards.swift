@@ -36,11 +36,14 @@ extension Planner {
 
     // MARK: Fewer
 
-    /// The shards with the fewest members that stay go first, and then those with few slots.
+    /// Shards that lack copies go first, so that no key gets fewer. Then come those with leaving
+    /// members, and those with few slots.
     private mutating func empty(_ count: Int, because reason: String) {
-        let groups = layout.groups.filter(\.isServing).sorted {
-            ($0.staying.count, $0.slotCount, $1.id) < ($1.staying.count, $1.slotCount, $0.id)
+        func rank(_ group: Layout.Group) -> (Int, Int, Int, ShardID) {
+            let presentCount = min(copyCount, group.members.count { $0.status != .lost })
+            return (presentCount, group.stayingCount, group.slotCount, group.id)
         }
+        let groups = layout.groups.filter(\.isServing).sorted { rank($0) < rank($1) }
         let emptied = Set(groups.prefix(count).map(\.id))
         let moves = balancingMoves(among: groups, excluding: emptied)
         var migration = MigrationPlan(moves.filter { emptied.contains($0.source) })
@@ -67,7 +70,7 @@ extension Planner {
     /// - Returns: The positions of the others.
     private mutating func keepIdleGroups(upTo missing: Int, because reason: String) -> [Int] {
         let idle = layout.idle.filter { !layout.groups[$0].members.isEmpty }.sorted {
-            (layout.groups[$1].staying.count, $0) < (layout.groups[$0].staying.count, $1)
+            (layout.groups[$1].stayingCount, $0) < (layout.groups[$0].stayingCount, $1)
         }
         let limit = spec.shardCount == nil ? idle.count : min(missing, freeCount / copyCount)
         var kept: [Int] = []
@@ -96,14 +99,14 @@ extension Planner {
             forming.append(index)
         }
         for count in 1..<copyCount {
-            for index in forming where layout.groups[index].staying.count == count {
+            for index in forming where layout.groups[index].stayingCount == count {
                 guard let spare = bestSpare(for: layout.groups[index], among: forming) else {
                     break
                 }
                 add(spare: spare, to: index, for: .shards, because: reason)
             }
         }
-        let whole = forming.map { layout.groups[$0] }.filter { $0.staying.count >= copyCount }
+        let whole = forming.map { layout.groups[$0] }.filter { $0.stayingCount >= copyCount }
         if whole.count < missing {
             let lack = max(1, missing * copyCount - freeCount)
             obstruct(.needsNodes, .shards, wholeCluster, "the cluster needs \(more(lack))")

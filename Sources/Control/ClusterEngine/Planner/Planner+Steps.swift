@@ -107,6 +107,11 @@ extension Planner {
             return obstruct(delay.code, goal, wholeCluster, delay.message)
         }
         let groups = Dictionary(uniqueKeysWithValues: layout.groups.map { ($0.id, $0) })
+        let involved = migration.moves.flatMap { [$0.source, $0.target] }
+        if let stuck = involved.first(where: { groups[$0]?.primary.status == .lost }) {
+            let message = "no slots move while shard \(stuck.short) has no primary"
+            return obstruct(.noPrimary, goal, "shard:\(stuck)", message)
+        }
         let isReady =
             !layout.isMoving
             && migration.moves.allSatisfy { isSafe(from: groups[$0.source], to: groups[$0.target]) }

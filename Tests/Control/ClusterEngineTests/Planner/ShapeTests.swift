@@ -25,10 +25,10 @@ import Testing
     @Test func `a new shard gets slots when its replicas are in sync`() {
         var cluster = PlannedCluster("ab ba", spares: "ab", spec(3, 1))
         for _ in 0..<3 { cluster.step() }
-        #expect(cluster.history == ["add 5"])
+        #expect(cluster.history == ["add 4"])
         cluster.finish()
         cluster.step()
-        #expect(cluster.history == ["add 5", "move"] && !cluster.plan.isInShape)
+        #expect(cluster.history == ["add 4", "move"] && !cluster.plan.isInShape)
     }
 
     @Test func `the nodes of emptied shards become the replicas of the others`() {
@@ -93,7 +93,7 @@ import Testing
         var cluster = PlannedCluster("aa aa", spec)
         for node in 0..<4 { cluster.describe(node) { $0.host = "host\(node % 2)" } }
         cluster.run()
-        #expect(cluster.history == ["hand over 1"])
+        #expect(cluster.history == ["hand over 3"])
     }
 
     @Test func `a primary that an operator has chosen stays for an hour`() {
