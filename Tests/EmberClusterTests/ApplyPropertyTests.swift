@@ -30,14 +30,62 @@ import Testing
             // A node that returns gets another shard, and may bring what was taken from it.
             if isByHand { #expect(stolen == [], comment) }
             note(command, outcome, in: &tally)
-
-            let applied = journal.state
-            let again = journal.apply(command)
-            #expect(journal.state == applied, "repeated: \(comment)")
-            #expect(again != .changed, "repeated: \(comment)")
+            expectNoEffect(ofRepeating: command, in: &journal, comment)
         }
         #expect(tally.refusals > 10, "seed \(seed)")
         #expect(tally.changed.count >= 8, "seed \(seed): only \(tally.changed.sorted())")
+    }
+
+    @Test func `whatever steps the log holds, no shard is left without its keys`() {
+        var taken: Set<MemberChange.Action> = []
+        var tally = Tally()
+        for seed in 1...8 as ClosedRange<UInt64> {
+            var draw = Draw(seed: seed)
+            var journal = Journal(members: 7)
+            let served = journal.state.nodes[node(1)]!.shard
+            journal.expectChange(.assignSlots([SlotAssignment(shard: served, slots: slots(0, 9))]))
+            for step in 0..<100 {
+                let before = journal.state
+                let command = draw.plannerCommand(for: before)
+                let outcome = journal.apply(command)
+                let comment = Comment("seed \(seed), step \(step): \(command), \(outcome.name)")
+                expectHonest(outcome, before, journal.state, at: journal.index, comment)
+                #expect(ClusterInvariants.violations(of: journal.state) == [], comment)
+                if let change = command.memberChange, case .job = outcome {
+                    taken.insert(change.action)
+                    expectSafe(change, before, journal.state, comment)
+                }
+                note(command, outcome, in: &tally)
+                expectNoEffect(ofRepeating: command, in: &journal, comment)
+            }
+        }
+        #expect(taken == Set(MemberChange.Action.allCases))
+        #expect(tally.changed.isSuperset(of: ["put_spec", "remove_spec", "resume"]))
+    }
+
+    /// A step moves one node and no slot. Shards with slots keep their primaries, and all other
+    /// copies.
+    private func expectSafe(
+        _ change: MemberChange, _ before: ClusterState, _ after: ClusterState, _ comment: Comment
+    ) {
+        #expect(after.slots == before.slots, comment)
+        let moved = before.nodes.filter { after.nodes[$0.id]?.shard != $0.shard }
+        #expect(moved.map(\.id) == [change.node], comment)
+        for shard in before.shards where before.holdsKeys(shard.id) {
+            let kept = after.shards[shard.id]
+            #expect(kept?.primary == shard.primary, comment)
+            #expect(kept?.inSync == shard.inSync.filter { $0.node != change.node }, comment)
+            #expect(kept?.inSync.isEmpty == false, comment)
+        }
+    }
+
+    private func expectNoEffect(
+        ofRepeating command: ClusterCommand, in journal: inout Journal, _ comment: Comment
+    ) {
+        let applied = journal.state
+        let again = journal.apply(command)
+        #expect(journal.state == applied, "repeated: \(comment)")
+        #expect(again != .changed, "repeated: \(comment)")
     }
 
     /// The outcome says what happened. The revision moves with the topology, and with what
@@ -55,7 +103,7 @@ import Testing
             after.nodes != before.nodes
             || after.shards.map(\.visible) != before.shards.map(\.visible)
             || after.slots != before.slots || after.settings != before.settings
-            || after.automation.pauses != before.automation.pauses
+            || after.automation != before.automation
             || after.skippedFailovers != before.skippedFailovers || after.outages != before.outages
             || after.failovers != before.failovers || after.pausedSlots != before.pausedSlots
         #expect(after.revision == (hasMoved ? index : before.revision), comment)

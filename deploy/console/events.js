@@ -41,6 +41,12 @@ function sentence({ type, subject, old, new: now, slots }) {
       return [it, ` has moved from ${old} to ${now}`];
     case "shard_changed":
       return [it, " is now in shard ", shardLink(now)];
+    case "host_changed":
+      return [it, ` is now on the host ${now}`];
+    case "leaving_changed":
+      return [it, now === "true" ? " is leaving" : " is no longer leaving"];
+    case "spec_changed":
+      return now ? "The cluster has a new spec" : "The spec was removed";
     case "primary_changed":
       return [nodeLink(now), " replaces ", nodeLink(old), " as the primary of ", it];
     case "leader_changed":

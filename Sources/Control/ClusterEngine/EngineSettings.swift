@@ -16,6 +16,10 @@ package struct EngineSettings: Sendable {
     /// Where this node stands; voters are spread over zones. Default empty: no label.
     package var zone = ""
 
+    /// The machine that this node runs on, for the planner. The log has it from feature level 7 on.
+    /// Default empty: the host that the node announces.
+    package var hostLabel = ""
+
     /// The nodes that form the cluster by themselves. Default: none, so an operator forms it.
     package var forming = FormingSettings()
 

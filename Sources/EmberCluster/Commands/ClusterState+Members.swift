@@ -3,21 +3,22 @@
 
 extension ClusterState {
     mutating func label(_ id: NodeID, _ zone: String, _ index: Revision) -> ApplyOutcome {
-        if let refusal = refusal(ofZone: zone) { return .refused(refusal) }
+        if let refusal = refusal(of: zone, as: "zone") { return .refused(refusal) }
         return change(id, index) { $0.zone = zone }
     }
 
-    private func refusal(ofZone zone: String) -> ClusterError? {
-        guard zone.utf8.count > ClusterNode.zoneByteLimit else { return nil }
+    private func refusal(of label: String?, as name: String) -> ClusterError? {
+        let limit = ClusterNode.zoneByteLimit
+        guard let label, label.utf8.count > limit else { return nil }
         return .invalidArgument(
-            pointer: "/zone", message: "a zone has at most \(ClusterNode.zoneByteLimit) bytes")
+            pointer: "/\(name)", message: "a \(name) has at most \(limit) bytes")
     }
 
     mutating func describe(
         _ id: NodeID, _ description: NodeDescription, _ index: Revision
     ) -> ApplyOutcome {
-        if let refusal = refusal(ofZone: description.zone ?? "") { return .refused(refusal) }
-        if let refusal = refusal(ofZone: description.host ?? "") { return .refused(refusal) }
+        if let refusal = refusal(of: description.zone, as: "zone") { return .refused(refusal) }
+        if let refusal = refusal(of: description.host, as: "host") { return .refused(refusal) }
         return change(id, index) { node in
             node.hostLabel = description.host ?? node.hostLabel
             node.isLeaving = description.isLeaving ?? node.isLeaving

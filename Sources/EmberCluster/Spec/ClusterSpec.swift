@@ -106,13 +106,17 @@ public struct ClusterSpec: Hashable, Sendable {
             return .invalidArgument(
                 pointer: pointer, message: "must be \(range.lowerBound) to \(range.upperBound)")
         }
+        // Beyond 292 years `wholeMilliseconds` overflows.
+        func milliseconds(_ time: Duration) -> Int64 {
+            min(max(time, .seconds(Int32.min)), .seconds(Int32.max)).wholeMilliseconds
+        }
         return [
             check("/shards", shardCount, Self.shardCountRange),
             check("/replicas_per_shard", replicasPerShard, 0...Shard.replicaLimit),
-            check("/repair_wait_ms", repairWait.wholeMilliseconds, Self.repairWaitRange),
-            check("/hold_ms", holdTime.wholeMilliseconds, Self.holdTimeRange),
+            check("/repair_wait_ms", milliseconds(repairWait), Self.repairWaitRange),
+            check("/hold_ms", milliseconds(holdTime), Self.holdTimeRange),
             check("/balance/threshold_percent", thresholdPercent, Self.thresholdRange),
-            check("/balance/window_ms", loadWindow.wholeMilliseconds, Self.loadWindowRange),
+            check("/balance/window_ms", milliseconds(loadWindow), Self.loadWindowRange),
             refusalOfZones,
         ].lazy.compactMap(\.self).first
     }

@@ -16,6 +16,9 @@ public enum EventType: String, Hashable, Sendable, CaseIterable {
     case healthChanged = "health_changed"
     case operationChanged = "operation_changed"
     case operationProgressed = "operation_progressed"
+    case hostChanged = "host_changed"
+    case leavingChanged = "leaving_changed"
+    case specChanged = "spec_changed"
 }
 
 /// One change that the node which answers has seen.

@@ -107,6 +107,19 @@ import Testing
         }
     }
 
+    @Test func `a node outside the Raft group reports a spec as the leader does`() throws {
+        let watched = Watched(seed: 1)
+        let (leader, observer) = (watched.cluster.leaders[0], watched.cluster.observers[0])
+        let position = try #require(watched.journal(leader).end.position)
+        let spec = ClusterSpec(replicasPerShard: 0)
+        _ = watched.cluster.answer(leader, .propose(.automate(.specify(spec))))
+        watched.heal()
+        let seen = watched.events(of: observer, resumingAt: position)
+        let revision = watched.cluster.state(leader)?.automation.specRevision
+        #expect(seen?.map(\.change) == [.specChanged(from: nil, to: revision)])
+        #expect(seen == watched.events(of: leader, resumingAt: position))
+    }
+
     @Test func `at level 6 a restarted node shows no event with the time of its restart`() throws {
         let watched = Watched(seed: 3, old: Set(0..<9))
         let node = watched.cluster.standbys[0]

@@ -39,6 +39,52 @@ extension Draw {
         }
     }
 
+    /// A random command of the planner, or one that changes what its guards rely on.
+    mutating func plannerCommand(for state: ClusterState) -> ClusterCommand {
+        switch int(0...11) {
+        case 0: joinStep(state)
+        case 1: roleStep(state)
+        case 2: jobStep(state)
+        case 3: migrationStep(state)
+        case 4, 5, 6: specStep(state)
+        default: .createJob(job(of: .membership(memberChange(state))))
+        }
+    }
+
+    private mutating func specStep(_ state: ClusterState) -> ClusterCommand {
+        switch int(0...5) {
+        case 0: return .automate(.specify(nil))
+        case 1, 2:
+            return .automate(.specify(ClusterSpec(shardCount: int(0...3), replicasPerShard: 1)))
+        case 3:
+            let revision = state.automation.specRevision + (int(0...3) == 0 ? 1 : 0)
+            return .createJob(job(of: .plan(PlanOrder(specRevision: revision))))
+        case 4:
+            let pause = AutomationPause(
+                .autopilot, reason: "r", createdBy: "t", createdAt: 0, expiresAt: 1)
+            return .automate(bool() ? .pause(pause) : .resume(.autopilot))
+        default:
+            var description = NodeDescription()
+            description.host = one(of: [nil, "", "h"])
+            description.isLeaving = one(of: [nil, false, true])
+            return .describeNode(someNode(state), description)
+        }
+    }
+
+    /// Few remove their node, so that the cluster keeps some.
+    private mutating func memberChange(_ state: ClusterState) -> MemberChange {
+        let action: MemberChange.Action = one(of: [.add, .add, .add, .release, .release, .remove])
+        let member = someNode(state)
+        let own = action == .add || int(0...4) == 0 ? nil : state.nodes[member]?.shard
+        let shard = own ?? someShard(state)
+        let remaining = (state.shards[shard]?.inSync ?? []).filter { _ in int(0...3) > 0 }
+        return MemberChange(action, member, shard: shard, remaining: remaining)
+    }
+
+    private mutating func job(of kind: Job.Kind) -> Job {
+        Job(id: JobID(high: 2, low: generator.next()), kind: kind, createdAt: 0, createdBy: "t")
+    }
+
     private mutating func joinStep(_ state: ClusterState) -> ClusterCommand {
         let id = someNode(state)
         let nonce = state.arrivals[id]?.nonce ?? UInt64(int(0...30))

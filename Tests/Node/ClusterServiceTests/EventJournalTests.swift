@@ -64,6 +64,59 @@ import Testing
         #expect(seen?.map(\.isOfLog) == [true, false, false])
     }
 
+    @Test mutating func `a spec is reported when it comes, changes and goes`() {
+        let first = draft.applied + 1
+        let seen = publish { draft in
+            for count in [1, 2, 2] {
+                draft.apply(.automate(.specify(ClusterSpec(replicasPerShard: count))))
+            }
+            draft.apply(.automate(.specify(nil)))
+        }
+        #expect(
+            seen?.map(\.change) == [
+                .specChanged(from: nil, to: first), .specChanged(from: first, to: first + 1),
+                .specChanged(from: first + 1, to: nil),
+            ])
+    }
+
+    @Test mutating func `a host label and the mark of leaving are reported`() {
+        var description = NodeDescription()
+        description.host = "metal-1"
+        description.isLeaving = true
+        let seen = publish {
+            $0.apply(.describeNode(node(2), description))
+            $0.apply(.updateNode(node(3), address(9)))
+        }
+        #expect(
+            seen?.map(\.change) == [
+                .hostChanged(node(2), from: address(2).host, to: "metal-1"),
+                .leavingChanged(node(2), isLeaving: true),
+                .addressChanged(node(3), from: address(3), to: address(9)),
+            ])
+    }
+
+    @Test mutating func `a replica that becomes a spare changes its shard, and no primary`() throws
+    {
+        publish {
+            $0.apply(
+                .addNode(
+                    NodeAdmission(id: node(4), address: address(4), slots: SlotSet(), nonce: 1)))
+            $0.apply(.replicate(node(4), shard(1), expecting: nil))
+        }
+        let remaining = try #require(draft.state.shards[shard(1)]).inSync
+        let change = MemberChange(.release, node(4), shard: shard(1), remaining: remaining)
+        let job = Job(
+            id: JobID(high: 0x7000, low: 1 << 63), kind: .membership(change), createdAt: 0,
+            createdBy: Job.autopilot)
+        let seen = publish { $0.apply(.createJob(job)) }
+        let own = try #require(draft.state.nodes[node(4)]).shard
+        #expect(
+            seen?.map(\.change) == [
+                .shardChanged(node(4), from: shard(1), to: own),
+                .jobChanged(job.id, from: nil, to: .succeeded),
+            ])
+    }
+
     @Test mutating func `old events are forgotten, and a reader finds out`() throws {
         let start = journal.end
         let position = try #require(start.position)

@@ -87,6 +87,13 @@ import Testing
         #expect(read(["--data-dir", "/tmp/d", "--zone", "two words"]).problems.count == 1)
     }
 
+    @Test func `a host label is one word`() {
+        let (settings, problems) = read(["--data-dir", "/tmp/d", "--host-label", "metal-1"])
+        #expect(problems == [])
+        #expect(settings.engine.hostLabel == "metal-1")
+        #expect(read(["--data-dir", "/tmp/d", "--host-label", "two words"]).problems.count == 1)
+    }
+
     @Test func `an address that only this machine can use is warned about`() {
         func warnings(_ arguments: String...) -> [String] {
             let reader = SettingsReader(

@@ -13,6 +13,11 @@ package struct ClusterEvent: Hashable, Sendable {
         case addressChanged(NodeID, from: NodeAddress, to: NodeAddress)
         /// The node belongs to another shard.
         case shardChanged(NodeID, from: ShardID, to: ShardID)
+        /// The node has another host label. The values are those of ``ClusterNode/host``.
+        case hostChanged(NodeID, from: String, to: String)
+        case leavingChanged(NodeID, isLeaving: Bool)
+        /// The revisions of the two specs. Nil stands for "no spec".
+        case specChanged(from: Revision?, to: Revision?)
         case primaryChanged(ShardID, from: NodeID, to: NodeID)
         /// Nil stands for "no owner".
         case slotsChanged(SlotSet, from: ShardID?, to: ShardID?)
@@ -45,7 +50,7 @@ package struct ClusterEvent: Hashable, Sendable {
         switch change {
         case .clusterChanged, .leaderChanged, .healthChanged: false
         case .nodeAdded, .nodeRemoved, .addressChanged, .shardChanged, .primaryChanged,
-            .slotsChanged, .jobChanged, .jobProgressed:
+            .slotsChanged, .jobChanged, .jobProgressed, .hostChanged, .leavingChanged, .specChanged:
             true
         }
     }

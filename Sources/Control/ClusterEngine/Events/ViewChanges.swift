@@ -11,6 +11,8 @@ struct EventSubjects: Sendable {
     let jobs: OrderedTable<Job>
     let failovers: OrderedTable<FailoverRecord>
     let skippedFailovers: OrderedTable<SkippedFailover>
+    /// Nil without a spec.
+    let specRevision: Revision?
 
     init(_ state: ClusterState) {
         revision = state.revision
@@ -20,6 +22,7 @@ struct EventSubjects: Sendable {
         jobs = state.jobs
         failovers = state.failovers
         skippedFailovers = state.skippedFailovers
+        specRevision = state.automation.spec == nil ? nil : state.automation.specRevision
     }
 }
 
@@ -43,6 +46,11 @@ extension ClusterEvent.Change {
     private static func topology(from old: EventSubjects, to new: EventSubjects) -> [Self] {
         nodes(from: old, to: new) + primaries(from: old, to: new)
             + slots(from: old.slots, to: new.slots)
+            + spec(from: old.specRevision, to: new.specRevision)
+    }
+
+    private static func spec(from old: Revision?, to new: Revision?) -> [Self] {
+        old == new ? [] : [.specChanged(from: old, to: new)]
     }
 
     private static func nodes(from old: EventSubjects, to new: EventSubjects) -> [Self] {
@@ -61,6 +69,13 @@ extension ClusterEvent.Change {
                 }
                 if before.shard != node.shard {
                     changes.append(.shardChanged(node.id, from: before.shard, to: node.shard))
+                }
+                // Without a label the host is part of the address, which has its own event.
+                if before.hostLabel != node.hostLabel, before.host != node.host {
+                    changes.append(.hostChanged(node.id, from: before.host, to: node.host))
+                }
+                if before.isLeaving != node.isLeaving {
+                    changes.append(.leavingChanged(node.id, isLeaving: node.isLeaving))
                 }
                 return changes
             }

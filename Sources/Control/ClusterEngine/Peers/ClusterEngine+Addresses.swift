@@ -8,14 +8,16 @@ import WireCodec
 
 extension ClusterEngine {
     /// A leader that came back elsewhere, or a member that has found its leader, speaks for itself;
-    /// and every node says where it speaks TLS, and in which zone it stands.
+    /// and every node says where it speaks TLS, and in which zone and on which host it stands.
     mutating func reportSelf(at now: Instant) {
         guard let node = state.nodes[local.id], state.seal == nil,
             !calls.hasEngineChange
         else { return }
-        // The zone comes first: a bootstrap places the nodes as soon as they have arrived.
+        // Zone and host come first: nodes are placed as soon as they have arrived.
         if !node.hasFixedZone, node.zone != settings.zone {
             proposeInternally(.labelNode(local.id, zone: settings.zone), at: now)
+        } else if let entry = hostLabelEntry(for: node) {
+            proposeInternally(entry, at: now)
         } else if let arrival = state.arrivals[node.id], node.raftID == local.raftID.rawValue {
             proposeInternally(.arriveNode(node.id, nonce: arrival.nonce), at: now)
         } else if node.address != local.address, !isTaken(local.address, from: node.id) {
@@ -23,6 +25,15 @@ extension ClusterEngine {
         } else if node.tls != settings.tlsPorts {
             proposeInternally(.announceTLS(local.id, settings.tlsPorts), at: now)
         }
+    }
+
+    /// Nil if the log has this node's label, or cannot take it before its level has risen.
+    private func hostLabelEntry(for node: ClusterNode) -> ClusterCommand? {
+        guard node.hostLabel != settings.hostLabel else { return nil }
+        var description = NodeDescription()
+        description.host = settings.hostLabel
+        let entry = ClusterCommand.describeNode(node.id, description)
+        return entry.level <= state.featureLevel ? entry : nil
     }
 
     /// Whether another member is alive at the address, so that this one was started with the wrong

@@ -178,6 +178,11 @@ private struct EventDetail {
             self.init(.addressChanged, "node:\(id)", old.respAuthority, new.respAuthority)
         case .shardChanged(let id, let old, let new):
             self.init(.shardChanged, "node:\(id)", "\(old)", "\(new)")
+        case .hostChanged(let id, let old, let new): self.init(.hostChanged, "node:\(id)", old, new)
+        case .leavingChanged(let id, let isLeaving):
+            self.init(.leavingChanged, "node:\(id)", "\(!isLeaving)", "\(isLeaving)")
+        case .specChanged(let old, let new):
+            self.init(.specChanged, nil, old?.description, new?.description)
         case .primaryChanged(let id, let old, let new):
             self.init(.primaryChanged, "shard:\(id)", "\(old)", "\(new)")
         case .slotsChanged(let slots, let old, let new):

@@ -222,9 +222,14 @@ extension Setting {
                 help: "how long a direct probe waits for its answer; it follows lease_ms as the "
                     + "interval does"),
             Setting(
-                "zone", \.engine.zone, .zone, default: "no label",
+                "zone", \.engine.zone, .label(of: "zone"), default: "no label",
                 help: "where the node stands (rack, room, zone); Raft voters are spread over "
                     + "zones"),
+            Setting(
+                "host-label", \.engine.hostLabel, .label(of: "host label"),
+                default: "the announced host",
+                help: "the machine that the node runs on, if its address does not say that; the "
+                    + "cluster's spec spreads copies and primaries over hosts"),
             Setting(
                 "stabilization-ms", \.engine.autopilot.stabilizationTime,
                 .milliseconds(0...3_600_000),

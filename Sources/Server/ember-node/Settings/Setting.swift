@@ -161,9 +161,9 @@ extension SettingType<String> {
             show: { $0 }, parse: { NodeAddress.host($0) })
     }
 
-    static var zone: Self {
+    static func label(of kind: String) -> Self {
         let limits = "up to \(ClusterNode.zoneByteLimit) visible ASCII characters"
-        return simple("LABEL", limits: limits, refusal: "is not a zone; use \(limits)") {
+        return simple("LABEL", limits: limits, refusal: "is not a \(kind); use \(limits)") {
             $0
         } parse: { text in
             let isVisible = text.utf8.allSatisfy { (0x21...0x7E).contains($0) }

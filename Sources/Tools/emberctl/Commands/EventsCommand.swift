@@ -107,7 +107,9 @@ extension EventDocument {
         case .gap?: "some events before this one are not known"
         case .nodeAdded?, .nodeRemoved?: "\(new ?? old ?? "") (\(Format.id(id)))"
         case .addressChanged?: "\(Format.id(id)): \(change { $0 })"
-        case .healthChanged?: "\(name(id)): \(change { $0 })"
+        case .leavingChanged?: "\(name(id)): \(new == "true" ? "is leaving" : "stays")"
+        case .specChanged?: change { "revision \($0)" }
+        case .healthChanged?, .hostChanged?: "\(name(id)): \(change { $0 })"
         case .shardChanged?: "\(name(id)): \(change(shard))"
         case .primaryChanged?: "\(shard(id)): \(change(name))"
         case .slotsChanged?: "\(Format.slots(slots)): \(change(shard))"
