@@ -26,16 +26,14 @@ from Tests.Benchmarks.benchmark import Benchmark, turns
 from Tests.Benchmarks.phases import measure_phases
 from Tests.Harness.cluster import SHARDS, Cluster
 from Tests.Harness.processes import Process, end, entered, wait_until
-from Tests.Harness.resp import Client, Router, load
+from Tests.Harness.resp import Router, load
 from Tests.Harness.tools import report
-from Tests.Harness.workloads import KEYS, Writer, writers
+from Tests.Harness.workloads import KEYS, Ledger, writers
 
 # How long a process stays stopped, at most.
 STOP_SECONDS = 2
 # Seconds that a report to the leader, or a reply to a client, may be on its way.
 DELAY = 0.02
-# The ledger begins a new key after so many entries.
-ENTRIES_PER_KEY = 5_000
 # A gigabyte.
 VALUE, KEYS_PER_SHARD = b"x" * 1_000, 1_000_000
 KEYS_PER_REQUEST = 1_000
@@ -43,36 +41,6 @@ RECOVERY_ROUNDS = 7
 EXPIRY = 4_000_000_000_000
 # A time to live is read some time after the clock.
 TTL_TOLERANCE_MS = 10_000
-
-
-class Ledger(Writer):
-    """Appends the next number to its key again and again, each number once."""
-
-    def __init__(self, servers, key):
-        super().__init__(servers, key, pause=0.002, timeout=0.5)
-        self.count = 0
-        # When each number was acknowledged.
-        self.kept = {}
-
-    def key_of(self, number):
-        return f"{{{self.key}}}{number // ENTRIES_PER_KEY}"
-
-    def command(self):
-        # A number without a reply may be there or not, so it is not sent again.
-        self.count += 1
-        return "APPEND", self.key_of(self.count), f"{self.count};"
-
-    def note_success(self):
-        self.kept[self.count] = time.time()
-
-    def audit(self, cluster):
-        """The times of the acknowledged numbers that are gone, and how many are there twice."""
-        client, found = Client(cluster.nodes), []
-        for first in range(0, self.count + 1, ENTRIES_PER_KEY):
-            found += map(int, (client("GET", self.key_of(first)) or b"").split(b";")[:-1])
-        there = set(found)
-        lost = [when for number, when in self.kept.items() if number not in there]
-        return lost, len(found) - len(there)
 
 
 # --- kills and stops ----------------------------------------------------------------------------

@@ -6,7 +6,7 @@ import time
 
 from ember_client import AuthenticatedClient, models
 from ember_client.api.access import create_token, set_user
-from ember_client.api.cluster import bootstrap_cluster
+from ember_client.api.cluster import bootstrap_cluster, get_spec, get_spec_plan, put_spec
 from ember_client.api.shards import get_shard, list_shards, start_failover
 from ember_client.api.slots import start_migration, start_rebalance
 
@@ -56,3 +56,15 @@ request = models.FailoverRequest(shard_id=source.id, expected_primary_id=source.
 run(start_failover, client, request)
 assert get_shard.sync(source.id, client=client).primary_id == source.replica_ids[0]
 assert start_failover.sync(client=client, body=request).status == 412
+
+assert get_spec.sync(client=client).status == 404
+put_spec.sync(client=client, body=models.Spec(shards=4, replicas_per_shard=0))
+plan = get_spec_plan.sync(client=client, wait="60s")
+assert isinstance(plan, models.SpecPlan) and plan.is_in_shape, plan
+# The leader has answered, and this node may be behind it.
+deadline = time.monotonic() + 5
+while slot_counts() != [4096] * 4:
+    assert time.monotonic() < deadline, slot_counts()
+    time.sleep(0.2)
+spec = get_spec.sync(client=client)
+assert spec.shards == 4 and put_spec.sync(client=client, body=spec) == spec

@@ -28,6 +28,7 @@ def drive(directory, *program):
 
 @pytest.mark.program("generated_clients")
 def test_a_generated_python_client_drives_a_cluster(tmp_path):
+    """It also applies a spec, and waits for the shape."""
     shutil.copy(HERE / "generated_client.py", tmp_path)
     run("openapi-python-client", "generate", "--path", CONTRACT, "--meta", "none",
         "--output-path", "ember_client", "--fail-on-warning", cwd=tmp_path)

@@ -14,6 +14,8 @@ from Tests.Harness.tools import Failure
 # A key of each third of the slots.
 KEYS = "a0", "c", "a"
 KEYS_PER_SLOT = 100
+# The ledger begins a new key after so many entries.
+ENTRIES_PER_KEY = 5_000
 
 
 def fill_slots(cluster, count):
@@ -86,10 +88,40 @@ class Writer(Repeater):
         return (self.first[self.owner].acknowledged - self.last[lost].acknowledged) * 1e3
 
 
+class Ledger(Writer):
+    """Appends the next number to its key again and again, each number once."""
+
+    def __init__(self, servers, key, timeout=0.5):
+        super().__init__(servers, key, pause=0.002, timeout=timeout)
+        self.count = 0
+        # When each number was acknowledged.
+        self.kept = {}
+
+    def key_of(self, number):
+        return f"{{{self.key}}}{number // ENTRIES_PER_KEY}"
+
+    def command(self):
+        # A number without a reply may be there or not, so it is not sent again.
+        self.count += 1
+        return "APPEND", self.key_of(self.count), f"{self.count};"
+
+    def note_success(self):
+        self.kept[self.count] = time.time()
+
+    def audit(self, cluster):
+        """The times of the acknowledged numbers that are gone, and how many are there twice."""
+        client, found = Client(cluster.nodes), []
+        for first in range(0, self.count + 1, ENTRIES_PER_KEY):
+            found += map(int, (client("GET", self.key_of(first)) or b"").split(b";")[:-1])
+        there = set(found)
+        lost = [when for number, when in self.kept.items() if number not in there]
+        return lost, len(found) - len(there)
+
+
 @contextlib.contextmanager
-def writers(servers, kind=Writer, seconds=20, **options):
-    """A writer for each of three shards. Each has written when the block begins."""
-    with entered(kind(servers, key, **options) for key in KEYS) as threads:
+def writers(servers, kind=Writer, seconds=20, keys=KEYS, **options):
+    """A writer for each key. Each has written when the block begins."""
+    with entered(kind(servers, key, **options) for key in keys) as threads:
         wait_until(lambda: all(thread.owner for thread in threads), "the first writes", seconds)
         yield threads
 

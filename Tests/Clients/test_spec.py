@@ -1,0 +1,427 @@
+"""A cluster in three zones keeps the shape of its spec by itself, while clients write."""
+
+import collections
+import contextlib
+import datetime
+import itertools
+import random
+import statistics
+import time
+
+from Tests.Harness.cluster import SHARDS, Cluster
+from Tests.Harness.processes import Repeater, free_ports, wait_until
+from Tests.Harness.resp import SLOTS, Client, Router, tags
+from Tests.Harness.servers import LONG_TIMEOUTS, Node
+from Tests.Harness.tools import Failure, report
+from Tests.Harness.workloads import Ledger, writers
+
+ZONES = "a", "b", "c"
+# In seconds: the spec's wait, and what a repair may take beyond the wait and the copy.
+REPAIR_WAIT, REPAIR_MARGIN = 2, 5
+# The leader plans at least once a second, so a step that is due begins within this time.
+QUIET_SECONDS = 3
+KEYS_PER_BATCH = 5_000
+
+
+class ZonedCluster(Cluster):
+    """Its nodes get the zones in turn."""
+
+    def __init__(self, **options):
+        super().__init__(**options)
+        self.zones = itertools.cycle(ZONES)
+
+    def make_node(self, port, host, zone=None):
+        return Node(port=port, host=host, zone=zone or next(self.zones), **self.settings)
+
+    def add_spares(self, *zones):
+        ports = free_ports(len(zones))
+        spares = [self.make_node(port, None, zone) for port, zone in zip(ports, zones)]
+        self.start_all(spares)
+        for spare in spares:
+            self.join(spare)
+        return spares
+
+    def lose(self, node):
+        """Kills the node, and sends it no more requests."""
+        self.nodes.remove(node)
+        node.kill()
+
+    def specify(self, **fields):
+        defaults = {"replicas_per_shard": 1, "repair_wait_ms": REPAIR_WAIT * 1_000}
+        self.call("PUT", "/v1/cluster/spec", defaults | fields)
+
+    def plan(self):
+        return self.get("/v1/cluster/plan")
+
+    def await_shape(self, seconds=60):
+        try:
+            wait_until(lambda: self.get("/v1/cluster/plan?wait=5s")["is_in_shape"],
+                       "the shape of the spec", seconds, self)
+        except Failure:
+            report(self.plan())
+            raise
+        # The leader has answered, and the first node may be behind it.
+        self.get("/v1/cluster?consistency=linearizable")
+        self.await_health()
+
+    def steps(self, kind=None):
+        """The operations of the autopilot, by their ids."""
+        return {job["id"]: job for job in self.list("/v1/operations", "operations")
+                if job["created_by"] == "autopilot" and kind in (None, job["kind"])}
+
+    def assert_quiet(self, seconds=QUIET_SECONDS):
+        before = self.steps()
+        time.sleep(seconds)
+        assert [job for key, job in self.steps().items() if key not in before] == []
+
+    def members(self):
+        """The document of each member, by its address."""
+        return {node["address"]: node for node in self.list("/v1/nodes", "nodes")}
+
+    def shards(self):
+        """The members of each shard with slots. Its primary comes first."""
+        addresses = {node["id"]: address for address, node in self.members().items()}
+        return {shard["id"]: [self.at(addresses[member])
+                              for member in (shard["primary_id"], *shard["replica_ids"])]
+                for shard in self.list("/v1/shards", "shards") if shard["slot_count"]}
+
+    def copies(self, shard_id):
+        """The ids of the primary, and of the replicas in sync."""
+        shard = self.get(f"/v1/shards/{shard_id}")
+        return {shard["primary_id"], *shard["in_sync_replica_ids"]}
+
+    def is_spare(self, node):
+        """Whether it is a living member without slots, primary or keys."""
+        member = self.members().get(node.address)
+        return (member and (member["health"], member["role"]) == ("alive", "primary")
+                and member["slot_count"] == 0 and node.ask("DBSIZE") == 0)
+
+    def await_removal(self, node):
+        wait_until(lambda: node.address not in self.members(), f"{node.address} is removed", 60)
+
+
+def zone_of(node):
+    return node.settings["zone"]
+
+
+def batches(count):
+    for first in range(0, count, KEYS_PER_BATCH):
+        yield [(f"key:{number}", b"%0100d" % number)
+               for number in range(first, min(count, first + KEYS_PER_BATCH))]
+
+
+def fill(cluster, count):
+    router = Router(cluster)
+    for batch in batches(count):
+        router(("SET", key, value) for key, value in batch)
+
+
+def assert_keys(cluster, count):
+    """Each key of `fill` has its value, and each replica has the keys of its primary."""
+    router = Router(cluster)
+    for batch in batches(count):
+        values = router(("GET", key) for key, _ in batch)
+        assert [key for (key, value), found in zip(batch, values) if found != value] == []
+    for shard_id, nodes in cluster.shards().items():
+        assert len(nodes) == 1 or cluster.is_equal(shard_id)
+
+
+@contextlib.contextmanager
+def lossless_writes(cluster, **options):
+    """Gives running ledgers. After the block, each acknowledged write must be there once."""
+    with writers(cluster.nodes, Ledger, **options) as ledgers:
+        yield ledgers
+        for ledger in ledgers:
+            ledger.await_writes(10)
+    assert [ledger.audit(cluster) for ledger in ledgers] == [([], 0)] * len(ledgers)
+    report(f"{sum(len(ledger.kept) for ledger in ledgers):,} writes, of which none is lost; the "
+           f"longest wait was {max(ledger.longest_wait for ledger in ledgers):.2f} s")
+
+
+@contextlib.contextmanager
+def undisturbed_writes(cluster):
+    """As `lossless_writes`, all over the slots. The clients may see nothing but `MOVED`."""
+    keys = [tag.strip("{}") for tag in tags(SLOTS)[::SLOTS // 9]]
+    with lossless_writes(cluster, keys=keys, timeout=30) as ledgers:
+        yield ledgers
+    assert set().union(*(ledger.refusals for ledger in ledgers)) == set()
+
+
+# --- Repair -------------------------------------------------------------------------------------
+
+
+def seconds_of(job):
+    began, ended = (datetime.datetime.fromisoformat(job[key]) for key in ("created_at", "ended_at"))
+    return (ended - began).total_seconds()
+
+
+def choose_victim(cluster, role, failovers):
+    """Five failovers of one shard would block its next one, so the shards take turns."""
+    shards = cluster.shards()
+    if role == "leader":
+        victim = wait_until(cluster.leader, "a leader")
+    elif role == "primary":
+        victim = shards[min(shards, key=failovers.__getitem__)][0]
+    else:
+        victim = random.choice(list(shards.values()))[1]
+    failovers[victim.shard_id] += shards[victim.shard_id][0] is victim
+    return victim
+
+
+def replace(cluster, victim, spare):
+    """Kills the victim. Returns the seconds until its shard is whole, and those of the copy."""
+    shard_id, earlier = victim.shard_id, cluster.steps()
+    whole = (cluster.copies(shard_id) - {victim.id}) | {spare.id}
+    began = time.monotonic()
+    cluster.lose(victim)
+    wait_until(lambda: cluster.copies(shard_id) == whole, "a whole shard", 60, cluster)
+    seconds = time.monotonic() - began
+    cluster.await_removal(victim)
+    cluster.await_shape()
+    steps = [job for key, job in cluster.steps("membership").items() if key not in earlier]
+    # The spare is added, and the victim is removed. The second step takes no time.
+    assert [(job["state"], job["goal"]) for job in steps] == [("succeeded", "copies")] * 2, steps
+    return seconds, max(map(seconds_of, steps))
+
+
+def test_a_node_that_is_lost_for_good_is_replaced_in_time(size, pytestconfig):
+    rounds, count = size(20, 3), 5_000 if pytestconfig.option.small else 300_000
+    failovers, overheads = collections.Counter(), []
+    with ZonedCluster(replicas=1, durability="sync") as cluster:
+        fill(cluster, count)
+        cluster.specify()
+        cluster.await_shape()
+        with lossless_writes(cluster) as ledgers:
+            for turn, role in zip(range(rounds), itertools.cycle(("primary", "replica", "leader"))):
+                victim = choose_victim(cluster, role, failovers)
+                [spare] = cluster.add_spares(zone_of(victim))
+                for ledger in ledgers:
+                    ledger.client.servers[spare.address] = spare
+                    ledger.await_writes(10)
+                wait_until(lambda: cluster.get("/v1/cluster")["failure_tolerance"],
+                           "a successor for the last voter that was lost")
+                seconds, copy = replace(cluster, victim, spare)
+                overheads.append(seconds - REPAIR_WAIT - copy)
+                report(f"kill {turn + 1} of {rounds}, {role}: the shard is whole after "
+                       f"{seconds:.2f} s, of which the copy took {copy:.2f} s")
+        assert_keys(cluster, count)
+        assert set(cluster.members()) == {node.address for node in cluster.nodes}
+    report(f"beyond the wait and the copy: median {statistics.median(overheads):.2f} s, "
+           f"at most {max(overheads):.2f} s; the bar is {REPAIR_MARGIN} s")
+    assert max(overheads) <= REPAIR_MARGIN
+
+
+def test_a_node_that_is_back_within_the_wait_is_not_replaced():
+    wait = 10
+    with ZonedCluster(replicas=1) as cluster:
+        fill(cluster, KEYS_PER_BATCH)
+        # The first node takes the requests.
+        victim = next(nodes[1] for nodes in cluster.shards().values()
+                      if nodes[1] is not cluster.nodes[0])
+        [spare] = cluster.add_spares(zone_of(victim))
+        cluster.specify(repair_wait_ms=wait * 1_000, modes={"primaries": "off"})
+        cluster.await_shape()
+        shards = cluster.shards()
+        with victim.killed():
+            wait_until(lambda: cluster.members()[victim.address]["health"] == "dead", "its death")
+            deadline = time.monotonic() + wait
+            cluster.assert_quiet()
+            assert "waiting" in [obstacle["code"] for obstacle in cluster.plan()["obstacles"]]
+        cluster.await_shape()
+        # The end of the wait must not start a repair either.
+        time.sleep(max(0, deadline - time.monotonic()) + QUIET_SECONDS)
+        assert cluster.steps() == {}
+        assert cluster.shards() == shards
+        assert cluster.is_spare(spare)
+        assert_keys(cluster, KEYS_PER_BATCH)
+
+
+def test_a_node_that_is_back_after_its_removal_becomes_a_spare():
+    with ZonedCluster(replicas=1, durability="sync") as cluster:
+        fill(cluster, KEYS_PER_BATCH)
+        cluster.specify()
+        cluster.await_shape()
+        victim = cluster.primaries()[-1]
+        [spare] = cluster.add_spares(zone_of(victim))
+        replace(cluster, victim, spare)
+        victim.start()
+        cluster.nodes.append(victim)
+        wait_until(lambda: cluster.is_spare(victim), "the node is a spare", 60, cluster)
+        cluster.await_shape()
+        # It can repair its former shard, and brings no old key along.
+        wait_until(lambda: cluster.get("/v1/cluster")["failure_tolerance"], "enough voters")
+        replace(cluster, spare, victim)
+        assert_keys(cluster, KEYS_PER_BATCH)
+
+
+# --- Shape --------------------------------------------------------------------------------------
+
+
+def change_leader(cluster):
+    former = wait_until(cluster.leader, "a leader")
+    wait_until(lambda: cluster.leader() not in (former, None)
+               or cluster.post("/v1/raft/transfer_leadership", {}), "a transfer of leadership")
+    wait_until(lambda: cluster.leader() not in (former, None), "another leader")
+
+
+def reshape(cluster, shards, replicas):
+    """One request. The leader changes after the first step, and again when slots begin to move."""
+    earlier, began = cluster.steps().keys(), time.monotonic()
+    cluster.specify(shards=shards, replicas_per_shard=replicas)
+    wait_until(lambda: cluster.steps().keys() - earlier, "the first step")
+    change_leader(cluster)
+    assert not wait_until(cluster.plan, "a plan")["is_in_shape"], "nothing is left to the successor"
+    wait_until(lambda: cluster.steps("migration").keys() - earlier, "a migration", 120)
+    change_leader(cluster)
+    cluster.await_shape(300)
+    report(f"{shards} shards of {replicas + 1} nodes after {time.monotonic() - began:.1f} s and "
+           f"{len(cluster.steps().keys() - earlier)} steps")
+
+
+def assert_shape(cluster, shard_count, replicas):
+    shards = list(cluster.shards().values())
+    zones = [[zone_of(node) for node in nodes] for nodes in shards]
+    assert [(len(each), len(set(each))) for each in zones] == [(replicas + 1,) * 2] * shard_count
+    slot_counts = collections.Counter(cluster.owners()).values()
+    assert max(slot_counts) - min(slot_counts) <= shard_count
+
+    def crowding(primaries):
+        return max(collections.Counter(primaries).values())
+
+    # No other choice of primaries among these members is spread better.
+    assert crowding(each[0] for each in zones) == min(map(crowding, itertools.product(*zones)))
+    for node in set(cluster.nodes).difference(*shards):
+        wait_until(lambda: cluster.is_spare(node), f"{node.address} is an empty spare")
+
+
+def test_one_request_grows_the_cluster_and_one_shrinks_it(size):
+    count = size(300_000, 5_000)
+    with ZonedCluster(replicas=1, durability="sync", **LONG_TIMEOUTS) as cluster:
+        fill(cluster, count)
+        cluster.add_spares(*ZONES * 3)
+        for shape in ((5, 2), (3, 1)):
+            with undisturbed_writes(cluster) as ledgers:
+                reshape(cluster, *shape)
+            assert any(len(ledger.last) > 1 for ledger in ledgers), "no client was redirected"
+            assert_shape(cluster, *shape)
+            assert_keys(cluster, count)
+            cluster.assert_quiet()
+        assert len(cluster.members()) == 15
+
+
+def test_advice_is_followed_only_when_the_plan_is_applied():
+    with ZonedCluster() as cluster:
+        fill(cluster, KEYS_PER_BATCH)
+        spares = cluster.add_spares(*ZONES)
+        cluster.specify(modes={"shape": "advise", "primaries": "advise"})
+        time.sleep(QUIET_SECONDS)
+        plan = cluster.plan()
+        assert not plan["is_in_shape"]
+        assert [step["action"] for step in plan["steps"]] == ["add_replica"] * SHARDS
+        assert cluster.steps() == {}
+        assert all(map(cluster.is_spare, spares))
+
+        assert cluster.operate("/v1/cluster/plan")["kind"] == "plan"
+        assert cluster.plan()["is_in_shape"]
+        cluster.await_health()
+        assert_shape(cluster, SHARDS, 1)
+        assert_keys(cluster, KEYS_PER_BATCH)
+
+        # The plan was applied once, so the next difference is only advice again.
+        cluster.specify(replicas_per_shard=0, modes={"shape": "advise", "primaries": "advise"})
+        cluster.assert_quiet()
+        assert [step["action"] for step in cluster.plan()["steps"]] == ["release_replica"] * SHARDS
+
+
+def test_a_leaving_primary_is_emptied():
+    with ZonedCluster(replicas=1, durability="sync", **LONG_TIMEOUTS) as cluster:
+        fill(cluster, KEYS_PER_BATCH)
+        cluster.specify()
+        cluster.await_shape()
+        leaving = cluster.primaries()[0]
+        shard_id = leaving.shard_id
+        [spare] = cluster.add_spares(zone_of(leaving))
+        with undisturbed_writes(cluster):
+            cluster.call("PATCH", f"/v1/nodes/{leaving.id}", {"is_leaving": True})
+            wait_until(lambda: cluster.is_spare(leaving), "the node is empty", 60, cluster)
+            assert spare.id in cluster.copies(shard_id)
+            cluster.await_shape()
+        assert_shape(cluster, SHARDS, 1)
+        assert_keys(cluster, KEYS_PER_BATCH)
+
+        # It gets nothing, even where a copy is missing.
+        cluster.specify(replicas_per_shard=2)
+        cluster.assert_quiet()
+        assert "needs_nodes" in [obstacle["code"] for obstacle in cluster.plan()["obstacles"]]
+
+
+# --- Load ---------------------------------------------------------------------------------------
+
+WINDOW_SECONDS = 5
+HOT_SLOTS = 48
+LOAD_BAR = 1.15
+
+
+class ZipfLoad(Repeater):
+    """Asks the first slots, the nth of them 1/n as often as the first. All requests cost the same
+    processor time, so their number is a measure of load that the cluster has no part in."""
+
+    SCRIPT = "for _ = 1, 50000 do end"
+
+    def __init__(self, servers):
+        super().__init__()
+        # Each slot has a client, so that only a move redirects.
+        self.clients = {tag: Client(servers) for tag in tags(HOT_SLOTS)}
+        turns = [tag for rank, tag in enumerate(self.clients, 1) for _ in range(100 // rank)]
+        self.turns = itertools.cycle(random.sample(turns, len(turns)))
+        # The tag of each request, and who has served it.
+        self.served = []
+
+    def step(self):
+        client = self.clients[tag := next(self.turns)]
+        client("EVAL", self.SCRIPT, 1, tag)
+        self.served.append((tag, client.server))
+
+    def imbalance(self):
+        """Counts for a window: the hottest shard over the larger of mean and hottest slot."""
+        first = len(self.served)
+        time.sleep(WINDOW_SECONDS)
+        if not (served := self.served[first:]):
+            raise Failure("no request was served for a whole window")
+        slot, shard = (max(collections.Counter(column).values()) for column in zip(*served))
+        return shard / max(len(served) / SHARDS, slot)
+
+
+class MoveCounter(Repeater):
+    """Counts how often each slot changes its owner."""
+
+    def __init__(self, cluster):
+        super().__init__(pause=0.2)
+        self.cluster = cluster
+        self.owners = cluster.owners()
+        self.moves = collections.Counter()
+
+    def step(self):
+        former, self.owners = self.owners, self.cluster.owners()
+        self.moves.update(slot for slot in range(SLOTS) if former[slot] is not self.owners[slot])
+
+
+def test_a_skewed_load_is_spread_and_no_slot_moves_twice(size):
+    with ZonedCluster(**LONG_TIMEOUTS) as cluster:
+        fill(cluster, KEYS_PER_BATCH)
+        with MoveCounter(cluster) as counter, ZipfLoad(cluster.nodes) as load:
+            before, began = load.imbalance(), time.monotonic()
+            assert before > 2
+            cluster.specify(replicas_per_shard=0, modes={"load": "auto"},
+                            balance={"measure": "cpu", "window_ms": WINDOW_SECONDS * 1_000})
+            wait_until(lambda: load.imbalance() <= LOAD_BAR, "an even load", 120, cluster)
+            seconds = time.monotonic() - began
+            after = max(load.imbalance() for _ in range(size(12, 1)))
+            cluster.await_shape()
+        report(f"the hottest shard went from {before:.2f} to {after:.2f} of the ideal within "
+               f"{seconds:.0f} s; {len(counter.moves)} slots have moved, in "
+               f"{len(cluster.steps('migration'))} migrations")
+        assert after <= LOAD_BAR
+        assert [slot for slot, count in counter.moves.items() if count > 1] == []
+        assert {job["goal"] for job in cluster.steps().values()} == {"load"}
+        assert_keys(cluster, KEYS_PER_BATCH)
