@@ -9,7 +9,7 @@ package enum ChangeRequest: Sendable {
     /// Pauses or resumes something that the leader does by itself. A pause replaces another one of
     /// its scope.
     case automate(AutomationChange)
-    /// Sets the zone of a node, and whether it should become a primary.
+    /// Sets the zone of a node, whether it should become a primary, and whether it is leaving.
     case describeNode(NodeID, NodeDescription)
     case removeNode(NodeID)
     case replicate(NodeID, primary: NodeID)

@@ -34,7 +34,9 @@ extension ChangeSummary {
                 ?? Self(name, of: whole)
         case .removeNode(let id): self.init(name, of: "node:\(id)")
         case .describeNode(let id, let description):
-            let fields = list(("zone", description.zone), ("promotion_rule", description.promotion))
+            let fields = list(
+                ("zone", description.zone), ("promotion_rule", description.promotion),
+                ("host_label", description.host), ("is_leaving", description.isLeaving))
             self.init("update_node", of: "node:\(id)", fields)
         case .preferVoting(let id, let preference):
             self.init("set_voting", of: "node:\(id)", "\(preference)")
@@ -47,6 +49,7 @@ extension ChangeSummary {
         case .closeSlot(let closing): self.init(name, of: "slot:\(closing.slot)")
         case .bumpEpoch(let shard): self.init(name, of: "shard:\(shard)")
         case .configure(let change): self.init(name, of: whole, change.summary)
+        case .automate(.specify(let spec?)): self.init(name, of: whole, spec.summary)
         case .raiseLevel(let level, _, _):
             self.init("raise_feature_level", of: whole, "\(level.number)")
         case .changeFunctions(.load(let libraries, let policy)) where !libraries.isEmpty:
@@ -72,6 +75,24 @@ extension User {
         list(
             ("role", role?.name ?? "none"), ("is_enabled", isEnabled),
             ("needs_password", !needsNoPassword), ("passwords", passwordHashes.count))
+    }
+}
+
+extension ClusterSpec {
+    /// The zones come last, because the audit cuts a long text.
+    fileprivate var summary: String {
+        list(
+            ("shards", shardCount), ("replicas_per_shard", replicasPerShard),
+            ("failure_domain", failureDomain.name), ("shape", shapeMode.name),
+            ("primaries", primariesMode.name), ("load", loadMode.name),
+            ("repair_wait_ms", repairWait.wholeMilliseconds),
+            ("hold_ms", holdTime.wholeMilliseconds), ("measure", measure.name),
+            ("threshold_percent", thresholdPercent), ("window_ms", loadWindow.wholeMilliseconds),
+            (
+                "preferred_zones",
+                preferredZones.isEmpty ? nil : preferredZones.joined(separator: ",")
+            )
+        )
     }
 }
 

@@ -57,7 +57,9 @@ extension ClusterService {
                 let takers = view.state.shards.filter { serving.contains($0.id) }
                 guard let taker = takers.min(by: { $0.replicas.count < $1.replicas.count })
                 else { break }
-                try await commit(.replicate(replica, taker.id, expecting: nil))
+                let command = ClusterCommand.replicate(replica, taker.id, expecting: nil)
+                try checkSpec(allows: .apply(command))
+                try await commit(command)
             }
         }
         try await removeNode(id)

@@ -32,6 +32,8 @@ package struct ChangePlan: Hashable, Sendable {
         case receiveKeys([SlotRange], at: ShardID)
         /// The primary of the shard visits the keys of these slots for a key job.
         case visitKeys([SlotRange], at: ShardID)
+        /// What the planner would do after the change.
+        case planned(ClusterPlan.Step)
         /// Any change without a step of its own.
         case change(ChangeSummary)
     }
@@ -64,7 +66,9 @@ package struct ChangePlan: Hashable, Sendable {
         case losesLatestWrites
         case takesIncompleteData
         case waitsForReplica
-        /// The operation begins, and then waits for this reason.
+        /// The spec has no replicas, and writes need one.
+        case keepsOneReplica
+        /// The operation, or the work toward a spec, begins and then waits for this reason.
         case waits(String)
         /// Nobody has said whether the keys fit into the memory of this target.
         case roomUnknown(ShardID)

@@ -27,6 +27,7 @@ package struct ClusterService: Sendable {
     /// The audit records that wait for the log. All copies of a service share them.
     package let audit = AuditBuffer()
     let compiler = LibraryCompiler()
+    let sharedPlan = SharedPlan()
     /// The terms of the client's request; see ``perform(on:_:)``.
     private(set) var context: ChangeContext?
 

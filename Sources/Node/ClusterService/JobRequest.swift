@@ -14,6 +14,8 @@ package enum JobRequest: Sendable {
     case migration(MigrationRequest)
     case keyImport(ImportRequest)
     case keyJob(KeyJobOrder)
+    /// Takes the steps toward the spec, also those that the planner only advises.
+    case plan(PlanOrder)
 }
 
 /// What the service does differently for the jobs of one kind.
@@ -125,6 +127,7 @@ extension ClusterService {
                 try await startImport(order, createdBy: author, idempotencyKey: key)
             }
         case .keyJob(let order): visitKeys(order, createdBy: author, idempotencyKey: key)
+        case .plan(let order): applyPlan(order, createdBy: author, idempotencyKey: key)
         }
     }
 }

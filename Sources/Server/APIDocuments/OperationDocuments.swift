@@ -251,6 +251,8 @@ public struct PlanStepDocument: Codable, Hashable, Sendable {
     public var primary_address: String?
     /// In a bootstrap with replicas: the zone of the subject, if it is known. Empty if it has none.
     public var zone: String?
+    /// In a step toward the spec whose subject is a node: the shard that it is about.
+    public var shard_id: String?
     /// In a step toward the spec: the goal that it serves.
     public var goal: String?
     /// In a step toward the spec: why it is taken, as a clause.

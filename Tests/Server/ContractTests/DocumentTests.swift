@@ -55,6 +55,7 @@ private let documents: [String: any (Codable & Hashable & Sendable).Type] = [
     "KeyOperationRequest": KeyOperationRequestDocument.self,
     "KeyOperationChange": KeyOperationChangeDocument.self,
     "KeyOperationResult": KeyOperationResultDocument.self,
+    "Spec": SpecDocument.self, "SpecPlan": SpecPlanDocument.self,
 ]
 
 @Suite(.serialized) struct DocumentTests {

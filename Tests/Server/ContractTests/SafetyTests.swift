@@ -180,7 +180,8 @@ import Testing
         ("cancelOperation", "/v1/operations/\(Exchanges.job)"), ("transferLeadership", "/v1/raft"),
         ("assignSlots", "/v1/slots/5"), ("assignSlots", "/v1/slots"), ("addNode", "/v1/cluster"),
         ("removeNode", "/v1/nodes"),
-        ("setFeatureLevel", "/v1/cluster/feature_level"),
+        ("setFeatureLevel", "/v1/cluster/feature_level"), ("removeSpec", "/v1/cluster/spec"),
+        ("applySpecPlan", "/v1/cluster/spec"),
     ])
     func `the ETag of a read guards the change`(id: String, path: String) async throws {
         try await withRequest(of: id) { api, request, operation in

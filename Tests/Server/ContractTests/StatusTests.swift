@@ -61,12 +61,14 @@ import Testing
             "bootstrapCluster": "bootstrap", "restoreCluster": "restore", "addNode": "join",
             "startFailover": "failover", "startMigration": "migration", "startDrain": "drain",
             "startRebalance": "rebalance", "startImport": "import",
-            "startKeyOperation": "key_operation",
+            "startKeyOperation": "key_operation", "applySpecPlan": "plan",
         ]
-        #expect(Set(kinds.values) == contract.enumeration("OperationKind"))
+        // Only the autopilot changes a membership; see `SpecTests`.
+        #expect(Set(kinds.values + ["membership"]) == contract.enumeration("OperationKind"))
         for (name, kind) in kinds {
             let exchange = try #require(running.first { $0.operation == name })
-            let sent = try JSONValue(parsing: (exchange.request.body ?? "").utf8).object ?? [:]
+            let body = exchange.request.body ?? ""
+            let sent = body.isEmpty ? [:] : try JSONValue(parsing: body.utf8).object ?? [:]
             try await RunningAPI.run { api in
                 exchange.setUp(api.cluster)
                 let reply = try await api.send(exchange.request)

@@ -26,7 +26,8 @@ extension ClusterService {
     /// Checks what the plan would harm in the view, or in the latest one.
     ///
     /// - Parameter implied: The overrides of a command of Redis, which has no way to name any.
-    /// - Throws: ``ClusterError/blocked(_:)`` with the harm that the client has not overridden.
+    /// - Throws: ``ClusterError/blocked(_:)`` with the harm that the client has not overridden, or
+    ///   for a change that contradicts the spec.
     func review(
         _ plan: PlannedChange<Void>.Plan, in view: ClusterView? = nil,
         implying implied: Set<Blocker.Code> = []
@@ -35,9 +36,20 @@ extension ClusterService {
         let view = if let view { view } else { try await planningView() }
         let errors = try await plan(view).overriding(context?.overrides ?? implied).blockers
         let harms = errors.flatMap(\.overridable)
-        guard !harms.isEmpty else { return }
+        guard !harms.isEmpty || errors.contains(where: \.contradictsSpec) else { return }
         // An override would not help against any other blocker, so that one comes first.
         throw errors.first { $0.overridable.isEmpty && !$0.isRetryable } ?? .blocked(harms)
+    }
+
+    /// For a step that commands of Redis take without a plan, because no harm may stop them.
+    ///
+    /// - Throws: ``ClusterError/blocked(_:)`` if it contradicts the spec.
+    func checkSpec(allows step: Impact.Step) throws(ClusterError) {
+        let view = view
+        guard checksHarm, view.state.enforcedSpec != nil else { return }
+        var plan = ChangePlan(revision: view.state.revision)
+        plan.addHarm(of: step, in: view)
+        if let refusal = plan.blockers.first(where: \.contradictsSpec) { throw refusal }
     }
 
     /// Commits an entry that takes a member from its shard, unless that does harm.
@@ -75,7 +87,11 @@ extension ChangePlan {
         // The harm of running migrations is not that of this one.
         let baseline: Impact.Step? = if case .move = step { .move(MigrationPlan([])) } else { nil }
         let before = Impact(of: baseline, in: view, memory: memory)
-        for harm in Impact(of: step, in: view, memory: memory).harms(since: before) { add(harm) }
+        let after = Impact(of: step, in: view, memory: memory)
+        if let refusal = after.contradiction(of: step, since: before, in: view) {
+            blockers.append(refusal)
+        }
+        for harm in after.harms(since: before) { add(harm) }
     }
 
     /// Adds warnings only, because the node may never be stopped.

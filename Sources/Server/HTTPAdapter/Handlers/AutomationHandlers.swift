@@ -1,5 +1,5 @@
-// `/v1/cluster/pauses`: operators stop automatic failovers for maintenance. Every pause has an end,
-// so that none is forgotten.
+// `/v1/cluster/pauses`: operators stop automatic failovers, or the autopilot. Every pause has an
+// end, so that none is forgotten.
 
 import APIDocuments
 import ClusterEngine

@@ -91,6 +91,7 @@ extension ControlHandlers {
     ) throws(Problem) -> Precondition.Subject {
         switch subject {
         case .topology: .topology
+        case .spec: .spec
         case .node: .node(try nodeID(in: request))
         case .shard: .shard(try shardID(in: request))
         case .job: .job(try jobID(in: request))

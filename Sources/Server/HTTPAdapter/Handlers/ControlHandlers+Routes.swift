@@ -45,7 +45,9 @@ extension ControlHandlers {
         handler = forwarding(row, checkingSafetyHeaders(handler))
         if !row.traits.contains(.standalone) { handler = requiringMembership(handler) }
         if row.traits.contains(.polls) { handler = polls.polling(handler) }
-        let deadline = row.traits.isDisjoint(with: [.polls, .waits]) ? nil : Self.waitDeadline
+        if row.traits.contains(.waitsForShape) { handler = polls.waitingForShape(handler) }
+        let isQuick = row.traits.isDisjoint(with: [.polls, .waits, .waitsForShape])
+        let deadline = isQuick ? nil : Self.waitDeadline
         router.on(
             row.method, row.path, row.id, body: body, deadline: deadline, prepared: prepared,
             choosing: handler)

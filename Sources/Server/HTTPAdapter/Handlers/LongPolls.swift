@@ -48,11 +48,7 @@ final class LongPolls: Sendable {
         since: Since, for wait: Duration, _ read: () throws(Problem) -> Route.Answer
     ) async throws(Problem) -> HTTPResponse {
         defer { count.subtract(1, ordering: .relaxed) }
-        guard count.add(1, ordering: .relaxed).newValue <= Self.countLimit else {
-            var problem = Problem(.rateLimited, "\(Self.countLimit) long polls wait at this node.")
-            problem.retryAfter = .seconds(1)
-            throw problem
-        }
+        try countPoll()
         let end = service.now().advanced(by: wait)
         var since = since
         while true {
@@ -69,6 +65,52 @@ final class LongPolls: Sendable {
                         "it has not reached the state in since; ask again, or read without since"))
             }
         }
+    }
+
+    /// Gives the read of the plan its `wait`. The client's node waits, and asks whichever node
+    /// leads at the time. So the wait outlasts a change of leader.
+    func waitingForShape(_ read: @escaping Route.Choosing) -> Route.Choosing {
+        { [self] request throws(Problem) in
+            var (plain, own) = (request, request)
+            plain.queryItems.removeAll { $0.name == "wait" }
+            own.queryItems.removeAll { $0.name != "wait" }
+            let wait = try own.query("wait").duration("wait", in: .zero...ControlHandlers.waitLimit)
+            guard let wait, wait > .zero else { return try read(plain) }
+            return .later { [plain] () async throws(Problem) in
+                try await self.pollShape(for: wait) { () throws(Problem) in try read(plain) }
+            }
+        }
+    }
+
+    private func pollShape(
+        for wait: Duration, _ read: () throws(Problem) -> Route.Answer
+    ) async throws(Problem) -> HTTPResponse {
+        defer { count.subtract(1, ordering: .relaxed) }
+        try countPoll()
+        let end = service.now().advanced(by: wait)
+        while true {
+            let generation = service.published.content.generation
+            do throws(Problem) {
+                let response = try await read().response
+                // A node that has just lost the lead answers 503.
+                let isPending = response.isOutOfShape || response.status == 503
+                guard isPending, await waitForChange(after: generation, until: end) else {
+                    return response
+                }
+            } catch {
+                guard error.isRetryable, await waitForChange(after: generation, until: end) else {
+                    throw error
+                }
+            }
+        }
+    }
+
+    /// The caller subtracts the poll from `count` again, also if this throws.
+    private func countPoll() throws(Problem) {
+        guard count.add(1, ordering: .relaxed).newValue > Self.countLimit else { return }
+        var problem = Problem(.rateLimited, "\(Self.countLimit) long polls wait at this node.")
+        problem.retryAfter = .seconds(1)
+        throw problem
     }
 
     /// Waits until the read may have another reply. The more polls there are, the longer each one

@@ -149,7 +149,7 @@ extension MigrationPlan: DocumentedJob {
     func kindName(of job: Job) -> OperationKind {
         switch job.purpose {
         case .migration(.balance), .migration(.reviewed): .rebalance
-        case .migration(.move), .drain, nil: .migration
+        case .migration(.move), .drain, .step, nil: .migration
         }
     }
 

@@ -60,8 +60,9 @@ extension ControlHandlers {
         let id = try nodeID(in: request)
         let document = try request.json(NodeDescriptionDocument.self)
         let rule = try document.promotion_rule?.choice(\PromotionRule.name, at: "/promotion_rule")
-        let change = ChangeRequest.describeNode(
-            id, NodeDescription(promotion: rule, zone: document.zone))
+        var description = NodeDescription(promotion: rule, zone: document.zone)
+        description.isLeaving = document.is_leaving
+        let change = ChangeRequest.describeNode(id, description)
         return try service.change(change).replying { try node(id, localReading) }
     }
 
@@ -138,6 +139,8 @@ extension NodeDocument {
             boot_epoch: boot == .none ? nil : boot.epoch, revision: node.revision,
             voting: node.voting.name)
         (resp_tls_port, http_tls_port) = (node.tls?.resp, node.tls?.http)
+        host_label = node.host
+        is_leaving = node.isLeaving
     }
 }
 

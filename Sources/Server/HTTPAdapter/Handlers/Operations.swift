@@ -38,6 +38,8 @@ extension Job.Kind {
         case .migration(let order): order
         case .keyImport(let order): order
         case .keyJob(let order): order
+        case .membership(let order): order
+        case .plan(let order): order
         }
     }
 }
@@ -67,6 +69,10 @@ extension ControlHandlers {
             document.subject = "node:\(node)"
             document.request = OperationRequestDocument()
             document.request?.drain = DrainRequestDocument(node_id: node.description)
+        }
+        if case .step(let goal, let reason) = job.purpose {
+            document.goal = goal.name
+            document.reason = reason
         }
         return document
     }
@@ -99,8 +105,9 @@ extension Job {
     /// Its path in the collection of its kind, if there is one.
     var location: String {
         switch kindName {
-        case .bootstrap, .restore, .join: "/v1/operations/\(id)"
-        default: "/v1/\(kindName.rawValue)s/\(id)"
+        case .bootstrap, .restore, .join, .membership, .plan: "/v1/operations/\(id)"
+        case .failover, .migration, .rebalance, .drain, .keyImport, .keyOperation:
+            "/v1/\(kindName.rawValue)s/\(id)"
         }
     }
 

@@ -8,7 +8,7 @@ import RDBFormat
 extension PlanDocument {
     init(_ change: ChangePlan) {
         self.init(
-            plan: change.steps.map { PlanStepDocument($0, zones: change.zones) },
+            plan: change.steps.flatMap { PlanStepDocument.items(of: $0, zones: change.zones) },
             blockers: change.blockers.flatMap { Problem($0).blockers }
                 + change.importBlockers.map(BlockerDocument.init),
             warnings: change.warnings.map(\.message), based_on_revision: change.revision)
@@ -20,33 +20,40 @@ extension PlanDocument {
 }
 
 extension PlanStepDocument {
-    fileprivate init(_ step: ChangePlan.Step, zones: [JoinTarget: String]) {
+    fileprivate static func items(
+        of step: ChangePlan.Step, zones: [JoinTarget: String]
+    ) -> [PlanStepDocument] {
+        var item: PlanStepDocument
         switch step {
+        case .planned(let step): return items(of: step)
         case .addReplica(let target, let primary):
-            self.init(.replicate, "address:\(target.respAuthority)")
-            (primary_address, zone) = (primary.respAuthority, zones[target])
-        case .addNode(let target): self.init(.addNode, "address:\(target.respAuthority)")
-        case .removeNode(let id): self.init(.removeNode, "node:\(id)")
-        case .setVoting(let id): self.init(.setVoting, "node:\(id)")
-        case .raiseLevel(let cluster): self.init(.raiseLevel, "cluster:\(cluster)")
-        case .replicate(let id, _): self.init(.replicate, "node:\(id)")
-        case .failOver(let id): self.init(.failOver, "shard:\(id)")
-        case .describeNode(let id): self.init(.describeNode, "node:\(id)")
-        case .automate(let cluster): self.init(.automate, "cluster:\(cluster)")
-        case .configure(let cluster): self.init(.configure, "cluster:\(cluster)")
+            item = Self(.replicate, "address:\(target.respAuthority)")
+            item.primary_address = primary.respAuthority
+            item.zone = zones[target]
+        case .addNode(let target): item = Self(.addNode, "address:\(target.respAuthority)")
+        case .removeNode(let id): item = Self(.removeNode, "node:\(id)")
+        case .setVoting(let id): item = Self(.setVoting, "node:\(id)")
+        case .raiseLevel(let cluster): item = Self(.raiseLevel, "cluster:\(cluster)")
+        case .replicate(let id, _): item = Self(.replicate, "node:\(id)")
+        case .failOver(let id): item = Self(.failOver, "shard:\(id)")
+        case .describeNode(let id): item = Self(.describeNode, "node:\(id)")
+        case .automate(let cluster): item = Self(.automate, "cluster:\(cluster)")
+        case .configure(let cluster): item = Self(.configure, "cluster:\(cluster)")
         case .assignSlots(let slots, to: .shard(let id)):
-            self.init(.assignSlots, "shard:\(id)", slots)
+            item = Self(.assignSlots, "shard:\(id)", slots)
         case .assignSlots(let slots, to: .node(at: let target)):
-            self.init(.assignSlots, "address:\(target.respAuthority)", slots)
-            zone = zones[target]
-        case .change(let change): self.init(action: change.name, subject: change.subject, slots: [])
-        case .importKeys(let source): self.init(.importKeys, "address:\(source)")
-        case .receiveKeys(let slots, at: let id): self.init(.importKeys, "shard:\(id)", slots)
-        case .visitKeys(let slots, at: let id): self.init(.visitKeys, "shard:\(id)", slots)
-        case .moveSlots(let slots, to: let id): self.init(.moveSlots, "shard:\(id)", slots)
+            item = Self(.assignSlots, "address:\(target.respAuthority)", slots)
+            item.zone = zones[target]
+        case .change(let change):
+            item = Self(action: change.name, subject: change.subject, slots: [])
+        case .importKeys(let source): item = Self(.importKeys, "address:\(source)")
+        case .receiveKeys(let slots, at: let id): item = Self(.importKeys, "shard:\(id)", slots)
+        case .visitKeys(let slots, at: let id): item = Self(.visitKeys, "shard:\(id)", slots)
+        case .moveSlots(let slots, to: let id): item = Self(.moveSlots, "shard:\(id)", slots)
         case .unassignSlots(let slots, from: let id):
-            self.init(.unassignSlots, "shard:\(id)", slots)
+            item = Self(.unassignSlots, "shard:\(id)", slots)
         }
+        return [item]
     }
 
     private init(_ action: Action, _ subject: String, _ slots: [SlotRange] = []) {
@@ -113,6 +120,9 @@ extension ChangePlan.Warning {
         case .takesIncompleteData:
             "no replica has complete data; all that the new primary lacks is lost"
         case .waitsForReplica: "no replica is in sync yet; the operation waits for one"
+        case .keepsOneReplica:
+            "replicas_per_shard is 0, but with the durability sync a shard without a replica "
+                + "refuses writes; each shard keeps one"
         case .waits(let reason): reason
         case .roomUnknown(let shard):
             "it is not known whether the keys fit into the memory of shard \(shard.short): a "

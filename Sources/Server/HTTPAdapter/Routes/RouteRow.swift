@@ -15,6 +15,8 @@ struct RouteRow: Sendable {
         /// into a cluster. Such a node refuses all others, so that a client never takes an empty
         /// list, or a change of a lone node, for that of its cluster.
         static let standalone = Traits(rawValue: 1 << 2)
+        /// With `wait`, the read is repeated until it shows a cluster in shape.
+        static let waitsForShape = Traits(rawValue: 1 << 3)
     }
 
     /// The node that has the answer. Any other one forwards the request to it (DESIGN D8).
@@ -38,6 +40,7 @@ struct RouteRow: Sendable {
     /// The object whose revision `If-Match` names.
     enum Subject: Sendable {
         case topology
+        case spec
         /// The one of this kind that the path names.
         case node, shard, job, user, token, library
         case inBody(@Sendable (HTTPRequest) throws(Problem) -> Precondition.Subject)

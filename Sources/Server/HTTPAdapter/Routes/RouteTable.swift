@@ -11,8 +11,8 @@ extension ControlHandlers {
 
     var routes: [RouteRow] {
         let groups = [
-            clusterRoutes, nodeRoutes, slotRoutes, operationRoutes, operationKindRoutes, dataRoutes,
-            accessRoutes, probeAndPageRoutes,
+            clusterRoutes, specRoutes, nodeRoutes, slotRoutes, operationRoutes, operationKindRoutes,
+            dataRoutes, accessRoutes, probeAndPageRoutes,
         ]
         return groups.flatMap(\.self)
     }
@@ -61,6 +61,24 @@ extension ControlHandlers {
                 .get, "/v1/topology", "getTopology", .viewer, .prepared(getTopology),
                 [.polls, .standalone]),
             Row(.get, "/v1/events", "watchEvents", .viewer, .now(watchEvents), .standalone),
+        ]
+    }
+
+    private var specRoutes: [Row] {
+        [
+            Row(.get, "/v1/cluster/spec", "getSpec", .viewer, .read(getSpec)),
+            Row(
+                .put, "/v1/cluster/spec", "putSpec", .operator,
+                .change(Self.putSpec, of: .spec, body: .spec)),
+            Row(
+                .delete, "/v1/cluster/spec", "removeSpec", .operator,
+                .change(Self.removeSpec, of: .spec)),
+            Row(
+                .get, "/v1/cluster/plan", "getSpecPlan", .viewer, .later(getSpecPlan),
+                .waitsForShape, at: .leader),
+            Row(
+                .post, "/v1/cluster/plan", "applySpecPlan", .operator,
+                .change(Self.applySpecPlan, of: .spec), .waits),
         ]
     }
 
@@ -322,6 +340,8 @@ extension HTTPEndpoint.Body {
     fileprivate static let slotRanges = json(limit: 2 << 20)
     /// A pattern of 1 KiB may be six times as long in JSON.
     fileprivate static let keyPattern = json(limit: 8 << 10)
+    /// The preferred zones have up to 1 KiB, which may be six times as long in JSON.
+    fileprivate static let spec = json(limit: 8 << 10)
     /// Enough for the longest rules and all passwords of a user.
     fileprivate static let user = json(limit: 32 << 10)
     /// JSON escapes each line end, tab and quote of the code.

@@ -1,0 +1,87 @@
+// What clients do with the spec (DESIGN D26): replace it, read its plan, and apply that plan.
+
+import ClusterEngine
+package import EmberCluster
+
+extension ClusterService {
+    /// The pause of a reader that waits for the next plan.
+    private static let planPollInterval = Duration.milliseconds(25)
+
+    /// Replaces the spec. A dry run also shows the steps that the planner would take.
+    ///
+    /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` for a field out of its range.
+    package func putSpec(_ spec: ClusterSpec) throws(ClusterError) -> PlannedChange<Void> {
+        if let refusal = spec.refusal { throw refusal }
+        let command = ClusterCommand.automate(.specify(spec))
+        return PlannedChange { view throws(ClusterError) in
+            var change = try Self.plan(entry: command, in: view)
+            if spec.replicasPerShard == 0, spec.shapeMode != .off,
+                view.state.settings.requiresReplicas
+            {
+                change.warnings.append(.keepsOneReplica)
+            }
+            change.add(await plan(for: spec, in: view))
+            return change
+        } commit: { () throws(ClusterError) in
+            try await commit(command)
+        }
+    }
+
+    /// Leaves the shape of the cluster to operators. The result is false if there is no spec.
+    package func removeSpec() async throws(ClusterError) -> PlannedChange<Bool> {
+        guard try await viewToPlanOn().state.automation.spec != nil else {
+            return .unchanged(false)
+        }
+        return entry(.automate(.specify(nil))).then { _ in true }
+    }
+
+    /// The plan of the cluster's spec; nil if it has none. It shows all that was committed before
+    /// the call. Readers share their plans, so any number of them causes little work.
+    ///
+    /// - Throws: What ``linearizableView()`` throws.
+    package func specPlan() async throws(ClusterError) -> SpecReading? {
+        guard try await linearizableView().state.automation.spec != nil else { return nil }
+        let generation = published.content.generation
+        while !Task.isCancelled, !published.isClosed {
+            switch sharedPlan.request(generation, at: now()) {
+            case .use(let reading): return reading
+            case .wait: await control.sleep(for: Self.planPollInterval)
+            case .plan: return await makeSharedPlan()
+            }
+        }
+        throw .notReady("the request has ended before its plan")
+    }
+
+    private func makeSharedPlan() async -> SpecReading? {
+        let generation = published.content.generation
+        let view = view
+        var reading: SpecReading?
+        if let spec = view.state.automation.spec {
+            reading = SpecReading(plan: await plan(for: spec, in: view), view: view)
+        }
+        // A cancelled task has not waited for the answers of the nodes.
+        sharedPlan.finish(Task.isCancelled ? nil : reading, of: generation, at: now())
+        return reading
+    }
+
+    /// The job that lets the planner take the steps which it only advises. If one runs, it is that.
+    func applyPlan(
+        _ order: PlanOrder, createdBy author: String, idempotencyKey key: String?
+    ) -> PlannedChange<Job> {
+        PlannedChange { view throws(ClusterError) in
+            var change = try Self.plan(.plan(order), key, in: view)
+            if let spec = view.state.automation.spec { change.add(await plan(for: spec, in: view)) }
+            return change
+        } commit: { () throws(ClusterError) in
+            try await start(.plan(order), createdBy: author, idempotencyKey: key)
+        }
+    }
+}
+
+extension ChangePlan {
+    /// What blocks the planner does not block the change, so it is only a warning.
+    fileprivate mutating func add(_ plan: ClusterPlan) {
+        steps += plan.steps.map(Step.planned)
+        warnings += plan.blockers.map { .waits($0.message) }
+    }
+}

@@ -1,0 +1,74 @@
+// An order does not fight the spec (DESIGN D26). The autopilot would undo a change that moves a
+// count away from the spec, so a client is refused and learns which field to change. Its own steps
+// never come here.
+
+import ClusterEngine
+import EmberCluster
+import GossipProtocol
+
+extension Impact {
+    /// The refusal of a step that moves a count in the mode `auto` further from the spec than it
+    /// was. No override lifts it.
+    func contradiction(
+        of step: Step, since before: Impact, in view: ClusterView
+    ) -> ClusterError? {
+        guard let spec = view.state.enforcedSpec else { return nil }
+        let blockers =
+            switch step {
+            case .apply: replicaBlockers(of: spec, since: before, in: view)
+            case .move: shardBlockers(of: spec, since: before)
+            case .handOver: [Blocker]()
+            }
+        return blockers.isEmpty ? nil : .blocked(blockers)
+    }
+
+    private func replicaBlockers(
+        of spec: ClusterSpec, since before: Impact, in view: ClusterView
+    ) -> [Blocker] {
+        // With `sync` the planner keeps one replica, whatever the spec says.
+        let wanted = 1 + max(spec.replicasPerShard, state.settings.requiresReplicas ? 1 : 0)
+        // A member that is dead or leaving does not count, so an operator can replace it by hand.
+        func isStaying(_ node: NodeID) -> Bool {
+            view.health(of: node).isPresent && view.state.nodes[node]?.isLeaving != true
+        }
+        return shards.compactMap { shard in
+            guard let former = before.shards[shard.id]?.members else { return nil }
+            let old = former.count(where: isStaying)
+            let new = shard.members.count { isStaying($0) || !former.contains($0) }
+            guard abs(new - wanted) > abs(old - wanted) else { return nil }
+            let (comparison, advice) =
+                new < old
+                ? ("fewer", "set is_leaving of the node, and the autopilot replaces it first")
+                : ("more", "leave the node as a spare")
+            return Blocker(
+                code: .contradictsSpec, subject: "shard:\(shard.id)",
+                message: "shard \(shard.id.short) would have \(comparison) replicas than the spec "
+                    + "keeps (replicas_per_shard is \(spec.replicasPerShard)); change that with "
+                    + "PUT /v1/cluster/spec, or \(advice)")
+        }
+    }
+
+    private func shardBlockers(of spec: ClusterSpec, since before: Impact) -> [Blocker] {
+        guard let wanted = spec.shardCount,
+            abs(shards.count - wanted) > abs(before.shards.count - wanted)
+        else { return [] }
+        let advice =
+            shards.count < before.shards.count ? ", or set is_leaving of the nodes that go" : ""
+        let message =
+            "the number of shards with slots would be \(shards.count), against the spec (shards is "
+            + "\(wanted)); change that with PUT /v1/cluster/spec\(advice)"
+        return [Blocker(code: .contradictsSpec, subject: "cluster:\(state.id)", message: message)]
+    }
+}
+
+extension ClusterState {
+    /// The spec, if the autopilot restores its counts by itself.
+    var enforcedSpec: ClusterSpec? { automation.spec.flatMap { $0.shapeMode == .auto ? $0 : nil } }
+}
+
+extension ClusterError {
+    var contradictsSpec: Bool {
+        guard case .blocked(let blockers) = self else { return false }
+        return blockers.contains { $0.code == .contradictsSpec }
+    }
+}

@@ -1,0 +1,180 @@
+// `/v1/cluster/spec` and `/v1/cluster/plan`: the shape that the cluster should have, and the steps
+// that lead there.
+
+import APIDocuments
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import HTTPServer
+
+extension ControlHandlers {
+    func getSpec(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
+        _ = try request.query("consistency")
+        return try spec(reading)
+    }
+
+    func putSpec(_ request: HTTPRequest) throws -> Change {
+        _ = try request.query()
+        let wanted = try request.json(SpecDocument.self).spec
+        return try service.putSpec(wanted).replying { try spec(localReading) }
+    }
+
+    func removeSpec(_ request: HTTPRequest) async throws -> Change {
+        _ = try request.query()
+        return try await service.removeSpec().replying { hadSpec in
+            guard hadSpec else { throw noSpec }
+            return noContent()
+        }
+    }
+
+    /// It does not see `wait`; see ``LongPolls/waitingForShape(_:)``.
+    func getSpecPlan(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        _ = try request.query()
+        guard let found = try await result(of: await service.specPlan()) else { throw noSpec }
+        return try reply(
+            SpecPlanDocument(found.plan),
+            from: Reading(view: found.view, consistency: .linearizable),
+            headers: [(HTTPResponse.shapeHeader, "\(found.plan.isInShape)")])
+    }
+
+    func applySpecPlan(_ request: HTTPRequest) async throws -> Change {
+        let revision = try await service.planningView().state.automation.specRevision
+        return try await submit(.plan(PlanOrder(specRevision: revision)), by: request)
+    }
+
+    private var noSpec: Problem {
+        missing("The cluster has no spec; give it one with PUT /v1/cluster/spec.")
+    }
+
+    private func spec(_ reading: Reading) throws(Problem) -> HTTPResponse {
+        let automation = reading.view.state.automation
+        guard let spec = automation.spec else { throw noSpec }
+        return try reply(SpecDocument(spec), from: reading, taggedBy: automation.specRevision)
+    }
+}
+
+extension HTTPResponse {
+    fileprivate static let shapeHeader = "X-In-Shape"
+
+    /// Whether this is a plan with a difference. It need not be parsed for that.
+    var isOutOfShape: Bool { headers.contains { $0 == (Self.shapeHeader, "false") } }
+}
+
+extension SpecDocument {
+    /// With the defaults for what is left out. The service checks the counts and the zones.
+    fileprivate var spec: ClusterSpec {
+        get throws(Problem) {
+            var spec = ClusterSpec(shardCount: shards, replicasPerShard: replicas_per_shard)
+            func set<Value>(_ field: WritableKeyPath<ClusterSpec, Value>, _ value: Value?) {
+                if let value { spec[keyPath: field] = value }
+            }
+            set(\.failureDomain, try failure_domain?.choice(\.name, at: "/failure_domain"))
+            set(\.preferredZones, preferred_zones)
+            set(
+                \.repairWait,
+                try repair_wait_ms?.duration(in: ClusterSpec.repairWaitRange, at: "/repair_wait_ms")
+            )
+            set(\.holdTime, try hold_ms?.duration(in: ClusterSpec.holdTimeRange, at: "/hold_ms"))
+            set(\.measure, try balance?.measure?.choice(\.name, at: "/balance/measure"))
+            set(\.thresholdPercent, balance?.threshold_percent)
+            set(
+                \.loadWindow,
+                try balance?.window_ms?.duration(
+                    in: ClusterSpec.loadWindowRange, at: "/balance/window_ms"))
+            set(\.shapeMode, try modes?.shape?.choice(\.name, at: "/modes/shape"))
+            set(\.primariesMode, try modes?.primaries?.choice(\.name, at: "/modes/primaries"))
+            set(\.loadMode, try modes?.load?.choice(\.name, at: "/modes/load"))
+            return spec
+        }
+    }
+}
+
+extension Int64 {
+    /// So many milliseconds, if they are in the range.
+    fileprivate func duration(
+        in range: ClosedRange<Int64>, at location: String
+    ) throws(Problem) -> Duration {
+        .milliseconds(try limited(to: range, at: location))
+    }
+}
+
+// MARK: Plans
+
+extension SpecPlanDocument {
+    fileprivate init(_ plan: ClusterPlan) {
+        self.init(
+            is_in_shape: plan.isInShape,
+            differences: plan.differences.map {
+                SpecDifferenceDocument(goal: $0.goal.name, subject: $0.subject, message: $0.message)
+            },
+            steps: plan.steps.map(SpecStepDocument.init),
+            obstacles: plan.obstacles.map {
+                SpecObstacleDocument(
+                    code: $0.code.rawValue, goal: $0.goal.name, subject: $0.subject,
+                    message: $0.message)
+            })
+    }
+}
+
+extension SpecStepDocument {
+    fileprivate init(_ step: ClusterPlan.Step) {
+        func document(_ action: Action, _ node: NodeID?, _ shard: ShardID?) -> SpecStepDocument {
+            var document = SpecStepDocument(
+                goal: step.goal.name, action: action.rawValue, reason: step.reason,
+                is_ready: step.isReady)
+            document.node_id = node?.description
+            document.shard_id = shard?.description
+            return document
+        }
+        switch step.job {
+        case .membership(let change):
+            self = document(Action(change.action), change.node, change.shard)
+        case .failover(let order): self = document(.handOver, order.successor, order.shard)
+        case .migration(let plan):
+            let targets = Set(plan.moves.map(\.target))
+            self = document(.moveSlots, nil, targets.count == 1 ? targets.first : nil)
+            slot_count = plan.slots.count
+        case .bootstrap, .join, .keyImport, .keyJob, .plan:
+            preconditionFailure("\(step.job) is no step of the planner")
+        }
+    }
+}
+
+extension PlanStepDocument {
+    /// A step of the planner in a dry run. A migration has one item for each of its moves.
+    static func items(of step: ClusterPlan.Step) -> [PlanStepDocument] {
+        let whole = SpecStepDocument(step)
+        func item(_ subject: String, _ slots: [SlotRange] = []) -> PlanStepDocument {
+            var item = PlanStepDocument(
+                action: whole.action, subject: subject, slots: slots.map(SlotRangeDocument.init))
+            item.goal = whole.goal
+            item.reason = whole.reason
+            return item
+        }
+        if case .migration(let plan) = step.job {
+            return plan.moves.map { item("shard:\($0.target)", $0.slots.ranges) }
+        }
+        var single = item(whole.node_id.map { "node:\($0)" } ?? "shard:\(whole.shard_id ?? "")")
+        single.shard_id = whole.shard_id
+        return [single]
+    }
+}
+
+// MARK: Operations
+
+extension MemberChange: DocumentedJob {
+    func kindName(of job: Job) -> OperationKind { .membership }
+
+    func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
+        document.subject = "node:\(node)"
+        document.request?.membership = MembershipDocument(self)
+    }
+}
+
+extension PlanOrder: DocumentedJob {
+    func kindName(of job: Job) -> OperationKind { .plan }
+
+    func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
+        document.request?.plan = PlanOrderDocument(self)
+    }
+}
