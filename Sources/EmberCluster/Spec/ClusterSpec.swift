@@ -13,7 +13,7 @@ public struct ClusterSpec: Hashable, Sendable {
 
     /// What the members of a shard should not share.
     public enum FailureDomain: UInt8, Hashable, Sendable, CaseIterable {
-        /// ``ClusterNode/zone``. Nodes without one count as one zone.
+        /// ``ClusterNode/zone``. A node without one counts by its host.
         case zone = 0
         /// ``ClusterNode/host``.
         case host = 1

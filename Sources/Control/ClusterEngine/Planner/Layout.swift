@@ -193,7 +193,8 @@ private struct Census {
         var isCopy = health == .alive && isWhole
         if Mutant.deadCopyCounted.isPlanted { isCopy = isWhole }
         return Layout.Member(
-            node: node, zone: zone, host: host, domain: spec.failureDomain == .zone ? zone : host,
+            node: node, zone: zone, host: host,
+            domain: spec.failureDomain == .zone && !node.zone.isEmpty ? zone : host,
             status: health.isPresent ? .up : isLost ? .lost : .away,
             aliveFor: health == .alive ? age : nil,
             inSync: isCopy ? shard.inSync.first { $0.node == node.id } : nil)

@@ -24,7 +24,10 @@ extension Planner {
         where member.status == .lost {
             differ(.copies, "node:\(member.id)", "node \(member.id.short) is lost")
         }
-        for group in layout.groups where group.isServing && isCrowded(group) {
+        // A cluster on one machine can match its spec. Its shards still have their obstacles.
+        let nodes = (layout.spares + layout.groups.flatMap(\.members)).filter(\.isStaying)
+        let domainCount = Set(nodes.map(\.domain)).count
+        for group in layout.groups where group.isServing && isCrowded(group, within: domainCount) {
             differ(.failureDomains, group.subject, crowding(of: group))
         }
         noteShardCount()
@@ -110,23 +113,25 @@ extension Planner {
         }
     }
 
-    /// The replica that the group needs least.
+    /// The replica that the group needs least. Of equals, it is one of the largest failure domain.
     private func surplus(of group: Layout.Group) -> Layout.Member? {
         let others = layout.groups.filter { $0.isServing && $0.id != group.id }
-        let crowded = others.filter(isCrowded)
+        let crowded = others.filter { isCrowded($0) }
         let lacking = others.filter { $0.stayingCount < copyCount }
-        func need(_ member: Layout.Member) -> [Bool] {
-            let others = group.members.filter { $0.isUsable && $0.id != member.id }
-            return [
-                !others.contains { $0.domain == member.domain },
+        func need(_ member: Layout.Member) -> [Int] {
+            let peers = group.members.filter { $0.isUsable && $0.id != member.id }
+            let reasonsToKeep = [
+                !peers.contains { $0.domain == member.domain },
                 !crowded.contains { separates(member, $0) }, member.inSync != nil,
-                !lacking.contains { separates(member, $0) },
-                member.node.promotion != .mustNot, !others.contains { $0.host == member.host },
+                !lacking.contains { separates(member, $0) }, member.node.promotion != .mustNot,
+                !peers.contains { $0.host == member.host },
                 spec.preferredZones.contains(member.node.zone),
             ]
+            let domainSize = others.count { $0.members.contains { $0.domain == member.domain } }
+            return reasonsToKeep.map { $0 ? 1 : 0 } + [-domainSize]
         }
         return group.replicas.filter(\.isUsable).map { (member: $0, need: need($0)) }
-            .min { $0.need.lexicographicallyPrecedes($1.need) { !$0 && $1 } }?.member
+            .min { $0.need.lexicographicallyPrecedes($1.need) }?.member
     }
 
     private mutating func explainLack(of group: Layout.Group) {
@@ -184,7 +189,7 @@ extension Planner {
 
     /// Where a new member should stand, as the end of a clause.
     private func whereabouts(beside group: Layout.Group) -> String {
-        guard spec.failureDomain == .zone else { return " on another host" }
+        guard hasZones(group) else { return " on another host" }
         let taken = Set(group.staying.map(\.node.zone))
         let free = Set(view.state.nodes.map(\.zone)).subtracting(taken).subtracting([""]).sorted()
         return free.isEmpty ? " in another zone" : " in zone \(free.joined(separator: " or "))"
@@ -239,12 +244,14 @@ extension Planner {
     }
 
     /// Whether the group has fewer failure domains than it has members, or should have.
-    private func isCrowded(_ group: Layout.Group) -> Bool {
+    ///
+    /// - Parameter limit: It need have no more than so many.
+    private func isCrowded(_ group: Layout.Group, within limit: Int = .max) -> Bool {
         let members = group.staying
         let domainCount = members.indices.count { index in
             !members[..<index].contains { $0.domain == members[index].domain }
         }
-        return domainCount < min(members.count, copyCount)
+        return domainCount < min(members.count, copyCount, limit)
     }
 
     /// Whether the node would give the group another failure domain.
@@ -254,6 +261,11 @@ extension Planner {
     }
 
     private func crowding(of group: Layout.Group) -> String {
-        "members of \(group.name) share a \(spec.failureDomain)"
+        "members of \(group.name) share a \(hasZones(group) ? "zone" : "host")"
+    }
+
+    /// Whether zones are the failure domains of the group's members.
+    private func hasZones(_ group: Layout.Group) -> Bool {
+        spec.failureDomain == .zone && group.members.contains { !$0.node.zone.isEmpty }
     }
 }

@@ -54,7 +54,9 @@ struct Planner {
         if spec.shapeMode != .off { planShape() }
         if spec.primariesMode != .off { spreadPrimaries() }
         if spec.loadMode != .off { balanceLoad() }
-        if let first = plan.differences.first { applyBrakes(to: first.goal) }
+        if let goal = plan.differences.first?.goal ?? plan.steps.first?.goal {
+            applyBrakes(to: goal)
+        }
     }
 
     private mutating func planShape() {

@@ -132,8 +132,9 @@ import Testing
         var cluster = PlannedCluster("a a a", spares: "aaa", Self.spec)
         cluster.run()
         #expect(cluster.shape == "aa aa aa" && Set(cluster.blockers) == [.tooFewDomains])
-        cluster.spec.failureDomain = .host
         #expect(cluster.plan.isInShape)
+        cluster.spec.failureDomain = .host
+        #expect(cluster.plan == ClusterPlan())
     }
 
     @Test func `the last shard still has a spare in another zone`() {
