@@ -36,7 +36,7 @@ extension BlockerDocument {
         case .nodeUnreachable?: "check that it runs, and that the node you ask can reach that port"
         case .sourceUnreadable? where message.contains("AUTH") || message.contains("WRONGPASS"):
             "give its credentials with --password-file and --username"
-        case .contradictsSpec?: "change the spec with 'emberctl spec set' instead"
+        case .contradictsSpec?: "with 'emberctl spec set --shape advise' such orders are accepted"
         case .slotUnassigned?: "'emberctl cluster create' gives the slots their first owners"
         default: nil
         }
@@ -88,6 +88,7 @@ extension String {
         "GET /v1/nodes": "'emberctl node list'",
         "GET /v1/tokens": "'emberctl token list'",
         #""merge": true"#: "--merge",
+        "set is_leaving of": "run 'emberctl node set --leaving' for",
         "set all_keys": "add --all-keys",
     ]
 

@@ -162,6 +162,7 @@ extension PlanStepDocument {
         let name = topology.name(ofSubject: subject)
         let count = Format.count(slots.reduce(0) { $0 + $1.end - $1.start + 1 }, "slot")
         let ranges = "\(count) (\(Format.slots(slots)))"
+        let shard = shard_id.map(topology.name(ofShard:)) ?? "a shard"
         let text: StyledText =
             switch Action(rawValue: action) {
             case .addNode?: "add \(name) to the cluster"
@@ -169,12 +170,13 @@ extension PlanStepDocument {
             case .assignSlots?: "assign \(ranges) to \(name)"
             case .unassignSlots?: "take \(ranges) from \(name)"
             case .moveSlots?: "move \(ranges) to \(name)"
-            case .replicate?, .addReplica?:
+            case .addReplica?: "make \(name) a replica of \(shard)"
+            case .replicate?:
                 "make \(name) a replica\(primary_address.map { " of \($0)" } ?? "")"
             case .importKeys?: "import the keys of \(name)"
             case .failOver?: "fail over \(name)"
             case .releaseReplica?: "make \(name) a spare"
-            case .handOver?: "hand over to \(name)"
+            case .handOver?: "hand \(shard) over to \(name)"
             default: "\(Format.words(action)): \(name)"
             }
         guard let reason else { return text }
