@@ -66,6 +66,13 @@ import WireSpecimens
         #expect(Job.Purpose.step(.shards, reason: "a").wireBytes == [4, 2, 1, 97])
     }
 
+    @Test func `a condition can be about the spec`() throws {
+        let cluster = ClusterID(high: 1, middle: 2, low: 3)
+        let condition = Precondition(cluster: cluster, subject: .spec, revisions: [9])
+        #expect(condition.wireBytes.last == 7)
+        #expect(try Precondition(wireBytes: condition.wireBytes) == condition)
+    }
+
     @Test func `a spec out of its ranges is not read`() {
         let changes: [(inout ClusterSpec) -> Void] = [
             { $0.shardCount = 0 }, { $0.shardCount = -1 }, { $0.replicasPerShard = -1 },
