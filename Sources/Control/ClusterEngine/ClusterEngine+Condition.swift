@@ -84,7 +84,7 @@ extension ClusterEngine {
         if guide.isLeaderMissing { condition.askedForLeader = guide.asked }
         let identity = local.identity
         condition.hasLeft = identity.isFounder && identity.generation > 1 && state.nodes.count < 2
-        condition.notFormed = formingObstacle
+        condition.notFormed = rejoiningObstacle ?? formingObstacle
         condition.awaitsCluster = awaitsCluster
         condition.knowsPast = recovery.isComplete
         condition.secondLeader = splitBrain.secondLeader

@@ -91,6 +91,7 @@ extension ClusterEngine {
         }
         // A node that was removed and is back replays its former membership, which is not its own.
         let wasMember = state.nodes[local.id]?.raftID == local.raftID.rawValue
+        let wasRejoining = isRejoining
         let (paused, open) = (state.pausedSlots, state.openSlots)
         let outcome = stateMachine.apply(command, of: entry, time: time)
         let isReplayed = recovery.isReplayed(entry.index)
@@ -124,10 +125,25 @@ extension ClusterEngine {
         for answer in calls.applied(position, command.stamp, outcome, madeAt: LogIndex(maker)) {
             deliver(answer)
         }
-        if wasMember, state.nodes[local.id] == nil { leaveForGood() }
+        if let change = command.memberChange, outcome == .changed, !isReplayed {
+            memberChanged(change, at: now)
+        }
+        if wasMember, state.nodes[local.id] == nil, !isRejoining { leaveForGood() }
         if case .admitProcess(let process, _) = command.action { processAdmitted(process, at: now) }
         adoptMembership(wasMember: wasMember)
+        followRemoval(wasRejoining: wasRejoining, at: now)
         if !wasMember, leaseKey != nil { participant.expectLease(at: now) }
+    }
+
+    /// The next step of the planner may follow at once, so the nodes of this one should know of it.
+    private mutating func memberChanged(_ change: MemberChange, at now: Instant) {
+        if raft.isLeader {
+            if let shard = state.shards[change.shard] { inform(shard.primary, at: now) }
+            inform(change.node, at: now)
+        }
+        guard change.node == local.id, change.action == .release else { return }
+        participant.expectLease(at: now)
+        renewLeaseSoon(at: now)
     }
 
     /// The members by their node ids. Members that the state does not list yet are left out.
@@ -145,7 +161,9 @@ extension ClusterEngine {
 
     /// Gossip probes whom the log lists, and carries the revision that this node stands at.
     mutating func shareMembership(at now: Instant) {
-        gossip.setMembers(state.nodes.map { ($0.id, $0.address) }, at: now)
+        // The members do not list a removed node, so it would suspect all of them.
+        let listed = isRejoining ? [] : Array(state.nodes)
+        gossip.setMembers(listed.map { ($0.id, $0.address) }, at: now)
         stateMachine.endBatch()
         gossip.setTopologyHint(stateMachine.topologyHint, at: now)
         addresses.list(state.nodes)
@@ -189,6 +207,7 @@ extension ClusterEngine {
 
     private mutating func install(_ snapshot: SnapshotToInstall, at now: Instant) {
         let wasMember = state.nodes[local.id]?.raftID == local.raftID.rawValue
+        let wasRejoining = isRejoining
         let end = LogPosition(index: snapshot.point.index, term: snapshot.point.term)
         do {
             stateMachine.install(try ClusterState(wireBytes: snapshot.bytes), at: end)
@@ -200,10 +219,11 @@ extension ClusterEngine {
         shareMembership(at: now)
         followLease(at: now)
         // Removed while it was away: the entry that did it is behind the snapshot.
-        if state.nodes[local.id] == nil, let tombstone = state.tombstones[local.id] {
+        if state.nodes[local.id] == nil, let tombstone = state.tombstones[local.id], !isRejoining {
             removalHeard(at: tombstone.revision)
         }
         adoptMembership(wasMember: wasMember)
+        followRemoval(wasRejoining: wasRejoining, at: now)
         if follower.dispute != nil { disputeResolved() }
     }
 

@@ -13,6 +13,9 @@ extension ClusterEngine {
         var removal = state.tombstones[peer.node]?.revision
         if Mutant.tombstoneIgnored.isPlanted { removal = nil }
         if let removal, state.nodes[peer.node] == nil, !message.isOfMember(laterThan: removal) {
+            if state.tombstones[peer.node]?.mayReturn == true {
+                return dispatchOfRejoining(message, from: peer, at: now)
+            }
             if Mutant.tombstoneNotSent.isPlanted { return }
             // A member that has taken the address over may get this. It ignores a revision that is
             // not after its own admission.

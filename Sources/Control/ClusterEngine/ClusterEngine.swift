@@ -106,6 +106,7 @@ package struct ClusterEngine: Sendable {
         }
         let isMissing = recovered.isEmpty && recovered.snapshot.configuration.voters.isEmpty
         if hasForgotten || isMissing { missingLog(at: now) }
+        followRemoval(wasRejoining: false, at: now)
         // An entry shows that it has led since.
         if recovered.entries.isEmpty { delayElection(at: now) }
     }

@@ -87,7 +87,7 @@ package enum EngineEvent: Equatable, Sendable {
     case audited(AuditRecord)
     /// The new members of the Raft group. Nodes in `leaving` vote until the change is complete.
     case configurationChange(voters: [NodeID], learners: [NodeID], leaving: [NodeID])
-    /// This node has founders, and does not have its role in their cluster yet; the text says why.
+    /// This node has founders or is rejoining, and does not have its role yet; the text says why.
     case notFormed(String)
     case joined(ClusterID)
     case removed(from: ClusterID)

@@ -17,6 +17,7 @@ import EmberCluster
 //   46 open slot     job
 //   47 close slot    slot closing
 //   48 expire leases varint revision
+//   49 rejoin node   node, address, nonce u64
 //   51 to 55         users and tokens: `AccessCodecs.swift`
 //   56 requested     change origin, command
 //   57 audit         list of records, each an audit record
@@ -44,6 +45,12 @@ extension ClusterCommand {
                 if let lease { writer.leaseLength(lease) }
             }
         case .expireLeases(let revision): writer.record(kind: 48) { $0.varint(revision) }
+        case .rejoinNode(let node, let address, let nonce):
+            writer.record(kind: 49) { writer in
+                writer.value(node)
+                writer.value(address)
+                writer.uint64(nonce)
+            }
         case .admitNode(let admission):
             writer.record(kind: 34) { writer in
                 writer.value(admission)
@@ -103,6 +110,9 @@ extension ClusterCommand {
                 try reader.value(), seen: try reader.counter("seen"),
                 lease: try reader.trailingLeaseLength())
         case 48: self = .expireLeases(before: try reader.counter("revision"))
+        case 49:
+            self = .rejoinNode(
+                try reader.value(), try reader.value(), nonce: try reader.uint64("nonce"))
         case 34:
             var admission: NodeAdmission = try reader.value()
             admission.level = try reader.levelNumber()

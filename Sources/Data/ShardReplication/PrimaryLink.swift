@@ -114,6 +114,9 @@ package struct PrimaryLink: Identifiable, Sendable {
         guard let histories = store.histories, histories.current.shard == request.shard,
             histories.current.since == request.since
         else { throw .notPrimary }
+        guard store.followers?.contains(request.node) ?? true else {
+            throw .refused("the primary does not list the node as a replica, or not yet")
+        }
         let (start, end) = store.log.withBacklog { ($0.start, $0.end) }
         if let position = request.position {
             if position.history.shard == request.shard, position.history.since == request.since,

@@ -1,7 +1,7 @@
 // The last good copy is never destroyed (DESIGN D15). A replica empties its memory for a copy of
 // its primary, and keeps its files until that copy is whole:
 //
-//     whole → emptied     it follows another shard, or an effect could not be executed
+//     whole → emptied     it goes to another shard, or an effect could not be executed
 //     whole → copying     the primary sends a copy; also from emptied
 //     copying → whole     the copy is whole, or its link has ended and the files are read again
 //
@@ -85,6 +85,26 @@ extension ReplicatedStore {
         if admission.isRewriting { return byteCount > 1 << 20 && !disk.hasRoom(for: byteCount) }
         // A primary with an equal disk refuses writes an eighth earlier, so its deletions arrive.
         return !disk.hasRoom(for: max(byteCount, (keyspace.copyByteCount + byteCount) / 8 * 7))
+    }
+
+    // MARK: Another shard
+
+    /// Decides whether the keys of a shard that the node has left are set aside. Call this before
+    /// the store takes its role in another shard.
+    package func judgeKeys(after departure: Departure) {
+        guard let history = completeData(of: departure.shard)?.position.history,
+            history.since < departure.revision
+        else { return }
+        isConfirmed = departure.heldSince.map { history.since >= $0 } ?? false
+        if isConfirmed { fallback?.setAsideNumber = nil }
+    }
+
+    /// Gives up all keys, unless they are of this shard. ``lead(_:isFollowed:)`` must follow, which
+    /// replaces the files. Their damage does not concern the new shard.
+    package func dropKeys(unlessOf shard: ShardID) {
+        guard completeData(of: shard) == nil else { return }
+        forget()
+        (isDamaged, cutBefore) = (false, 0)
     }
 
     // MARK: Before a copy

@@ -23,6 +23,8 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     package internal(set) var keptBoot = Boot.none
     /// The process that has the store. Its ``Replicator`` sets this.
     package var boot = Boot.none
+    /// The only nodes that may follow this store; nil: any node may.
+    package var followers: [NodeID]?
     /// Clients of a partition wait while about so many bytes of its keys are copied: for a replica,
     /// another shard or the disk.
     package var partByteLimit = LinkMessage.bodyByteLimit

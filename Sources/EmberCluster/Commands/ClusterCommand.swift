@@ -47,6 +47,9 @@ public enum ClusterCommand: Hashable, Sendable {
     /// A member that has lost what it had promised as a voter begins anew: it stays the node it is
     /// and becomes another member of the Raft group. A repeat is recognised by the nonce.
     case readmitNode(NodeID, nonce: UInt64)
+    /// A node that the planner has removed becomes a spare at this address, and a new member of the
+    /// Raft group. Refused without ``Tombstone/mayReturn``. A repeat is recognised by the nonce.
+    case rejoinNode(NodeID, NodeAddress, nonce: UInt64)
     /// From now on the node is this process. Refused unless the log names `after`, or no process at
     /// all.
     case admitProcess(NodeProcess, after: Boot)

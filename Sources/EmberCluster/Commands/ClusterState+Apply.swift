@@ -48,6 +48,7 @@ extension ClusterState {
         case .formation(let step): return form(step, index)
         case .preferVoting(let id, let preference): return prefer(id, preference, index)
         case .readmitNode(let id, let nonce): return readmit(id, nonce, index)
+        case .rejoinNode(let id, let address, let nonce): return rejoin(id, address, nonce, index)
         case .admitProcess(let process, let former): return admit(process, after: former, index)
         case .guarded(let condition, let change):
             if let refusal = refusal(of: condition) { return .refused(refusal) }
@@ -143,9 +144,7 @@ extension ClusterState {
     }
 
     mutating func remove(_ id: NodeID, _ index: Revision) -> ApplyOutcome {
-        guard let node = nodes[id] else {
-            return tombstones[id] == nil ? .refused(.unknownNode(id)) : .unchanged
-        }
+        guard let node = nodes[id] else { return finalizeRemoval(of: id, index) }
         let blockers = arrivals[id] == nil ? removalBlockers(of: node) : []
         guard blockers.isEmpty else { return .refused(.blocked(blockers)) }
         formation.newcomers[id] = nil
@@ -284,7 +283,7 @@ extension ClusterCommand {
             .labelNode, .preferVoting, .readmitNode, .admitNode, .withdrawNode, .arriveNode,
             .announceTLS, .formation, .raiseLevel, .replicate, .setInSync, .failOver, .configure,
             .describeNode, .automate, .pauseSlots, .moveSlots, .resumeSlots, .updateJob, .openSlot,
-            .closeSlot, .changeAccess, .audit, .changeFunctions, .expireLeases:
+            .closeSlot, .changeAccess, .audit, .changeFunctions, .expireLeases, .rejoinNode:
             false
         case .once, .guarded, .requested: action.isAllowedWhileSealed
         }

@@ -71,6 +71,21 @@ extension ClusterState {
         return .changed
     }
 
+    /// Only one process of the node can succeed, and none after an operator's removal.
+    mutating func rejoin(
+        _ id: NodeID, _ address: NodeAddress, _ nonce: UInt64, _ index: Revision
+    ) -> ApplyOutcome {
+        if nodes[id] == nil {
+            guard tombstones[id]?.mayReturn == true else { return .refused(.joinRefused(.removed)) }
+            if let holder = holder(of: address, but: id) {
+                return .refused(
+                    .joinRefused(.addressTaken(by: holder.id, address: holder.address.resp)))
+            }
+        }
+        let admission = NodeAdmission(id: id, address: address, slots: SlotSet(), nonce: nonce)
+        return add(admission, as: ShardID(madeAt: index, in: self.id), index)
+    }
+
     /// Another member that is listed at the same address.
     package func holder(of address: NodeAddress, but id: NodeID) -> ClusterNode? {
         nodes.first { $0.id != id && $0.address.clashes(with: address) }
@@ -120,6 +135,15 @@ extension ClusterState {
             tombstones[oldest.id] = nil
         }
         revision = index
+    }
+
+    /// An operator removes a node that is no member. If it might have come back, it stays out now.
+    mutating func finalizeRemoval(of id: NodeID, _ index: Revision) -> ApplyOutcome {
+        guard let tombstone = tombstones[id] else { return .refused(.unknownNode(id)) }
+        guard tombstone.mayReturn else { return .unchanged }
+        tombstones[id] = Tombstone(id: id, revision: index, shard: tombstone.shard)
+        revision = index
+        return .changed
     }
 
     // MARK: Sealing

@@ -26,6 +26,7 @@ extension ClusterCommand {
         case .formation(.finish): "finish_newcomer"
         case .preferVoting: "prefer_voting"
         case .readmitNode: "readmit_node"
+        case .rejoinNode: "rejoin_node"
         case .admitProcess: "admit_process"
         case .admitNode: "admit_node"
         case .withdrawNode: "withdraw_node"

@@ -22,7 +22,8 @@ extension ClusterService {
         return node
     }
 
-    /// Removes a node for good; it is notified, and goes on as a cluster of one.
+    /// Removes a node for good; it is notified, and goes on as a cluster of one. A node that the
+    /// planner has removed does not come back after this.
     ///
     /// - Throws: ``ClusterError/blocked(_:)`` while the node serves slots or has replicas, and for
     ///   harm that is not overridden.
@@ -30,12 +31,13 @@ extension ClusterService {
         _ id: NodeID
     ) async throws(ClusterError) {
         let state = try await stableState()
-        guard let node = state.nodes[id] else {
-            if state.tombstones[id] != nil { return }
-            throw .unknownNode(id)
+        if let node = state.nodes[id] {
+            let blockers = state.removalBlockers(of: node)
+            if !blockers.isEmpty { throw .blocked(blockers) }
+        } else {
+            guard let tombstone = state.tombstones[id] else { throw .unknownNode(id) }
+            guard tombstone.mayReturn else { return }
         }
-        let blockers = state.removalBlockers(of: node)
-        if !blockers.isEmpty { throw .blocked(blockers) }
         try await commit(.removeNode(id), taking: id) { view throws(ClusterError) in
             try Self.planRemoval(of: id, in: view)
         }

@@ -174,7 +174,9 @@ extension ClusterService {
         of id: NodeID, in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
         var plan = try plan(.removeNode(id), in: view)
-        if view.state.nodes[id] != nil { plan.steps = [.removeNode(id)] }
+        if view.state.nodes[id] != nil || view.state.tombstones[id]?.mayReturn == true {
+            plan.steps = [.removeNode(id)]
+        }
         if id == view.selfID { plan.warnings.append(.removesThisNode) }
         if !view.health(of: id).isPresent { plan.warnings.append(.nodeIsAbsent) }
         plan.addHarm(ofDissolvingShardOf: id, in: view.state)

@@ -44,6 +44,9 @@ package struct AssignmentDispatcher: Sendable {
     private var keyJobs: KeyJobAssignment?
     /// The entry of the log that ``migration`` and ``keyJobs`` were derived from.
     private var derivedAt: (cluster: ClusterID, applied: LogIndex)?
+    /// The last time that the planner has removed this node. The node then reads the log again from
+    /// its start, and must not take its former roles.
+    private var removal: (cluster: ClusterID, revision: Revision)?
 
     /// The number of the last barrier, and whether the data thread has passed it. Before its first
     /// role it has passed none.
@@ -112,6 +115,11 @@ package struct AssignmentDispatcher: Sendable {
 
     /// Sends changed assignments to the data thread, and then shows the view to the I/O threads.
     package mutating func publish(_ view: ClusterView, through ports: some AssignmentPorts) {
+        if let tombstone = view.state.tombstones[view.selfID], tombstone.mayReturn,
+            !isBeforeRemoval(view.state)
+        {
+            removal = (view.state.id, tombstone.revision)
+        }
         if mayFollow(view, with: ports.foundKeys), let assignment = MemberAssignment(view),
             assignment != member
         {
@@ -143,6 +151,7 @@ package struct AssignmentDispatcher: Sendable {
     /// primary or shard, and following it would replace the newer keys with older ones.
     private func mayFollow(_ view: ClusterView, with keys: FoundKeys?) -> Bool {
         if Mutant.oldAssignmentFollowed.isPlanted { return true }
+        if isBeforeRemoval(view.state) { return false }
         if member != nil { return true }
         guard let keys else { return false }
         // Another cluster has another log. An entry that names this process is newer than all keys.
@@ -152,6 +161,10 @@ package struct AssignmentDispatcher: Sendable {
             return true
         }
         return keys.shard == view.selfNode?.shard && keys.since <= view.raft.applied.rawValue
+    }
+
+    private func isBeforeRemoval(_ state: ClusterState) -> Bool {
+        removal.map { $0.cluster == state.id && state.revision < $0.revision } ?? false
     }
 
     /// - Returns: Whether entries were applied since the last call. Only they change the moves and

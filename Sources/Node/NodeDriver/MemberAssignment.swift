@@ -12,6 +12,13 @@ package struct MemberAssignment: Hashable, Sendable {
     package var unpromotable: [NodeID] = []
     /// Automatic failovers are paused until this time, in Unix milliseconds.
     package var failoverPauseEnd: Int64 = 0
+    /// The only nodes that may follow this primary; nil: any node may.
+    package var followers: [NodeID]?
+    /// Says what becomes of keys that the node has of a former shard.
+    package var departure: Departure?
+    /// Whether this primary has no use for keys of any other shard. One with slots may have brought
+    /// them into the cluster, with their keys.
+    package var hasNoSlots = false
 
     package init(
         _ replication: ReplicationAssignment, inSync: [InSyncMember] = [],
@@ -40,6 +47,15 @@ package struct MemberAssignment: Hashable, Sendable {
             inSync: shard.inSync.filter { $0.node != shard.primary }, view.state.settings)
         unpromotable = shard.replicas.filter { view.state.nodes[$0]?.promotion == .mustNot }
         failoverPauseEnd = view.state.pause(of: .failover, at: 0)?.expiresAt ?? 0
+        if view.state.automation.hasHadSpec { followPlanner(of: view.selfID, shard, view.state) }
+    }
+
+    /// Only the planner takes nodes out of shards while they may not hear of it for long.
+    private mutating func followPlanner(of node: NodeID, _ shard: Shard, _ state: ClusterState) {
+        departure = state.lastDeparture(of: node)
+        guard shard.primary == node else { return }
+        followers = shard.replicas
+        hasNoSlots = state.slots.slots(of: shard.id).isEmpty
     }
 
     /// Whether replies of this node wait for its replicas.

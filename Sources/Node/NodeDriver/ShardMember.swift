@@ -55,9 +55,35 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         // A new primary takes writes at once, and a former one takes none any more.
         let isPromoted = assignment.isPrimary && isOther
         if isPromoted { releaseReplies(as: assignment, again: true) }
+        if assignment.shard != last?.shard { leaveFormerShard(for: asked) }
         if isOther { replicator.follow(assignment, at: now) }
+        limitFollowers(to: asked.followers, at: now)
         if !isPromoted { releaseReplies(as: assignment, again: isOther || isOtherPromise) }
         return isOther
+    }
+
+    /// A replica gives up the keys of another shard by itself. A primary would keep them.
+    private func leaveFormerShard(for asked: MemberAssignment) {
+        let (store, shard) = (replicator.store, asked.replication.shard)
+        var dropsKeys = asked.hasNoSlots
+        if let departure = asked.departure, departure.shard != shard,
+            store.completeData(of: departure.shard) != nil
+        {
+            store.judgeKeys(after: departure)
+            dropsKeys = asked.replication.isPrimary
+        }
+        if dropsKeys { store.dropKeys(unlessOf: shard) }
+    }
+
+    /// A former replica may not know that it has left. Replies would wait for it, and the log would
+    /// refuse each in-sync set that names it.
+    private func limitFollowers(to followers: [NodeID]?, at now: Instant) {
+        replicator.store.followers = followers
+        guard let followers else { return }
+        for link in replicator.replicas {
+            guard let node = link.replica?.node, !followers.contains(node) else { continue }
+            replicator.closed(link.id, "the node has left the shard", at: now)
+        }
     }
 
     /// The change of the in-sync set that the primary asks for now. To be called after each tick of

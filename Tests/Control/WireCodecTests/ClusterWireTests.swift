@@ -15,8 +15,8 @@ import WireSpecimens
             Set(values.map { $0.wireBytes[0] }).sorted()
         }
         #expect(
-            kinds(draw.commands()) == Array(0...17) + Array(21...24) + Array(31...48)
-                + Array(50...55) + [57, 59, 61, 68, 70, 80, 81])
+            kinds(draw.commands()) == Array(0...17) + Array(21...24) + Array(31...55)
+                + [57, 59, 61, 68, 70, 80, 81])
         #expect(kinds(draw.busMessages().map(\.1)) == Array(0...7))
         #expect(
             kinds(draw.requests().map(\.1)) == Array(0...14) + Array(20...23) + [28, 30, 38, 40])

@@ -78,6 +78,7 @@ import WireSpecimens
 
     @Test(arguments: [
         ClusterCommand.expireLeases(before: 1),
+        .rejoinNode(NodeID(high: 1, middle: 2, low: 3), .none, nonce: 4),
         .configure(SettingsChange(\.leaseLength, .seconds(1))),
     ])
     func `a reader of level 6 skips an entry of level 7`(entry: ClusterCommand) throws {

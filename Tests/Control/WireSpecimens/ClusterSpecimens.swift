@@ -247,6 +247,7 @@ extension Draw {
             .found(founder: node(), address: address(), at: .seventh, lease: leaseLength()),
             .raiseLevel(.seventh, seen: counter(), lease: leaseLength()),
             .expireLeases(before: counter()),
+            .rejoinNode(node(), address(), nonce: generator.next()),
             .raiseLevel(level(), seen: counter()), .admitNode(admission(at: 7)),
             .replicate(
                 node(), shardID(), expecting: optional { ShardEpoch(rawValue: $0.counter()) }),

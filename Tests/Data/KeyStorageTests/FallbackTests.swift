@@ -149,6 +149,65 @@ import Testing
         #expect(try KeptStore(restored).digest == digest)
     }
 
+    // MARK: Leaving the shard
+
+    private let spare = History(shard: ShardID(high: 4, middle: 5, low: 6), since: 20, boot: 1)
+
+    /// - Returns: The next process of the node, which leads an empty shard.
+    private func leave(_ kept: KeptStore, heldSince: Revision?) throws -> KeptStore {
+        kept.store.judgeKeys(after: Departure(from: KeptStore.shard, at: 20, heldSince: heldSince))
+        kept.store.dropKeys(unlessOf: spare.shard)
+        kept.store.lead(spare, isFollowed: false)
+        kept.store.checkInvariants()
+        #expect(kept.failure == nil)
+        #expect(kept.store.keyspace.storedKeyCount() == 0)
+        try kept.flush()
+        let next = try KeptStore(kept.volume)
+        #expect(next.store.histories == HistoryChain(spare))
+        #expect(next.store.keyspace.storedKeyCount() == 0)
+        return next
+    }
+
+    @Test(arguments: [false, true])
+    func `a released replica removes the files that its shard has too`(restarts: Bool) throws {
+        let former = Set(own.segments)
+        let next = try leave(restarts ? KeptStore(own.volume) : own, heldSince: 1)
+        #expect(next.setAside == [])
+        #expect(former.isDisjoint(with: next.segments))
+    }
+
+    @Test(arguments: [nil, 7] as [Revision?])
+    func `a removed node, and one that has missed a failover, set their files aside`(
+        heldSince: Revision?
+    ) throws {
+        #expect(try leave(own, heldSince: heldSince).setAside.count == 1)
+    }
+
+    @Test func `a replica that is released during a copy keeps neither keys nor copy`() throws {
+        try beginCopy(from: successor(at: own.store.offset))
+        #expect(try leave(own, heldSince: 1).setAside == [])
+    }
+
+    @Test func `a released replica leads its empty shard although its files were damaged`() throws {
+        try own.disk.write([0xFF], to: own.segments[0], at: 500)
+        let damaged = try KeptStore(own.volume)
+        #expect(damaged.store.isDamaged)
+        #expect(try !leave(damaged, heldSince: 1).store.isDamaged)
+    }
+
+    @Test func `a node that hears of its release and its next shard at once sets nothing aside`()
+        throws
+    {
+        let next = try KeptStore(own.volume)
+        next.store.judgeKeys(after: Departure(from: KeptStore.shard, at: 20, heldSince: 1))
+        next.store.follow(primaryOf: spare.shard)
+        try next.store.prepareCopy(from: HistoryChain(spare), byteCount: 1_000)
+        next.store.beginCopy(at: 1_000_000)
+        next.store.endCopy(HistoryChain(spare))
+        try next.flush()
+        #expect(next.setAside == [])
+    }
+
     @Test func `a copy that cannot fit does not begin`() throws {
         own.disk.capacity = 1 << 20
         own.store.follow(primaryOf: KeptStore.shard)

@@ -41,4 +41,52 @@ import WireCodec
         // The leader has not heard of that primary itself.
         #expect(position(of: member, primarySince: 4) == nil)
     }
+
+    // MARK: Released replicas
+
+    /// Node 1 has the key of node 0.
+    private func replicated() -> (ShardWorld, [Member]) {
+        let world = ShardWorld(nodes: 2)
+        world.nodes[0].send("SET", "key", "1")
+        world.lead(0, since: 1)
+        #expect(world.converge(0))
+        return (world, world.nodes.map { Member($0.replicator) })
+    }
+
+    private func leading(_ member: Member, _ shard: ShardID, since: Revision) -> MemberAssignment {
+        let role = ReplicationAssignment.Role.primary(isFollowed: shard == ShardWorld.shard)
+        return MemberAssignment(
+            ReplicationAssignment(role, of: shard, since: since, as: member.replicator.boot))
+    }
+
+    @Test(arguments: [false, true])
+    func `a released replica has no keys, and can follow its former shard again`(hasSlots: Bool) {
+        let (world, members) = replicated()
+        var own = leading(members[1], ShardID(high: 4, middle: 5, low: 6), since: 9)
+        own.hasNoSlots = !hasSlots
+        if hasSlots { own.departure = Departure(from: ShardWorld.shard, at: 9, heldSince: 1) }
+        members[1].follow(own, at: world.now)
+        members[1].checkInvariants()
+        #expect(world.nodes[1].keyspace.storedKeyCount() == 0)
+        #expect(!world.nodes[1].keyspace.isCopy)
+        world.pass(.milliseconds(200))
+        world.nodes[0].send("SET", "key", "2")
+        world.lead(0, since: 1, to: [1])
+        #expect(world.converge(0))
+        #expect(world.nodes[1].send("GET", "key") == "$1\r\n2\r\n")
+    }
+
+    @Test func `a primary serves no link of a node that is not its replica`() {
+        let (world, members) = replicated()
+        var own = leading(members[0], ShardWorld.shard, since: 1)
+        own.followers = []
+        members[0].follow(own, at: world.now)
+        #expect(members[0].replicator.replicas.isEmpty)
+        world.nodes[0].send("SET", "key", "2")
+        #expect(!world.converge(0, limit: .seconds(3)))
+        #expect(world.nodes[1].send("GET", "key") == "$1\r\n1\r\n")
+        own.followers = [TestNode.id(1)]
+        members[0].follow(own, at: world.now)
+        #expect(world.converge(0))
+    }
 }

@@ -75,6 +75,7 @@ extension ClusterEngine {
     /// A search for clones comes first, so that two processes do not replace each other for ever.
     mutating func requestReadmission(at now: Instant) {
         guard let nonce = local.readmission?.nonce else { return }
+        if isRejoining { return requestRejoin(with: nonce, at: now) }
         clones.searchAgain(ifChanged: state.processes[local.id]?.boot, at: now)
         guard clones.search == nil, state.nodes[local.id] != nil, !calls.hasEngineChange
         else { return }

@@ -14,7 +14,7 @@ package struct OwnCondition: Hashable, Sendable {
     package var askedForLeader: [NodeAddress] = []
     /// This node has left another cluster, by removal or reset, and has been alone since then.
     package var hasLeft = false
-    /// Why this node, which forms or joins its cluster by itself, does not have its role yet.
+    /// Why this node, which forms, joins or rejoins its cluster by itself, has no role yet.
     package var notFormed: String?
     /// This node has founders, and is not in their cluster yet.
     package var awaitsCluster = false

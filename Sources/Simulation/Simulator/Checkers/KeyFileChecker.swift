@@ -88,7 +88,11 @@ final class KeyFileChecker: Checker {
         steps += 1
         if steps % world.plan.invariantInterval == 0 { keyDisk.checkInvariants() }
         let store = process.replicator.store
-        if process.replicator.assignment?.isPrimary == true, damaged.contains(node.index) {
+        // A released replica replaces its files as it begins to lead, and has no replicas then.
+        let isEmptied = store.followers == [] && store.copyCount > 0
+        if process.replicator.assignment?.isPrimary == true, damaged.contains(node.index),
+            !isEmptied
+        {
             world.fail("D15", "n\(node.index) leads with damaged files")
         }
         if !store.isDamaged { damaged.remove(node.index) }

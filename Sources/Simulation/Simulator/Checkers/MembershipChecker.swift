@@ -4,7 +4,7 @@ import RaftConsensus
 import WireCodec
 
 /// D4: a node that has sealed itself for another cluster serves nobody until it is admitted. A
-/// member that hears from a removed node notifies it of the removal, and ignores its message.
+/// member that hears from a node that is removed for good notifies it, and ignores its message.
 final class MembershipChecker: Checker {
     /// The senders that a node must notify, in this step, that they were removed.
     private var outcasts: [Int: PeerIdentity] = [:]
@@ -13,7 +13,7 @@ final class MembershipChecker: Checker {
         _ message: BusMessage, from peer: PeerIdentity, by node: SimNode, in world: World
     ) {
         guard let process = node.process, peer.cluster == process.summary.identity.cluster,
-            let tombstone = process.engine.state.tombstones[peer.node],
+            let tombstone = process.engine.state.tombstones[peer.node], !tombstone.mayReturn,
             process.engine.state.nodes[peer.node] == nil, !process.logWriter.isAdopting
         else { return }
         // The sender was admitted again since. This node may learn that from the sender itself.

@@ -1,0 +1,87 @@
+// A node that the planner has removed as lost comes back as a spare (DESIGN D26). It never leaves
+// its cluster, so it keeps the users, and needs neither a seal nor founders. This is a readmission
+// (`ClusterEngine+Readmission`) with another entry.
+//
+//   1) The members let it read the log, and do not listen to it otherwise.
+//   2) It applies its own removal, records that its log must not be trusted, and stops its gossip.
+//   3) It proposes ``ClusterCommand/rejoinNode(_:_:nonce:)``, unless a member has its address.
+//   4) It finds its nonce in the log, and adopts its new Raft id.
+//
+// After a crash it begins again with another nonce. If the log lists it by then, it searches for a
+// clone, and is readmitted like any member.
+
+import EmberCluster
+import RaftConsensus
+import WireCodec
+
+extension ClusterEngine {
+    // MARK: The members
+
+    /// Handles a message of a node that the planner has removed.
+    mutating func dispatchOfRejoining(
+        _ message: BusMessage, from peer: PeerIdentity, at now: Instant
+    ) {
+        guard !isSilent, peer.node != local.id, case .request(let id, let request) = message else {
+            return
+        }
+        switch request {
+        case .standing: standingAsked(as: id, by: peer, at: now)
+        case .topology(let request): topologyAsked(request, id: id, by: peer, at: now)
+        // Another process may have rejoined in an entry that is not applied here yet.
+        case .findClone: outbox.reply(.clone(.unsure), as: id, to: peer)
+        case .propose(let command):
+            // The node makes one change at a time, so it must not wait for an earlier one.
+            guard case .rejoinNode(let node, _, _) = command.action, node == peer.node else {
+                return outbox.reply(.refused(.unknownNode(peer.node)), as: id, to: peer)
+            }
+            self.request(.change(command), for: .peer(request: id, peer), at: now)
+        default: break
+        }
+    }
+
+    // MARK: The node
+
+    /// Whether the planner has ended this node's present membership, by the applied state.
+    var isRejoining: Bool {
+        guard let tombstone = state.tombstones[local.id] else { return false }
+        return tombstone.mayReturn && tombstone.revision > local.raftID.rawValue
+    }
+
+    /// Why this node is no member again yet, as a clause; nil unless it is rejoining.
+    var rejoiningObstacle: String? {
+        guard isRejoining else { return nil }
+        let text = "the planner has removed this node as lost"
+        guard let holder = state.holder(of: local.address, but: local.id) else {
+            return "\(text), and it is coming back as a spare"
+        }
+        return "\(text), and member \(holder.id.short) has its address now; start it at another "
+            + "address, or remove that member"
+    }
+
+    /// - Parameter wasRejoining: ``isRejoining`` before the state has changed.
+    mutating func followRemoval(wasRejoining: Bool, at now: Instant) {
+        guard !local.isAdopting, isRejoining != wasRejoining else { return }
+        clock.wake(at: now)
+        guard isRejoining else {
+            if let final = state.tombstones[local.id] { return removalHeard(at: final.revision) }
+            // The log lists this node, with the nonce of another process. That one may be alive.
+            if !isSilent { clones.begin(isSilent: false, at: now) }
+            return
+        }
+        if let rejoiningObstacle { outbox.log(.notFormed(rejoiningObstacle)) }
+        if !local.awaitsReadmission { outbox.add(.distrustLog) }
+        local.beginReadmission(after: local.boot, using: &random)
+        raft.abstain(at: now)
+    }
+
+    /// It needs no search for clones, because the log takes only one such entry.
+    mutating func requestRejoin(with nonce: UInt64, at now: Instant) {
+        if let text = rejoiningObstacle, founders.takeLogLine(text, at: now) {
+            outbox.log(.notFormed(text))
+        }
+        guard state.holder(of: local.address, but: local.id) == nil, !calls.hasEngineChange else {
+            return
+        }
+        proposeInternally(.rejoinNode(local.id, local.address, nonce: nonce), at: now)
+    }
+}

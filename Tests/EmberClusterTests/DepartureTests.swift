@@ -1,0 +1,74 @@
+import EmberCluster
+import Testing
+
+/// What the log knows of nodes that the planner has taken out of their shards.
+@Suite struct DepartureTests {
+    private var journal = Journal(members: 3)
+    private let served: ShardID
+
+    /// Nodes 2 and 3 are replicas of node 1, which has all slots.
+    init() throws {
+        served = try #require(journal.state.nodes[node(1)]).shard
+        journal.expectChange(.assignSlots([SlotAssignment(shard: served, slots: .all)]))
+        for number in 2...3 {
+            journal.expectChange(.replicate(node(number), served, expecting: nil))
+        }
+    }
+
+    private mutating func take(_ action: MemberChange.Action) {
+        let remaining = action == .add ? [] : journal.state.shards[served]?.inSync ?? []
+        let change = MemberChange(action, node(3), shard: served, remaining: remaining)
+        let id = JobID(high: journal.index, low: 1)
+        journal.expectChange(
+            .createJob(Job(id: id, kind: .membership(change), createdAt: 0, createdBy: "test")))
+    }
+
+    private mutating func failOver(to number: Int) throws {
+        let boot = Boot(epoch: 1, nonce: 1)
+        let failover = Failover(
+            shard: served, primarySince: try #require(journal.state.shards[served]).primarySince,
+            successor: NodeProcess(id: node(number), boot: boot, place: .unknown),
+            inSync: [InSyncMember(node: node(number), boot: boot)],
+            account: FailoverAccount(
+                mode: .graceful, cause: .requested, fence: .released, candidates: [], beganAt: 0))
+        journal.expectChange(.failOver(failover))
+    }
+
+    @Test mutating func `a release names the primary of its time, whatever follows`() throws {
+        #expect(journal.state.lastDeparture(of: node(3)) == nil)
+        try failOver(to: 2)
+        let since = journal.index
+        take(.release)
+        let departure = Departure(from: served, at: journal.index, heldSince: since)
+        #expect(journal.state.lastDeparture(of: node(3)) == departure)
+        try failOver(to: 1)
+        take(.add)
+        #expect(journal.state.lastDeparture(of: node(3)) == departure)
+        take(.remove)
+        #expect(
+            journal.state.lastDeparture(of: node(3))
+                == Departure(from: served, at: journal.index, heldSince: nil))
+    }
+
+    @Test mutating func `one process of a removed node rejoins, at a free address`() {
+        take(.remove)
+        journal.expectRefusal(
+            .joinRefused(.addressTaken(by: node(2), address: address(2).resp)),
+            of: .rejoinNode(node(3), address(2), nonce: 7))
+        journal.expectChange(.rejoinNode(node(3), address(9), nonce: 7))
+        #expect(journal.state.isSpare(node(3)))
+        #expect(journal.state.nodes[node(3)]?.raftID == journal.index)
+        #expect(journal.state.tombstones.isEmpty)
+        journal.expect(.unchanged, of: .rejoinNode(node(3), address(9), nonce: 7))
+        journal.expectRefusal(
+            .joinRefused(.duplicateNode(node(3))), of: .rejoinNode(node(3), address(8), nonce: 8))
+    }
+
+    @Test mutating func `an operator's removal makes that of the planner final`() {
+        take(.remove)
+        journal.expectChange(.removeNode(node(3)))
+        journal.expect(.unchanged, of: .removeNode(node(3)))
+        journal.expectRefusal(
+            .joinRefused(.removed), of: .rejoinNode(node(3), address(3), nonce: 7))
+    }
+}
