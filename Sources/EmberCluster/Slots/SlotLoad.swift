@@ -56,12 +56,16 @@ package enum SlotMeasure: String, Hashable, Sendable, CaseIterable {
     case memory
     /// Bytes that clients send and receive.
     case traffic
+    /// Nanoseconds per second that the commands take on the primary. Older nodes do not answer.
+    case cpu
 
+    /// 0 for ``cpu``, which only ``PrimaryQuestion/weights(_:)`` reports.
     package func weight(of load: SlotLoad) -> UInt64 {
         switch self {
         case .keys: UInt64(load.keyCount)
         case .memory: UInt64(load.memoryBytes)
         case .traffic: load.bytesPerSecond
+        case .cpu: 0
         }
     }
 }
@@ -70,6 +74,8 @@ package enum SlotMeasure: String, Hashable, Sendable, CaseIterable {
 public struct SlotWeights: Hashable, Sendable {
     /// The slots that have a weight, also if it is 0.
     public private(set) var slots = SlotSet()
+    /// Those that weigh more than 0.
+    package private(set) var loaded = SlotSet()
     private var weights = [UInt64](repeating: 0, count: HashSlot.count)
 
     /// Larger weights are cut to this, so that the sum of all slots cannot overflow.
@@ -83,9 +89,13 @@ public struct SlotWeights: Hashable, Sendable {
         get { weights[slot.index] }
         set {
             slots.insert(slot)
+            if newValue > 0 { loaded.insert(slot) } else { loaded.remove(slot) }
             weights[slot.index] = min(newValue, Self.limit)
         }
     }
+
+    /// Each of these slots weighs 0.
+    package init(zeroFor slots: SlotSet) { self.slots = slots }
 
     /// Takes over what another node has weighed.
     public mutating func merge(_ other: SlotWeights) {

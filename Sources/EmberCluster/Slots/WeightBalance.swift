@@ -8,13 +8,25 @@ extension ClusterState {
         by load: SlotWeights, weights: [ShardID: Int] = [:], excluding excluded: Set<ShardID> = [],
         leaving untouched: Set<ShardID> = [], tolerance: Int = 0
     ) -> MigrationPlan {
+        balancingPlan(
+            by: load, weights: weights, excluding: excluded, leaving: untouched,
+            tolerance: tolerance, rules: BalanceRules())
+    }
+
+    /// The same, under further rules.
+    package func balancingPlan(
+        by load: SlotWeights, weights: [ShardID: Int] = [:], excluding excluded: Set<ShardID> = [],
+        leaving untouched: Set<ShardID>, tolerance: Int, rules: BalanceRules
+    ) -> MigrationPlan {
         let isStaying = { (id: ShardID) in !excluded.contains(id) && weights[id] != 0 }
         let holdings = futureHoldings(leaving: untouched, isStaying)
         var staying = holdings.filter { isStaying($0.shard) }
         guard !staying.isEmpty else { return MigrationPlan([]) }
         let load = PositiveWeights(load)
         func weight(_ holding: SlotHolding) -> Double { Double(weights[holding.shard] ?? 1) }
-        var total = holdings.reduce(0) { $0 + load[$1.slots] }
+        let sums = Dictionary(uniqueKeysWithValues: holdings.map { ($0.shard, load[$0.slots]) })
+        var total = holdings.reduce(0) { $0 + sums[$1.shard, default: 0] }
+        var rules = rules
 
         // 1) Each slot that is too heavy gets one of the largest shards, if possible its own.
         let largest = staying.map(weight).max() ?? 1
@@ -24,11 +36,15 @@ extension ClusterState {
         for (slot, owner) in load.slots(above: share * (1 + Double(tolerance) / 100), of: holdings)
         {
             func rank(_ holding: SlotHolding) -> (Double, Int, Double) {
-                (weight(holding), holding.shard == owner ? 1 : 0, -load[holding.slots])
+                (weight(holding), holding.shard == owner ? 1 : 0, -sums[holding.shard, default: 0])
             }
-            guard staying.count > 1, let target = staying.max(by: { rank($0) < rank($1) })?.shard
-            else { break }
-            if target != owner { moves.append(SlotMove(SlotSet(slot), from: owner, to: target)) }
+            let candidates = staying.filter { $0.shard == owner || rules.admits(slot, $0.shard) }
+            guard staying.count > 1, let target = candidates.max(by: { rank($0) < rank($1) })?.shard
+            else { continue }
+            if target != owner {
+                moves.append(SlotMove(SlotSet(slot), from: owner, to: target))
+                rules.rooms[target]? -= rules.byteCount(of: slot)
+            }
             staying.removeAll { $0.shard == target }
             alone.insert(slot)
             total -= load[slot]
@@ -36,17 +52,20 @@ extension ClusterState {
 
         // 2) The other shards share the rest.
         let sum = staying.map(weight).reduce(0, +)
-        var spread = WeightSpread(load, tolerance: tolerance)
+        var spread = WeightSpread(load, tolerance: tolerance, rules)
         for holding in staying {
-            spread.add(holding.without(alone), share: total * weight(holding) / sum)
+            spread.add(
+                holding.without(alone, pinning: rules.pinned), share: total * weight(holding) / sum)
         }
         let takers = Set(staying.map(\.shard))
-        let leaving = holdings.filter { !takers.contains($0.shard) }.map { $0.without(alone) }
+        let leaving = holdings.filter { !takers.contains($0.shard) }
+            .map { $0.without(alone, pinning: rules.pinned) }
         if leaving.allSatisfy(\.movable.isEmpty), spread.isEven(within: Double(tolerance)) {
             return MigrationPlan(moves)
         }
         for holding in leaving { spread.giveAll(of: holding) }
         spread.even()
+        if rules.mayDisplace { spread.displace() }
         return MigrationPlan(moves + spread.moves)
     }
 
@@ -73,6 +92,27 @@ extension ClusterState {
     }
 }
 
+/// What a balance by weight must respect, and how far it goes.
+package struct BalanceRules: Sendable {
+    /// These slots stay where they are.
+    package var pinned = SlotSet()
+    /// The memory of each slot; nil if it is not known.
+    package var bytes: SlotWeights?
+    /// The bytes that a shard may get. What it gives does not count, because its moves may come
+    /// last. A shard that is missing has no limit.
+    package var rooms: [ShardID: Int] = [:]
+    /// Whether a heavy slot may go to a shard that must give light ones for it. More slots move.
+    package var mayDisplace = false
+
+    package init() {}
+
+    fileprivate func byteCount(of slot: HashSlot) -> Int { Int(bytes?[slot] ?? 0) }
+
+    fileprivate func admits(_ slot: HashSlot, _ shard: ShardID) -> Bool {
+        !pinned.contains(slot) && byteCount(of: slot) <= rooms[shard] ?? .max
+    }
+}
+
 /// A shard that weighs more than its share.
 package struct Overload: Sendable {
     package let shard: ShardID
@@ -82,9 +122,10 @@ package struct Overload: Sendable {
 }
 
 extension SlotHolding {
-    fileprivate func without(_ others: SlotSet) -> SlotHolding {
+    fileprivate func without(_ others: SlotSet, pinning pinned: SlotSet) -> SlotHolding {
         SlotHolding(
-            shard: shard, slots: slots.subtracting(others), movable: movable.subtracting(others))
+            shard: shard, slots: slots.subtracting(others),
+            movable: movable.subtracting(others).subtracting(pinned))
     }
 }
 
@@ -97,9 +138,14 @@ private struct WeightSpread {
         var surplus: Double
         /// The slots that it may give.
         var slots: SlotSet
+        /// The bytes that it may still get.
+        var room: Int
     }
 
     private let load: PositiveWeights
+    private let rules: BalanceRules
+    /// Slots that have displaced others. They move no further.
+    private var placed = SlotSet()
     /// Shards may stay so far from their shares, in percent. It is less than the tolerance, so that
     /// the next small change does not make slots move again.
     private let rest: Double
@@ -113,8 +159,9 @@ private struct WeightSpread {
     /// A shard may get more than its share after it has given slots, and then gives some again.
     private static let roundLimit = 5
 
-    init(_ load: PositiveWeights, tolerance: Int) {
+    init(_ load: PositiveWeights, tolerance: Int, _ rules: BalanceRules) {
         self.load = load
+        self.rules = rules
         rest = max(1, Double(tolerance) / 2)
     }
 
@@ -134,7 +181,7 @@ private struct WeightSpread {
         shards.append(
             Shard(
                 id: holding.shard, share: share, surplus: load[holding.slots] - share,
-                slots: holding.movable))
+                slots: holding.movable, room: rules.rooms[holding.shard] ?? .max))
     }
 
     func isEven(within percent: Double) -> Bool {
@@ -144,8 +191,8 @@ private struct WeightSpread {
     /// Each slot goes where most is lacking.
     mutating func giveAll(of holding: SlotHolding) {
         for slot in holding.movable.slots {
-            if load[slot] > -shards[taker].surplus { chooseTaker() }
-            move(slot, from: holding.shard)
+            findTaker(for: slot)
+            if fits(slot, into: taker) { move(slot, from: holding.shard) }
         }
     }
 
@@ -159,6 +206,46 @@ private struct WeightSpread {
             }
             if shards.map(\.slots) == before { return }
         }
+    }
+
+    /// A shard may be left with several heavy slots, of which none fits into what others lack. One
+    /// of them goes to the shard that can give the most away for it.
+    mutating func displace() {
+        for _ in 0..<Self.roundLimit {
+            // What a shard cannot give away in small parts.
+            var cores = shards.map { shard in
+                shard.slots.slots.reduce(shard.share + shard.surplus) {
+                    load[$1] < shard.share / 10 ? $0 - load[$1] : $0
+                }
+            }
+            let before = placed.count
+            for giver in shards.indices where cores[giver] > shards[giver].share + slack(of: giver)
+            {
+                displaceSlot(of: giver, &cores)
+            }
+            if placed.count == before { return }
+            even()
+        }
+    }
+
+    private mutating func displaceSlot(of giver: Int, _ cores: inout [Double]) {
+        var best: (slot: HashSlot, taker: Int, peak: Double)?
+        for slot in shards[giver].slots.slots where load[slot] >= shards[giver].share / 10 {
+            let takers = shards.indices.filter { fits(slot, into: $0) }
+            guard let taker = takers.min(by: { cores[$0] < cores[$1] }) else { continue }
+            let peak = max(cores[giver] - load[slot], cores[taker] + load[slot])
+            if peak < best?.peak ?? cores[giver] - slack(of: giver) { best = (slot, taker, peak) }
+        }
+        guard let best else { return }
+        taker = best.taker
+        cores[giver] -= load[best.slot]
+        cores[taker] += load[best.slot]
+        placed.insert(best.slot)
+        give(best.slot, of: giver)
+    }
+
+    private func fits(_ slot: HashSlot, into shard: Int) -> Bool {
+        rules.byteCount(of: slot) <= shards[shard].room
     }
 
     private func mustGive(_ giver: Int) -> Bool {
@@ -176,15 +263,17 @@ private struct WeightSpread {
     /// surplus and lack around.
     private mutating func giveHeavySlots(of giver: Int) {
         let limit = heaviness(at: giver)
-        var heavy = shards[giver].slots.slots.filter { load[$0] >= limit }
-        while mustGive(giver) {
-            chooseTaker()
+        var heavy = shards[giver].slots.slots.filter { load[$0] >= limit && !placed.contains($0) }
+        while mustGive(giver), let least = heavy.map(rules.byteCount).min() {
+            chooseTaker(withRoomFor: least)
             let (surplus, lack) = (shards[giver].surplus, -shards[taker].surplus)
             let most = min(
                 surplus + max(slack(of: giver), surplus * 0.9),
                 lack + max(slack(of: taker), surplus * 0.9), (surplus + lack) * 0.95)
             let ideal = min(surplus, lack)
-            let best = heavy.indices.filter { load[heavy[$0]] <= most }.min {
+            let best = heavy.indices.filter {
+                load[heavy[$0]] <= most && fits(heavy[$0], into: taker)
+            }.min {
                 abs(load[heavy[$0]] - ideal) < abs(load[heavy[$1]] - ideal)
             }
             guard let best else { return }
@@ -203,13 +292,26 @@ private struct WeightSpread {
                 return
             }
             remaining -= load.known(slot)
-            if load[slot] > -shards[taker].surplus { chooseTaker() }
-            if load[slot] <= -shards[taker].surplus { give(slot, of: giver) }
+            findTaker(for: slot)
+            if lacks(slot) { give(slot, of: giver) }
         }
     }
 
-    private mutating func chooseTaker() {
-        taker = shards.indices.min { shards[$0].surplus < shards[$1].surplus } ?? 0
+    /// Whether the taker can have the slot, and stays within its share.
+    private func lacks(_ slot: HashSlot) -> Bool {
+        load[slot] <= -shards[taker].surplus && fits(slot, into: taker)
+    }
+
+    private mutating func findTaker(for slot: HashSlot) {
+        if !lacks(slot) { chooseTaker(withRoomFor: rules.byteCount(of: slot)) }
+    }
+
+    private mutating func chooseTaker(withRoomFor byteCount: Int) {
+        var least = Double.infinity
+        for index in shards.indices
+        where shards[index].surplus < least && shards[index].room >= byteCount {
+            (taker, least) = (index, shards[index].surplus)
+        }
     }
 
     private mutating func give(_ slot: HashSlot, of giver: Int) {
@@ -222,6 +324,7 @@ private struct WeightSpread {
         if sources[slot] == nil { sources[slot] = source }
         shards[taker].slots.insert(slot)
         shards[taker].surplus += load[slot]
+        shards[taker].room -= rules.byteCount(of: slot)
     }
 }
 

@@ -53,6 +53,19 @@ private func counts(_ value: String?) -> [Int] {
         "GET k", "GET", "SAVE", "EXEC", "MULTI", "GET k", "DISCARD", "WAIT 0 1", "SCAN 0", "KEYS *",
     ]
 
+    @Test(arguments: [["SET k v"], ["MULTI", "SET k v", "EXEC"], ["EVAL return 1 k"]])
+    func `the time of a request counts for the slot of its keys`(lines: [String]) async throws {
+        try await withNode { node, client in
+            for line in lines + ["PING"] { try await client.run(line) }
+            // The last sample is later than any that the node has taken by itself.
+            let (statistics, keyspace) = (node.server.context.statistics, node.keyspace)
+            statistics.sample(keyspace, at: NodeClock.now().advanced(by: .seconds(1_000)))
+            for line in lines + ["PING"] { try await client.run(line) }
+            statistics.sample(keyspace, at: NodeClock.now().advanced(by: .seconds(1_010)))
+            #expect(keyspace.weights(of: .all, by: .cpu).loaded.description == "7629")
+        }
+    }
+
     @Test func `redis-server counts the same calls, errors, hits and misses`() async throws {
         let redis = try RedisServer(isCluster: false)
         let requests = Self.script.map { $0.split(separator: " ").map { Array($0.utf8) } }

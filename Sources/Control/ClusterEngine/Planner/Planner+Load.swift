@@ -1,5 +1,253 @@
-// The last goal: the shards have about the same load.
+// The last goal: the shards have about the same load. Memory is a limit, and comes first; see
+// `Planner+Memory.swift`.
+//
+// Slots move when a shard is above the threshold in every report of a window. The moves aim at a
+// quarter of the threshold, so the next small change moves nothing.
+
+package import EmberCluster
 
 extension Planner {
-    mutating func balanceLoad() {}
+    /// A slot that has moved for the load stays for so many windows: by default for half an hour.
+    private static let cooldownWindows = 6
+
+    mutating func balanceLoad() {
+        guard !isBusyWithOtherMoves() else { return }
+        let shards = ShardTable(layout)
+        guard !relieveMemory(shards), shards.count > 1 else { return }
+        guard let load = readings.load else {
+            return obstruct(
+                .waiting, .load, wholeCluster,
+                "the load is watched for \(spec.loadWindow.wholeMilliseconds / 1_000) s before a "
+                    + "slot moves")
+        }
+        let typical = ShardLoads(load, shards, held: restraints.heldSlots)
+        guard typical.sums.contains(where: { $0 >= spec.measure.idleLimit }) else { return }
+        var overloaded = shards.indices.filter { typical.isOverloaded($0, beyond: threshold) }
+        var hot = shards.indices.filter { typical.hasHotSlot($0, beyond: threshold) }
+        for report in readings.loadReports where !overloaded.isEmpty || !hot.isEmpty {
+            let loads = ShardLoads(report, or: load, shards, held: restraints.heldSlots)
+            overloaded.removeAll { !loads.isOverloaded($0, beyond: threshold) }
+            hot.removeAll { !loads.hasHotSlot($0, beyond: threshold) }
+        }
+        for index in Set(overloaded + hot).sorted() {
+            differ(.load, shards[index].subject, typical.clause(on: index, shards, spec.measure))
+        }
+        if !overloaded.isEmpty { spread(load, typical, from: overloaded, shards) }
+        for index in hot { reportHotSlot(of: index, typical) }
+    }
+
+    private var threshold: Double { Double(spec.thresholdPercent) / 100 }
+
+    /// The loads of the shards are about to change then. Steps that nobody takes hold nothing up.
+    private mutating func isBusyWithOtherMoves() -> Bool {
+        if migrations(endedWithin: .zero).contains(where: \.job.isForLoad) {
+            differ(.load, wholeCluster, "slots are on their way to balance the load")
+        }
+        let state = view.state
+        return layout.isMoving
+            || plan.steps.contains {
+                state.isAutomatic($0.goal, by: spec) || !state.isAutomatic(.load, by: spec)
+            }
+    }
+
+    /// The migrations on record that run, or have ended a short while ago.
+    func migrations(endedWithin span: Duration) -> [(job: Job, plan: MigrationPlan)] {
+        view.state.jobs.compactMap { job in
+            guard case .migration(let plan) = job.kind else { return nil }
+            guard let end = job.endedAt else { return (job, plan) }
+            let age = view.wallMilliseconds.subtractingReportingOverflow(end).partialValue.magnitude
+            return age < span.wholeMilliseconds ? (job, plan) : nil
+        }
+    }
+
+    // MARK: Moves
+
+    private mutating func spread(
+        _ load: SlotWeights, _ loads: ShardLoads, from overloaded: [Int], _ shards: ShardTable
+    ) {
+        let rooms = shards.groups.map(room)
+        var rules = BalanceRules()
+        rules.pinned = restraints.heldSlots.union(coolingSlots)
+        rules.bytes = spec.measure == .memory ? readings.slotBytes ?? load : readings.slotBytes
+        rules.mayDisplace = true
+        // A light shard that can take nothing would keep the shares of the others too small.
+        let usual = rules.bytes?.meanOfLoaded ?? 0
+        let full = shards.indices.filter { rooms[$0] <= usual && loads.sums[$0] < loads.mean }
+        var untouched = Set(layout.state.shards.map(\.id))
+        for index in shards.indices where !full.contains(index) {
+            untouched.remove(shards[index].id)
+            rules.rooms[shards[index].id] = rooms[index] > 0 ? rooms[index] : -1
+        }
+        let migration = layout.state.balancingPlan(
+            by: load, leaving: untouched, tolerance: spec.thresholdPercent / 2, rules: rules)
+        guard isWorthwhile(migration, load, loads, overloaded, shards) else {
+            let largest = rules.bytes?.heaviest ?? 0
+            let lacksRoom = zip(loads.sums, rooms).contains { $0 < loads.mean && $1 <= largest }
+            for index in overloaded { explainOverload(of: index, loads, shards, lacksRoom) }
+            return
+        }
+        let worst = overloaded.max { loads.sums[$0] < loads.sums[$1] } ?? 0
+        move(migration, for: .load, because: loads.clause(on: worst, shards, spec.measure))
+    }
+
+    /// The slots that have moved for the load a short while ago.
+    private var coolingSlots: SlotSet {
+        migrations(endedWithin: spec.loadWindow * Self.cooldownWindows)
+            .filter { $0.job.isForLoad && $0.job.status == .succeeded }
+            .reduce(SlotSet()) { $0.union($1.plan.slots) }
+    }
+
+    /// An overloaded shard must lose half of the threshold, and none may become the new peak.
+    private func isWorthwhile(
+        _ migration: MigrationPlan, _ load: SlotWeights, _ loads: ShardLoads, _ overloaded: [Int],
+        _ shards: ShardTable
+    ) -> Bool {
+        var after = loads.sums
+        for move in migration.moves {
+            guard let target = shards.positions[move.target] else { continue }
+            for slot in move.slots.slots {
+                after[shards.owner(of: slot)] -= Double(load[slot])
+                after[target] += Double(load[slot])
+            }
+        }
+        return overloaded.contains { loads.sums[$0] - after[$0] >= loads.mean * threshold / 2 }
+            && after.max() ?? 0 <= loads.sums.max() ?? 0
+    }
+
+    // MARK: Obstacles
+
+    private mutating func explainOverload(
+        of index: Int, _ loads: ShardLoads, _ shards: ShardTable, _ lacksRoom: Bool
+    ) {
+        let group = shards[index]
+        if !coolingSlots.intersection(layout.state.slots.slots(of: group.id)).isEmpty {
+            obstruct(.waiting, .load, group.subject, "slots of \(group.name) have just moved")
+        } else if lacksRoom {
+            obstruct(
+                .noRoom, .load, group.subject,
+                "the shards with less load lack the memory for slots of \(group.name)")
+        } else if !loads.hasHotSlot(index, beyond: threshold) {
+            reportHotSlot(of: index, loads)
+        }
+    }
+
+    private mutating func reportHotSlot(of index: Int, _ loads: ShardLoads) {
+        guard let (slot, weight) = loads.heaviest[index] else { return }
+        let percent = Int(weight * 100 / (loads.mean * Double(loads.sums.count)))
+        obstruct(
+            .hotSlot, .load, "slot:\(slot)",
+            "slot \(slot) has \(percent) % of the cluster's \(spec.measure.noun), and cannot be "
+                + "split; give its keys other hash tags")
+    }
+}
+
+/// The shards that have slots, and the owner of each slot as a position among them.
+struct ShardTable {
+    let groups: [Layout.Group]
+    let positions: [ShardID: Int]
+    private var owners = [Int](repeating: 0, count: HashSlot.count)
+
+    init(_ layout: Layout) {
+        groups = layout.groups.filter { $0.slotCount > 0 }
+        positions = Dictionary(uniqueKeysWithValues: zip(groups.map(\.id), 0...))
+        for (range, shard) in layout.state.slots.runs {
+            let indexes = range.start.index..<range.end.index + 1
+            let position = positions[shard] ?? 0
+            owners.withUnsafeMutableBufferPointer { $0[indexes].update(repeating: position) }
+        }
+    }
+
+    var count: Int { groups.count }
+    var indices: Range<Int> { groups.indices }
+
+    subscript(index: Int) -> Layout.Group { groups[index] }
+
+    func owner(of slot: HashSlot) -> Int { owners[slot.index] }
+}
+
+/// What the shards weigh by one report, with the slots that they have now.
+private struct ShardLoads {
+    private(set) var sums: [Double]
+    private(set) var heaviest: [(slot: HashSlot, weight: Double)?]
+    /// What an operator has put there.
+    private var held: [Double]
+    private(set) var mean = 0.0
+
+    /// - Parameter typical: Stands in for the slots that the report lacks.
+    init(
+        _ report: SlotWeights, or typical: SlotWeights? = nil, _ shards: ShardTable,
+        held heldSlots: SlotSet
+    ) {
+        sums = Array(repeating: 0, count: shards.count)
+        held = sums
+        heaviest = Array(repeating: nil, count: shards.count)
+        for slot in (typical?.loaded.union(report.loaded) ?? report.loaded).slots {
+            let weight = Double(report.slots.contains(slot) ? report[slot] : typical?[slot] ?? 0)
+            let owner = shards.owner(of: slot)
+            sums[owner] += weight
+            if heldSlots.contains(slot) { held[owner] += weight }
+            if weight > heaviest[owner]?.weight ?? 0 { heaviest[owner] = (slot, weight) }
+        }
+        mean = sums.reduce(0, +) / Double(shards.count)
+    }
+
+    /// Whether the shard is too far above the least that moves could leave it.
+    func isOverloaded(_ index: Int, beyond threshold: Double) -> Bool {
+        sums[index] > max(mean, heaviest[index]?.weight ?? 0, held[index]) * (1 + threshold)
+    }
+
+    func hasHotSlot(_ index: Int, beyond threshold: Double) -> Bool {
+        heaviest[index]?.weight ?? 0 > mean * (1 + threshold)
+    }
+
+    func clause(on index: Int, _ shards: ShardTable, _ measure: ClusterSpec.Measure) -> String {
+        "\(shards[index].name) has \(Int(sums[index] * 100 / mean)) % of the mean \(measure.noun)"
+    }
+}
+
+extension ClusterSpec.Measure {
+    /// What the primaries are asked for.
+    package var slotMeasure: SlotMeasure { self == .cpu ? .cpu : .memory }
+
+    /// No move is worth its cost while all shards are below this: 5 ms of commands per second,
+    /// which are some thousand short ones, or 4 MiB.
+    fileprivate var idleLimit: Double { self == .cpu ? 5_000_000 : 4 * 1_024 * 1_024 }
+
+    fileprivate var noun: String { self == .cpu ? "processor time" : "memory" }
+}
+
+extension Job {
+    fileprivate var isForLoad: Bool {
+        if case .step(.load, _)? = purpose { true } else { false }
+    }
+}
+
+extension SlotWeights {
+    fileprivate var heaviest: Int { loaded.slots.reduce(0) { max($0, Int(self[$1])) } }
+
+    fileprivate var meanOfLoaded: Int {
+        loaded.slots.reduce(0) { $0 + Int(self[$1]) } / max(1, loaded.count)
+    }
+}
+
+extension ClusterPlan {
+    /// The slots that the obstacles `hot_slot` name.
+    package var hotSlots: [HashSlot] { obstacles.compactMap(\.hotSlot) }
+
+    /// Adds the names of its hottest keys to the obstacle of the slot.
+    package mutating func name(_ keys: [String], of slot: HashSlot) {
+        guard !keys.isEmpty, let index = obstacles.firstIndex(where: { $0.hotSlot == slot }) else {
+            return
+        }
+        let old = obstacles[index]
+        obstacles[index] = Obstacle(
+            code: old.code, goal: old.goal, subject: old.subject,
+            message: "\(old.message); the hottest: \(keys.joined(separator: ", "))")
+    }
+}
+
+extension ClusterPlan.Obstacle {
+    fileprivate var hotSlot: HashSlot? {
+        code == .hotSlot ? Int(subject.dropFirst("slot:".count)).flatMap { HashSlot($0) } : nil
+    }
 }

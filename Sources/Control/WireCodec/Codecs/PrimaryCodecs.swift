@@ -16,6 +16,7 @@ extension SlotMeasure: WireCodable {
         case .keys: writer.uint8(0)
         case .memory: writer.uint8(1)
         case .traffic: writer.uint8(2)
+        case .cpu: writer.uint8(3)
         }
     }
 
@@ -24,6 +25,7 @@ extension SlotMeasure: WireCodable {
         case 0: self = .keys
         case 1: self = .memory
         case 2: self = .traffic
+        case 3: self = .cpu
         case let kind: throw reader.error("slot measure", .unknownKind(UInt64(kind)))
         }
     }

@@ -19,7 +19,7 @@ extension StorePartition {
         authority.take(role)
         if role == .primary {
             cancelArrivals()
-            traffic.restart()
+            rates.restart()
         }
         let last = keeping.startOver()
         if let last { follow(last.owned, at: last.since) { _ in nil } }

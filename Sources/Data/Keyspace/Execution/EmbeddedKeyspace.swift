@@ -65,16 +65,25 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
         withPartition(of: slot) { $0.load(of: slot) }
     }
 
-    /// Weighs the slots that this node serves.
+    /// Weighs the slots that this node serves. One whose time is not measured yet is left out.
     package func weights(of slots: SlotSet, by measure: SlotMeasure) -> SlotWeights {
         var weights = SlotWeights()
-        for slot in slots.slots { weights[slot] = measure.weight(of: load(of: slot)) }
+        for slot in slots.slots {
+            if measure != .cpu {
+                weights[slot] = measure.weight(of: load(of: slot))
+            } else if let time = withPartition(of: slot, { $0.processorTime(of: slot) }) {
+                weights[slot] = time
+            }
+        }
         return weights
     }
 
-    /// To be called every few seconds, for ``SlotLoad/bytesPerSecond``.
-    package func watchTraffic(at now: Instant) {
-        forEachPartition { $0.watchTraffic(at: now) }
+    /// To be called every few seconds, for ``SlotLoad/bytesPerSecond`` and ``SlotMeasure/cpu``.
+    ///
+    /// - Parameter processorTime: The nanoseconds of all commands on a slot so far. The threads
+    ///   count them, because a command's time is known only when its partition is free again.
+    package func watchTraffic(at now: Instant, processorTime: (HashSlot) -> UInt64) {
+        forEachPartition { $0.watchTraffic(at: now, processorTime: processorTime) }
     }
 
     /// Up to `limit` keys of the slot, served or not, in no particular order. Clients of its

@@ -197,7 +197,7 @@ extension StorePartition {
         {
             keeping.isAhead = true
         }
-        if isOwned, !keeping.isServed(tableIndex) { traffic.restart(at: tableIndex) }
+        if isOwned, !keeping.isServed(tableIndex) { rates.restart(at: tableIndex) }
         serve(tableIndex, isOwned)
         // The primary decides about a replica's keys.
         guard role == .primary else { return }

@@ -30,7 +30,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     var waiters = Waiters() { didSet { isObserved = mustBeObserved } }
     var memory = MemoryShare()
     var clock = AccessClock()
-    var traffic: SlotTraffic
+    var rates: SlotRates
     /// The measurements of hot keys that run. Almost always empty.
     var samplers: [HotKeySampler] = [] { didSet { isObserved = mustBeObserved } }
     /// Slots that are being read in pieces. Almost always empty.
@@ -70,7 +70,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         generator = SplitMix64(seed: seed.low &+ UInt64(index))
         contents = PartitionContents(slotCount: layout.slotsPerPartition)
         keeping = SlotKeeping(slotCount: layout.slotsPerPartition)
-        traffic = SlotTraffic(slotCount: layout.slotsPerPartition)
+        rates = SlotRates(slotCount: layout.slotsPerPartition)
     }
 
     /// See ``take(_:)``.
@@ -110,14 +110,22 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         return SlotLoad(
             keyCount: Int(table.count), memoryBytes: table.byteCount,
             receivedBytes: table.receivedBytes, sentBytes: table.sentBytes,
-            bytesPerSecond: traffic.bytesPerSecond(at: tableIndex))
+            bytesPerSecond: rates.traffic.bytesPerSecond(at: tableIndex))
     }
 
-    /// To be called every few seconds, for ``SlotLoad/bytesPerSecond``.
-    package mutating func watchTraffic(at now: Instant) {
+    /// Nanoseconds per second; nil if this node has just begun to serve the slot.
+    func processorTime(of slot: HashSlot) -> UInt64? {
+        rates.processorTime.rate(at: layout.tableIndex(of: slot))
+    }
+
+    /// See ``EmbeddedKeyspace/watchTraffic(at:processorTime:)``.
+    mutating func watchTraffic(at now: Instant, processorTime: (HashSlot) -> UInt64) {
         sweepSnapshots()
-        let tables = contents.tables
-        traffic.sample(at: now) { tables[$0].receivedBytes &+ tables[$0].sentBytes }
+        let (tables, layout, index) = (contents.tables, layout, index)
+        rates.traffic.sample(at: now) { tables[$0].receivedBytes &+ tables[$0].sentBytes }
+        rates.processorTime.sample(at: now) {
+            processorTime(layout.slot(partition: index, tableIndex: $0))
+        }
     }
 
     /// Calls `body` with up to `limit` keys of the slot. O(limit) amortised.

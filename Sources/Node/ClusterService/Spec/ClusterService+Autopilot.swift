@@ -14,6 +14,7 @@ extension ClusterService {
     /// Takes the planner's steps while this node leads, until the task is cancelled or the node
     /// stops.
     package func runAutopilot() async {
+        async let watching: Void = watchLoad()
         while !Task.isCancelled, !published.isClosed {
             let view = await published.view(by: deadline(.seconds(60)), satisfying: \.isPiloting)
             guard view.isPiloting, !published.isClosed else { continue }
@@ -27,20 +28,25 @@ extension ClusterService {
                 $0.raft.applied != index
             }
         }
+        await watching
     }
 
     /// The plan for a spec, which need not be the cluster's. The nodes are asked for their memory
     /// only if there are steps that may depend on it.
     package func plan(for spec: ClusterSpec, in view: ClusterView) async -> ClusterPlan {
-        var readings = PlannerReadings()
+        var readings = sampledReadings(for: spec, in: view)
         let draft = ClusterPlan(for: spec, in: view, readings: readings, at: now())
-        guard !draft.steps.isEmpty else { return draft }
+        let lacksRoom = draft.obstacles.contains { $0.code == .noRoom }
+        guard !draft.steps.isEmpty || lacksRoom else {
+            return await namingHotKeys(of: draft, in: view)
+        }
         readings.memory = await memory(of: view.state.nodes.map(\.id), in: view)
         let movesSlots = draft.steps.contains { step in
             if case .migration = step.job { step.isReady } else { false }
         }
-        if movesSlots { readings.slotBytes = try? await weighSlots(.memory) }
-        return ClusterPlan(for: spec, in: view, readings: readings, at: now())
+        if movesSlots || lacksRoom { readings.slotBytes = try? await weighSlots(.memory) }
+        let plan = ClusterPlan(for: spec, in: view, readings: readings, at: now())
+        return await namingHotKeys(of: plan, in: view)
     }
 
     /// - Returns: Whether it has changed something.

@@ -26,9 +26,13 @@ extension ControlHandlers {
     func getSlotWeights(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let measure = try request.query("measure").choice("measure", of: SlotMeasure.self) ?? .keys
         let reading = localReading
-        let (slots, _) = try await result(of: await service.slotStatisticsOfCluster())
         var weights = SlotWeights()
-        for one in slots { weights[one.slot] = measure.weight(of: one.load) }
+        if measure == .cpu {
+            weights = try await result(of: await service.weighSlots(measure))
+        } else {
+            let (slots, _) = try await result(of: await service.slotStatisticsOfCluster())
+            for one in slots { weights[one.slot] = measure.weight(of: one.load) }
+        }
         let document = SlotWeightsDocument(
             measure: measure.rawValue, weights: SlotSet.all.slots.map { weights[$0] },
             unreported_slots: SlotSet.all.subtracting(weights.slots).ranges

@@ -12,11 +12,12 @@ enum TransactionCommands {
     static func exec(_ request: Request, _ client: Client, into reply: inout ReplyWriter) {
         client.withSession { session in
             let hasWrites = session.transaction?.hasWrites == true
-            let mark = reply.count
+            let (mark, routing) = (reply.count, session.transaction?.routing)
             let limit = request.server.settings.transactionTimeLimit
             let end = client.gate.refreshedAt.advanced(by: limit)
             client.renewPublishBudgets()
             session.execute(client, isOverdue: { NodeClock.now() >= end }, into: &reply)
+            client.chargeTime(to: routing)
             if hasWrites { client.noteWrite(reply, since: mark) }
             client.movePushes(beforeExecAt: mark, in: &reply)
         }

@@ -201,6 +201,10 @@ extension Client: CommandThread {
         try? TrackingCommands.reverseCaching(request(id, frame), self)
     }
 
+    /// The time of the present request counts for the slot, if there is one. Call it after the
+    /// execution: the thread answers other clients while a script is slow.
+    func chargeTime(to routing: KeyRouting?) { thread.timedSlot = routing?.slot }
+
     func didExecute(_ id: CommandID, _ frame: CommandFrame, reply: UnsafeRawBufferPointer) {
         let nanoseconds = thread.timer.lapInTransaction()
         connection.countCall(id, frame, reply: reply, nanoseconds: nanoseconds)

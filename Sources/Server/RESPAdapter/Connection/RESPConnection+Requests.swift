@@ -216,6 +216,7 @@ extension RESPConnection {
         guard case .slot(let slot) = thread.commands.routing(of: frame, for: id) else {
             return admitAndExecute(id, frame, at: nil, into: &reply)
         }
+        thread.timedSlot = slot
         // The usual case of `gate.admit`. A short `RESTORE` can have a large value.
         guard thread.gate.isClear, thread.gate.routing.isOwnedHere(slot),
             !id.isKeyspaceWrite || frame.byteCount < thread.gate.writeByteLimit && !id.mayTakeLong

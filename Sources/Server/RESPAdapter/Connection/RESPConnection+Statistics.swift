@@ -81,6 +81,7 @@ extension RESPConnection {
         _ id: CommandID?, _ frame: CommandFrame, _ replies: UnsafeRawBufferPointer, since mark: Int,
         nanoseconds: Int64
     ) {
+        if let slot = thread.timedSlot.take() { thread.counters.addTime(nanoseconds, to: slot) }
         guard let id, nanoseconds < thread.slowNanoseconds, replies.count > mark,
             replies[mark] != UInt8(ascii: "-"), !isInTransaction
         else {

@@ -101,6 +101,8 @@ final class IOThread: @unchecked Sendable {
     /// The commands that `CLIENT PAUSE` holds back, as of the last refresh.
     private(set) var pause: ClientPause.Scope?
     var timer = CommandTimer()
+    /// The slot that gets the time of the present request; nil if that has no keys.
+    var timedSlot: HashSlot?
     /// A command that takes so many nanoseconds may be an event of `SLOWLOG` or `LATENCY`. For
     /// `MONITOR` every command is one.
     private(set) var slowNanoseconds: Int64 = 0

@@ -52,7 +52,6 @@ final class StoreUpkeep: @unchecked Sendable {
             self.watchMemory()
             self.server.closeIdleClients(at: NodeClock.now())
             self.server.statistics.sample(self.server.keyspace, at: NodeClock.now())
-            self.server.keyspace.watchTraffic(at: NodeClock.now())
             self.schedule()
         }
     }

@@ -51,9 +51,11 @@ final class ServerStatistics: Sendable {
 
     func countError(code: String) { errors.withLock { $0.count(code) } }
 
-    /// To be called about once a second, for ``commandsPerSecond`` and the peak of the memory.
+    /// To be called about once a second, for the rates and the peak of the memory.
     func sample(_ keyspace: NodeKeyspace, at now: Instant) {
         _ = peakBytes(including: keyspace.bytesUsed())
+        let threads = allThreads
+        keyspace.watchTraffic(at: now) { slot in threads.reduce(0) { $0 &+ $1[slot] } }
         let commands = sum(.commands)
         samples.withLock { samples in
             if let last = samples.last, last.at < now {

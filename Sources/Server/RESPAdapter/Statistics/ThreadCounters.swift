@@ -2,6 +2,7 @@
 //
 //   row 0        the totals of the thread, then two words for each of its recent maxima
 //   row 1 + n    the command at index n of the table: its fields, then its histogram
+//   behind them  a word for each slot: the nanoseconds of the commands on its keys
 //
 // Pages of rows that are never written take no memory.
 
@@ -41,9 +42,11 @@ struct ThreadCounters: @unchecked Sendable {
     private static var histogramStart: Int { 4 }
 
     private let words: UnsafeMutablePointer<Atomic<UInt64>>
+    private let slotStart: Int
 
     init(commandCount: Int) {
-        let count = (1 + commandCount) * Self.rowLength
+        slotStart = (1 + commandCount) * Self.rowLength
+        let count = slotStart + HashSlot.count
         guard let zeros = calloc(count, MemoryLayout<UInt64>.stride) else {
             preconditionFailure("no memory for \(count) counters")
         }
@@ -65,6 +68,11 @@ struct ThreadCounters: @unchecked Sendable {
         add(1, at: row &+ Self.histogramStart &+ LatencyHistogram.bucket(of: nanoseconds))
     }
 
+    @inline(__always)
+    func addTime(_ nanoseconds: Int64, to slot: HashSlot) {
+        add(Int(truncatingIfNeeded: nanoseconds), at: slotStart &+ slot.index)
+    }
+
     func increment(_ field: Field, of id: CommandID) {
         add(1, at: Self.row(of: id) + field.rawValue)
     }
@@ -83,6 +91,8 @@ struct ThreadCounters: @unchecked Sendable {
     subscript(total: Total) -> UInt64 { load(total.rawValue) }
 
     subscript(id: CommandID, field: Field) -> UInt64 { load(Self.row(of: id) + field.rawValue) }
+
+    subscript(slot: HashSlot) -> UInt64 { load(slotStart + slot.index) }
 
     func addHistogram(of id: CommandID, to sum: inout LatencyHistogram) {
         let start = Self.row(of: id) + Self.histogramStart

@@ -1,4 +1,5 @@
 import DataPath
+import EmberCluster
 import Keyspace
 import RESPCodec
 
@@ -32,6 +33,7 @@ struct SimIOThread: CommandThread {
         call.waiter = waiter.map { .passUnretained($0) }
         let reason = gate.execute(call, by: verdict, asking: asking, in: keyspace, into: &reply)
         if let reason { wait(for: reason) }
+        if id.isKeyed { process.countCommands(1, on: call.slot) }
     }
 
     /// `MULTI`, the commands and `EXEC` come in one batch. The client needs the first refusal only.
@@ -48,6 +50,9 @@ struct SimIOThread: CommandThread {
             guard reply.bytes.first == UInt8(ascii: "+") else { return }
         }
         reply.removeAll()
+        if let slot = session.transaction?.routing.slot {
+            process.countCommands(queued.count, on: slot)
+        }
         session.execute(self, into: &reply)
     }
 
@@ -57,5 +62,20 @@ struct SimIOThread: CommandThread {
 
     func changeSlots(_ transaction: Transaction, into reply: inout ReplyWriter) {
         preconditionFailure("simulated clients change no slots by transactions")
+    }
+}
+
+extension SimProcess {
+    /// Nanoseconds. Simulated clients send few commands, and their load should still matter.
+    private static let commandCost: UInt64 = 1_000_000
+
+    func countCommands(_ count: Int, on slot: HashSlot) {
+        dataThread.commandCounts[slot, default: 0] += UInt64(count)
+    }
+
+    /// The runtime samples by a timer. Here the leader's question does, so other runs pay nothing.
+    func sampleProcessorTime(at now: Instant) {
+        let counts = dataThread.commandCounts
+        keyspace.watchTraffic(at: now) { counts[$0, default: 0] * Self.commandCost }
     }
 }

@@ -26,6 +26,8 @@ enum DataWork {
 /// The ports of one process's driver. They do nothing when the process has ended, which a failing
 /// disk can bring about within a step.
 final class SimDataThread: DataPorts {
+    /// The commands of clients on each slot so far.
+    var commandCounts: [HashSlot: UInt64] = [:]
     private unowned let world: World
     private unowned let node: SimNode
     private let id: ProcessID
@@ -222,6 +224,7 @@ extension World {
         switch work ?? process.dataThread.queue.removeFirst() {
         case .task(let task):
             let last = process.replicator.assignment
+            if case .query(.weights(.cpu), _, _) = task { process.sampleProcessorTime(at: now) }
             process.driver.handle(task, at: now)
             if let assignment = process.replicator.assignment, assignment != last {
                 began(assignment, at: node, process)

@@ -1,0 +1,98 @@
+package import EmberCluster
+
+/// The recent reports of what the slots weigh (DESIGN D26). Only the leader has them, in memory.
+///
+/// A slot keeps its reports when it moves, so a move counts at once and is never counted twice.
+/// A report says nothing of a slot whose primary has changed or restarted since the one before:
+/// its clients were away, or have come back all at once.
+package struct LoadWindow: Sendable {
+    private struct Report {
+        let at: Instant
+        let weights: SlotWeights
+    }
+
+    /// Who served the slots at the time of a report.
+    private struct Owners {
+        let slots: SlotMap
+        let shards: OrderedTable<Shard>
+
+        func changes(since former: Owners) -> SlotSet {
+            shards.filter { $0.primarySince != former.shards[$0.id]?.primarySince }
+                .reduce(slots.slots(ownedOtherwiseIn: former.slots)) {
+                    $0.union(slots.slots(of: $1.id))
+                }
+        }
+    }
+
+    /// All reports of a window must agree before a slot moves. With noise of ±20 %, 13 do so by
+    /// chance about once a year; 5 would do it every day.
+    private static let intervalCount = 12
+
+    package let measure: ClusterSpec.Measure
+    package let length: Duration
+    /// Oldest first. Only the first is older than ``length``.
+    private var history: [Report] = []
+    private var owners: Owners?
+
+    /// An empty window for the measure and the length of the spec.
+    package init(for spec: ClusterSpec) {
+        measure = spec.measure
+        length = spec.loadWindow
+    }
+
+    /// The time between two reports.
+    package var interval: Duration { max(length / Self.intervalCount, .seconds(1)) }
+
+    /// Whether it is time for the next report.
+    package func isDue(at now: Instant) -> Bool {
+        history.last.map { $0.at.duration(to: now) >= interval } ?? true
+    }
+
+    /// Adds a report. Slots may be missing in it.
+    ///
+    /// - Parameter state: As it was when the report had come.
+    package mutating func record(_ weights: SlotWeights, in state: ClusterState, at now: Instant) {
+        if isStale(at: now) { history = [] }
+        let present = Owners(slots: state.slots, shards: state.shards)
+        let changed = owners.map(present.changes) ?? SlotSet()
+        owners = present
+        history.append(Report(at: now, weights: weights.removing(changed)))
+        while history.count > 1, history[1].at.duration(to: now) >= length { history.removeFirst() }
+    }
+
+    /// Gives the planner the median of each slot, and the reports. It gives nothing until a whole
+    /// window was watched, or while a slot is missing in half of its reports.
+    package func fill(_ readings: inout PlannerReadings, at now: Instant) {
+        guard let first = history.first, let last = history.last,
+            first.at.duration(to: last.at) >= length, !isStale(at: now)
+        else { return }
+        let reports = history.map(\.weights)
+        let gaps = reports.reduce(SlotSet.all) { $0.intersection($1.slots) }
+            .symmetricDifference(.all)
+        var load = SlotWeights(zeroFor: .all)
+        var values: [UInt64] = []
+        for slot in reports.reduce(gaps, { $0.union($1.loaded) }).slots {
+            values.removeAll(keepingCapacity: true)
+            for report in reports where report.slots.contains(slot) { values.append(report[slot]) }
+            guard values.count * 2 > reports.count else { return }
+            values.sort()
+            load[slot] = values[(values.count - 1) / 2]
+        }
+        readings.load = load
+        readings.loadReports = reports
+    }
+
+    /// Whether reports have stopped for long. One question may take seconds.
+    private func isStale(at now: Instant) -> Bool {
+        history.last.map { $0.at.duration(to: now) > max(length / 2, .seconds(10)) } ?? false
+    }
+}
+
+extension SlotWeights {
+    fileprivate func removing(_ others: SlotSet) -> SlotWeights {
+        guard !others.isEmpty else { return self }
+        var rest = SlotWeights(zeroFor: slots.subtracting(others))
+        for slot in loaded.subtracting(others).slots { rest[slot] = self[slot] }
+        return rest
+    }
+}

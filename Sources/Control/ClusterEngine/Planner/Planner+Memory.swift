@@ -1,0 +1,111 @@
+// Memory limits the balance, whatever its measure. A shard above 90 % of its limit gives slots
+// until it is at 80 %, and no move for the load fills a shard beyond 80 %. So neither kind of move
+// calls for the other. Keys that a node may evict do not count: a cache is meant to be full.
+
+import EmberCluster
+
+extension Planner {
+    private static let nearlyFullPercent = 90
+    private static let fillPercent = 80
+
+    /// The bytes that a shard may get: the least of its members, and `Int.max` without a limit. It
+    /// is negative above the mark.
+    func room(of group: Layout.Group) -> Int {
+        group.members.compactMap { readings.memory[$0.id] }
+            .map { min($0.room(upTo: Self.fillPercent), $0.diskRoom ?? .max) }.min() ?? .max
+    }
+
+    /// Moves slots from the shards that are nearly full to those with room.
+    ///
+    /// - Returns: Whether the balance by load must wait for that.
+    mutating func relieveMemory(_ shards: ShardTable) -> Bool {
+        let full = shards.indices.filter {
+            memory(of: shards[$0]).map { $0.room(upTo: Self.nearlyFullPercent) < 0 } ?? false
+        }
+        guard !full.isEmpty else { return false }
+        for index in full {
+            differ(.load, shards[index].subject, "\(shards[index].name) is nearly full")
+        }
+        // A source frees its keys slowly. Until then its memory would call for the move again.
+        let sources = Set(
+            migrations(endedWithin: spec.loadWindow).filter { $0.job.status == .succeeded }
+                .flatMap { $0.plan.moves.map(\.source) })
+        let givers = full.filter { !sources.contains(shards[$0].id) }
+        guard let bytes = readings.slotBytes, !givers.isEmpty else {
+            obstruct(.waiting, .load, wholeCluster, "the memory of the shards is being measured")
+            return true
+        }
+        var rooms = shards.groups.map { $0.primary.status == .up ? room(of: $0) : 0 }
+        let moves = givers.flatMap { relieve($0, shards, bytes, &rooms) }
+        if let added = missingShardCount(shards) {
+            obstruct(
+                .needsShards, .load, wholeCluster,
+                "the shards are nearly full; add \(added.of("shard")), or raise the memory limit")
+        }
+        guard let first = moves.first else { return false }
+        move(
+            MigrationPlan(moves), for: .load, because: "shard \(first.source.short) is nearly full")
+        return true
+    }
+
+    private func memory(of group: Layout.Group) -> NodeMemory? {
+        readings.memory[group.primary.id].flatMap { $0.limit.byteCount > 0 ? $0 : nil }
+    }
+
+    /// The highest slots go, next to each other, to the shards with the most room. The largest
+    /// slot stays, so no shard is emptied.
+    private mutating func relieve(
+        _ index: Int, _ shards: ShardTable, _ bytes: SlotWeights, _ rooms: inout [Int]
+    ) -> [SlotMove] {
+        let group = shards[index]
+        let own = layout.state.slots.slots(of: group.id).intersection(bytes.loaded)
+        guard let memory = memory(of: group),
+            let largest = own.slots.max(by: { bytes[$0] < bytes[$1] })
+        else {
+            obstruct(.waiting, .load, group.subject, "the slots of \(group.name) are being weighed")
+            return []
+        }
+        var excess = -memory.room(upTo: Self.fillPercent)
+        var given: [Int: SlotSet] = [:]
+        var taker = index
+        for slot in own.subtracting(restraints.heldSlots).slots.reversed()
+        where excess > 0 && slot != largest {
+            let size = Int(bytes[slot])
+            if rooms[taker] < size { taker = rooms.indices.max { rooms[$0] < rooms[$1] } ?? index }
+            guard rooms[taker] >= size else { continue }
+            given[taker, default: SlotSet()].insert(slot)
+            rooms[taker] -= size
+            excess -= size
+        }
+        if Int(bytes[largest]) > memory.limit.byteCount / 100 * Self.fillPercent {
+            obstruct(
+                .hotSlot, .load, "slot:\(largest)",
+                "slot \(largest) alone nearly fills \(group.name), and cannot be split; give its "
+                    + "keys other hash tags")
+        } else if given.isEmpty, missingShardCount(shards) == nil {
+            obstruct(
+                .noRoom, .load, group.subject,
+                "no shard has room for a slot of \(group.name) that may move")
+        }
+        return given.sorted { $0.key < $1.key }.map {
+            SlotMove($0.value, from: group.id, to: shards[$0.key].id)
+        }
+    }
+
+    /// The shards of the usual size that all keys need beyond the present ones; nil if none.
+    private func missingShardCount(_ shards: ShardTable) -> Int? {
+        let all = shards.groups.compactMap(memory)
+        guard all.count == shards.count else { return nil }
+        // The sum of the limits may not fit into an integer.
+        let excess = all.reduce(0) { $0 - Double($1.room(upTo: Self.fillPercent)) }
+        let limit = all.reduce(0) { $0 + Double($1.limit.byteCount) } / Double(all.count)
+        return excess > 0 ? Int(excess / (limit * Double(Self.fillPercent) / 100)) + 1 : nil
+    }
+}
+
+extension NodeMemory {
+    /// The bytes until the keys that cannot be evicted take so many percent of the limit.
+    fileprivate func room(upTo percent: Int) -> Int {
+        limit.byteCount > 0 ? room - limit.byteCount / 100 * (100 - percent) : .max
+    }
+}
