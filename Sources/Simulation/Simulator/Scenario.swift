@@ -317,6 +317,12 @@ package struct Scenario: Sendable {
         Scenario("founders", "nodes form and grow their cluster by themselves") {
             .founders(&$0)
         },
+        Scenario("autopilot", "the planner repairs shards while nodes fail and leave") {
+            .repairing(&$0)
+        },
+        Scenario("reshaping", "the planner forms and empties shards while nodes fail") {
+            .reshaping(&$0)
+        },
         Scenario("swarm", "everything drawn anew for each seed") { random in
             var plan = Plan.varied(
                 nodeCount: [1, 2, 3, 3, 4, 5, 5, 7][random.below(8)], spareCount: random.below(3),

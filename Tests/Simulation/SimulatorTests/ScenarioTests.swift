@@ -23,6 +23,13 @@ import Testing
         #expect(report.counters.ambushes == MoveStep.allCases.count * MoveParty.processes.count)
     }
 
+    @Test(arguments: ["autopilot", "reshaping"])
+    func `the planner brings a cluster to its spec through faults`(name: String) throws {
+        let report = Simulation.run(try #require(Scenario.named(name)), seed: 11)
+        #expect(report.violation == nil, "\(name) seed 11: \(String(describing: report.violation))")
+        #expect(report.counters.plannerSteps > 0)
+    }
+
     @Test func `moved keys survive a power cut of all machines`() throws {
         let report = Simulation.run(try #require(Scenario.named("blackouts")), seed: 1)
         #expect(report.violation == nil, "\(String(describing: report.violation))")

@@ -70,6 +70,8 @@ package protocol Checker: AnyObject {
     func keysWillBeDamaged(at node: SimNode, flushed: [String: Int])
     /// Something has happened to the node's subscriptions or messages.
     func observed(_ event: MessageEvent, at node: SimNode, in world: World)
+    /// The node's planner proposes this step.
+    func planned(_ step: Job, by node: SimNode, in world: World)
     /// The run is over, without a violation so far.
     func finished(in world: World)
 }
@@ -111,6 +113,7 @@ extension Checker {
     package func acknowledged(_ position: HistoryPosition, by node: SimNode, in world: World) {}
     package func keysWillBeDamaged(at node: SimNode, flushed: [String: Int]) {}
     package func observed(_ event: MessageEvent, at node: SimNode, in world: World) {}
+    package func planned(_ step: Job, by node: SimNode, in world: World) {}
     package func finished(in world: World) {}
 }
 
@@ -125,7 +128,7 @@ package func standardCheckers() -> [any Checker] {
         DataPauseChecker(), WatchdogChecker(), MoveChecker(), DataDriverChecker(),
         KeyFileChecker(), WatchChecker(), MemoryChecker(), OpenSlotChecker(), FormingChecker(),
         KeyJobChecker(), MessageChecker(), ScanChecker(), AccessChecker(), FeedChecker(),
-        SurveyChecker(),
+        SurveyChecker(), PlannerChecker(),
     ]
 }
 
@@ -140,8 +143,13 @@ extension EngineAction {
     /// The entry that has changed a node's state. After a restart of everything, all nodes may find
     /// an entry in their logs that none of them has applied before.
     var change: (command: ClusterCommand, index: LogIndex)? {
-        if case .log(.applied(let command, .changed, let index)) = self { return (command, index) }
-        if case .log(.replayed(let command, .changed, let index)) = self { return (command, index) }
-        return nil
+        switch self {
+        case .log(.applied(let command, let outcome, let index)),
+            .log(.replayed(let command, let outcome, let index)):
+            // The outcome of a step of the planner is its job.
+            let isMade = outcome == .changed || command.step.map { outcome == .job($0.id) } == true
+            return isMade ? (command, index) : nil
+        default: return nil
+        }
     }
 }

@@ -52,10 +52,14 @@ final class KeptWriteChecker: Checker {
         case .admitProcess(let process, _):
             guard let shard = state.nodes[process.id]?.shard else { return }
             guards[Origin(shard: shard, since: index.rawValue)] = inSync[shard] ?? [process.id]
-        case .replicate(let moved, _, _), .removeNode(let moved):
-            for shard in inSync.keys { inSync[shard]?.removeAll { $0 == moved } }
-        default: break
+        case .replicate(let moved, _, _), .removeNode(let moved): forget(moved)
+        default: if let change = command.memberChange { forget(change.node) }
         }
+    }
+
+    /// The node has left its shard.
+    private func forget(_ node: NodeID) {
+        for shard in inSync.keys { inSync[shard]?.removeAll { $0 == node } }
     }
 
     // MARK: The next primary

@@ -7,6 +7,8 @@ package struct Fault: Hashable, Sendable {
         case kill(Int)
         /// The machine loses power; it is started again after the duration.
         case crash(Int)
+        /// The node ends, and is not started again unless the cluster cannot serve without it.
+        case destroy(Int)
         /// Says goodbye, stops, and is started again after the duration.
         case restart(Int)
         /// `SIGSTOP`, or a hypervisor that does something else, for the duration.
@@ -99,6 +101,8 @@ package struct Fault: Hashable, Sendable {
         /// An operator installs a binary that knows the feature levels up to this number. The node
         /// is down for the duration.
         case install(Int, level: Int)
+        /// An operator changes the spec, or steers the planner.
+        case order(OperatorOrder, Int)
     }
 
     /// Nanoseconds after the warm-up.
@@ -144,6 +148,8 @@ extension Fault.Action: CustomStringConvertible {
         switch self {
         case .kill(let node): "kill n\(node)"
         case .crash(let node): "crash n\(node)"
+        case .destroy(let node): "destroy n\(node)"
+        case .order(let order, let value): "order \(order.rawValue) \(value)"
         case .restart(let node): "restart n\(node)"
         case .pause(let node): "pause n\(node)"
         case .stall(let node): "stall n\(node)"
@@ -212,6 +218,9 @@ extension Fault.Action: CustomStringConvertible {
         case ("interrupt", 1, 0, 0):
             guard let failure = CopyFailure(rawValue: arguments[0]) else { return nil }
             self = .interrupt(failure)
+        case ("order", 2, 0, 1):
+            guard let order = OperatorOrder(rawValue: arguments[0]) else { return nil }
+            self = .order(order, numbers[0])
         case ("fillkeys", 2, 1, 1): self = .fillKeys(nodes[0], leaving: numbers[0])
         case ("loss", 1, 0, 1): self = .loss(numbers[0])
         case ("lag", 1, 0, 1): self = .lag(numbers[0])
@@ -233,6 +242,7 @@ extension Fault.Action: CustomStringConvertible {
         switch name {
         case "kill": self = .kill(node)
         case "crash": self = .crash(node)
+        case "destroy": self = .destroy(node)
         case "restart": self = .restart(node)
         case "pause": self = .pause(node)
         case "stall": self = .stall(node)

@@ -65,6 +65,11 @@ package final class SimNode {
 
     package var isUp: Bool { process != nil }
 
+    /// ``brokenBy`` after ``Fault/Action/destroy(_:)``.
+    static let destruction = "it was destroyed"
+
+    var isDestroyed: Bool { brokenBy == Self.destruction }
+
     /// Whether what it had acknowledged may be gone from its disk.
     package private(set) var hasLostDisk = false
 

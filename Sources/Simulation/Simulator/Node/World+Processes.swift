@@ -28,6 +28,7 @@ extension World {
             var settings = plan.settings
             settings.featureLevels.removeAll { $0 > node.highestLevel }
             settings.zone = zone(of: node)
+            if let hosts = plan.autopilot?.hosts { settings.hostLabel = hosts[node.index] }
             let engine = try ClusterEngine(
                 stored, at: node.place, address: node.address,
                 recovered: opened.recovered.state(of: stored.identity),
@@ -57,6 +58,7 @@ extension World {
             }
             node.process = process
             openQuestions(at: node)
+            startAutopilot(at: node)
             observeBacklog(of: node, process)
             observeEvictions(of: node, process)
             schedule(.thread(.expire), for: node, at: time)
@@ -234,6 +236,7 @@ extension World {
         _ answer: PendingCalls.Answer
     ) {
         guard node.process === process else { return answer.resume(returning: Self.gone) }
+        noteStep(in: call, by: node)
         schedule(.call(call, in: cluster, answer), for: node, at: time)
     }
 

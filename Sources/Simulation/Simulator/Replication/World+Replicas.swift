@@ -81,11 +81,12 @@ extension World {
         }
     }
 
-    private var unserved: [ShardID] {
+    var unserved: [ShardID] {
         guard let state = reference?.state else { return [] }
         return state.shards.filter { shard in
             guard let node = node(of: shard.primary), let process = node.process else {
-                return true
+                // A destroyed spare stays listed while the planner may take no step.
+                return state.holdsKeys(shard.id) || !isDestroyed(shard.primary)
             }
             let isPrimary = process.keyspace.partitions.withPartition(0) { $0.role } == .primary
             return !isPrimary || process.replicator.assignment?.since != shard.primarySince
@@ -93,9 +94,10 @@ extension World {
         }.map(\.id)
     }
 
-    /// Shards with slots that have no replica, although another shard could spare one.
+    /// Shards with slots that have no replica, although another shard could spare one. With a spec,
+    /// only the planner moves replicas, and ``reachSpec()`` has judged it.
     private var unshared: [ShardID] {
-        guard let state = reference?.state,
+        guard let state = reference?.state, state.shapingSpec == nil,
             state.shards.contains(where: { $0.replicas.count > 1 })
         else { return [] }
         let serving = Set(state.slots.runs.map(\.shard))
@@ -106,13 +108,17 @@ extension World {
         nodes.first { $0.process?.published.view.selfID == id }
     }
 
+    private func isDestroyed(_ id: NodeID) -> Bool {
+        nodes.contains { $0.isDestroyed && $0.identity?.node == id }
+    }
+
     private typealias Store = ReplicatedStore<UnguardedPartitions, UnguardedBacklog>
 
     /// The differences between each replica and its primary.
     private func differences(of compare: (Store, Store) -> String?) -> [String] {
         guard let state = reference?.state else { return [] }
-        return state.shards.flatMap { shard in
-            shard.replicas.compactMap { id in
+        return state.shards.filter { !isDestroyed($0.primary) }.flatMap { shard in
+            shard.replicas.filter { !isDestroyed($0) }.compactMap { id in
                 guard let primary = node(of: shard.primary)?.process?.replicator.store,
                     let replica = node(of: id), let store = replica.process?.replicator.store
                 else { return "\(id.short) is not there" }

@@ -50,6 +50,8 @@ package struct Plan: Sendable {
     /// Bytes that a connection between replica and primary takes before they are read.
     package var connectionRoom = 64 << 10
     package var workload = Workload()
+    /// Nil for a cluster without a spec. Its nodes do not run the planner.
+    var autopilot: AutopilotPlan?
     package var schedule = Schedule()
     /// Nanoseconds for which faults and workload go on after the warm-up.
     package var faultDuration: Int64 = 12_000_000_000

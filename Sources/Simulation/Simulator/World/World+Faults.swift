@@ -25,6 +25,8 @@ extension World {
         switch fault.action {
         case .kill(let index): end(nodes[index], .killed)
         case .crash(let index): end(nodes[index], .powerLost)
+        case .destroy(let index): destroy(nodes[index])
+        case .order(let order, let value): give(order, value)
         case .restart(let index): leave(nodes[index], for: fault.duration)
         case .pause(let index): nodes[index].isPaused = nodes[index].isUp
         case .stall(let index): stall(.io, of: nodes[index], for: fault.duration)
@@ -108,7 +110,7 @@ extension World {
             start(nodes[index])
         case .restart, .drift, .jump, .failFlush, .reset, .copy, .join, .remove, .voting, .transfer,
             .meet, .gather, .handOver, .takeOver, .migrate, .cancel, .steer, .ambush, .stall,
-            .stallData, .hangKeys, .interrupt, .setLease:
+            .stallData, .hangKeys, .interrupt, .setLease, .destroy, .order:
             break
         }
     }
@@ -147,6 +149,11 @@ extension World {
                 if (isTimer && isTimerLast) == (pass == 1) { schedule(event, at: time) }
             }
         }
+    }
+
+    private func destroy(_ node: SimNode) {
+        node.brokenBy = SimNode.destruction
+        end(node, faultRandom.chance(500) ? .killed : .powerLost)
     }
 
     /// The operator stops the process in good order.
@@ -256,13 +263,13 @@ extension World {
 
     private func failOver(_ node: SimNode, _ mode: FailoverAccount.Mode) {
         guard let contact = anyMember(but: node), let id = node.identity?.node else { return }
-        spawn(on: contact) { api in
+        spawn(on: contact) { [operatorName] api in
             let state = api.service.view.state
             guard let shard = state.nodes[id]?.shard else { return }
             let order = FailoverOrder(
                 shard: shard, successor: state.role(of: id) == .replica ? id : nil, mode: mode)
             _ = try? await api.service.startFailover(
-                order, createdBy: "simulator", idempotencyKey: nil)
+                order, createdBy: operatorName, idempotencyKey: nil)
         }
     }
 

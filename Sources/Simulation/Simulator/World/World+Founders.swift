@@ -98,8 +98,9 @@ extension World {
             }
     }
 
-    /// There are as many zones as a shard has members.
+    /// Founders have as many zones as a shard has members.
     func zone(of node: SimNode) -> String {
+        if let zones = plan.autopilot?.zones { return zones[node.index] }
         let forming = plan.settings.forming
         guard forming.isOn else { return plan.settings.zone }
         return "zone-\(Int(node.address.respPort) % (forming.replicasPerShard + 1))"

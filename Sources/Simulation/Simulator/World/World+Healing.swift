@@ -75,11 +75,15 @@ extension World {
         else { return }
         let mourners = present.filter { $0 !== node }
         end(node, .killed)
-        let isKnown = run(for: 8_000_000_000) {
-            mourners.allSatisfy { $0.process?.engine.health(of: victim) == .dead }
+        func knows(_ mourner: SimNode) -> Bool {
+            guard let engine = mourner.process?.engine else { return false }
+            // The planner removes the dead.
+            return engine.health(of: victim) == .dead
+                || engine.state.tombstones[victim]?.mayReturn == true
         }
+        let isKnown = run(for: 8_000_000_000) { mourners.allSatisfy(knows) }
         guard !isKnown, violation == nil else { return }
-        let unaware = mourners.filter { $0.process?.engine.health(of: victim) != .dead }
+        let unaware = mourners.filter { !knows($0) }
         fail(
             "S7",
             "n\(node.index) has been dead for 8 s, unknown to "

@@ -20,6 +20,7 @@ extension World {
         warmUp()
         addReplicas()
         promiseWrites()
+        declareSpec()
         if violation == nil { goWrong() }
         if violation == nil { healCore() }
         if violation == nil { healAll() }
@@ -103,6 +104,8 @@ extension World {
         let postponed = ambushes.ofCopies
         ambushes.ofCopies = []
         defer { ambushes.ofCopies = postponed }
+        // Nor must a move, which the planner may begin at any time.
+        if plan.autopilot != nil { ambushes.ofMoves = [] }
         enter("core \(core)")
         isolate(core)
         // For as long as a leader takes the others to be in contact, it may still begin a change of
@@ -119,7 +122,12 @@ extension World {
         }
         guard violation == nil else { return }
         if !hasLeader { return fail("L1", "\(core) has no leader after 10 T: \(differences)") }
-        probe(nodes[core[0]], core)
+        // A node that the planner has removed proposes nothing until it has rejoined.
+        let member = core.first { index in
+            nodes[index].identity.flatMap { reference?.state.tombstones[$0.node] }?.mayReturn
+                != true
+        }
+        probe(nodes[member ?? core[0]], core)
     }
 
     private func isolate(_ core: [Int]) {
@@ -208,6 +216,7 @@ extension World {
         isWorkloadOver = true
         ambushes.ofCopies = []
         repairKeys()
+        reachSpec()
         let isDone = run(for: 40_000_000_000) { [self] in
             followLastMember()
             return isConverged && openWork.isEmpty
@@ -243,7 +252,7 @@ extension World {
 
     /// The work that is still under way: jobs, slots in quarantine, and calls without an answer. A
     /// run may only end without any, because each could change the state at any moment.
-    private var openWork: [String] {
+    var openWork: [String] {
         guard let state = reference?.state else { return ["nobody has a state"] }
         var found = state.jobs.filter { !$0.status.isEnded }.map { "job \($0.id) runs" }
         if !state.quarantine.isEmpty { found.append("slots are in quarantine") }
@@ -315,6 +324,7 @@ extension World {
         let isGrowing = isSomebodyJoining || plan.replicaCount > 0
         for node in nodes { end(node, faultRandom.chance(500) ? .killed : .powerLost) }
         for node in nodes { start(node) }
+        reachSpec()
         let isDone = run(for: 30_000_000_000) { [self] in isConverged && openWork.isEmpty }
         guard violation == nil else { return }
         if !isDone { return fail("L2", "no convergence after a restart of all: \(differences)") }

@@ -25,6 +25,8 @@ package struct RunCounters: Hashable, Sendable {
     package var faults = 0
     /// Nodes that died at a certain step of a migration.
     package var ambushes = 0
+    /// Steps that the planner has proposed.
+    package var plannerSteps = 0
     /// Operations of clients.
     package var operations = 0
     /// Those of which nobody knows whether they were executed.
@@ -100,7 +102,7 @@ package final class World: @unchecked Sendable {
         self.seed = seed
         streams = RandomStreams(seed: seed)
         hasMigrations =
-            plan.clients.openSlots > 0
+            plan.clients.openSlots > 0 || plan.autopilot?.spec.shardCount != nil
             || plan.schedule.faults.contains { fault in
                 if case .migrate = fault.action { true } else { false }
             }

@@ -58,6 +58,10 @@ enum MutantPlan {
         case .leaseEndsLate: ["meetings", "joining", "raft-3"]
         case .leaseBeforeRouting, .answerBeforeView: ["raft-3"]
         case .unlistedLacksMigration, .commitBeforeReplicas: ["late-replicas"]
+        case .stepGuardIgnored, .massFailureRepaired, .repairWaitSkipped, .removedBeforeSuccessor,
+            .operatorOverruled, .handoverForced, .spareIgnoresDomain, .primariesNeverRest:
+            ["autopilot", "reshaping"]
+        case .deadCopyCounted, .slotsGoToThinShard: ["reshaping", "autopilot"]
         default: scenarios(forKeys: mutant)
         }
     }

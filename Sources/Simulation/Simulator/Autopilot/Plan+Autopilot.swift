@@ -1,0 +1,138 @@
+// The plans of runs in which the cluster has a spec, and its nodes run the planner (DESIGN D26).
+
+import EmberCluster
+
+/// The first spec of a run, and where its nodes stand. The arrays are by ``SimNode/index``.
+struct AutopilotPlan: Sendable {
+    let spec: ClusterSpec
+    let zones: [String]
+    let hosts: [String]
+
+    static let zoneNames = ["a", "b", "c"]
+}
+
+extension Plan {
+    /// Members are lost, leave and come back. No slot moves, so shards may refuse writes.
+    static func repairing(_ random: inout SplitMix64) -> Plan {
+        piloted(movesSlots: false, &random)
+    }
+
+    /// The number of shards changes too.
+    static func reshaping(_ random: inout SplitMix64) -> Plan {
+        var plan = piloted(movesSlots: true, &random)
+        let all = plan.nodeCount + plan.spareCount
+        for _ in 0...random.below(3) {
+            let at = plan.drawMoment(&random)
+            // The slots must not go to a shard that has just lost a copy.
+            if random.chance(400) {
+                plan.schedule.add(Fault(at: at, .kill(random.below(all)), for: time(3_000)))
+            }
+            let order = Fault.Action.order(.shards, 1 + random.below(4))
+            plan.schedule.add(Fault(at: at + time(300), order))
+            if random.chance(200) {
+                let cancel = Fault.Action.cancel(random.below(all))
+                plan.schedule.add(Fault(at: at + time(300 + random.below(500)), cancel))
+            }
+        }
+        if random.chance(300) {
+            let ambush = Fault.Action.ambush(
+                random.pick(MoveParty.processes), random.pick(MoveStep.allCases))
+            plan.schedule.add(Fault(at: 0, ambush, for: time(50 + random.below(6_000))))
+        }
+        return plan
+    }
+
+    private static func time(_ milliseconds: Int) -> Int64 { Int64(milliseconds) * 1_000_000 }
+
+    private static func piloted(movesSlots: Bool, _ random: inout SplitMix64) -> Plan {
+        // Faults choose among `nodeCount` nodes, so all count as such until the faults are drawn.
+        let (all, shardCount) = (6 + random.below(4), 2 + random.below(2))
+        var plan = varied(nodeCount: all, &random)
+        plan.drawReplicas(&random)
+        plan.spareCount = 0
+        plan.hasWitness = random.chance(700)
+        plan.workload = Workload(drawnBy: &random)
+        plan.workload.hasLargeBatches = true
+        var families: [FaultFamily] = [.crash, .crash, .pause, .partition, .network]
+        // The checker cannot judge holds once a clock has jumped.
+        if random.chance(300) { families += [.clock, .disk, .fullDisk] }
+        plan.addFaults(families, count: random.below(7), &random)
+        plan.addHandovers(&random)
+        plan.addAbsences(&random)
+        plan.addOrders(&random)
+
+        plan.nodeCount = shardCount
+        plan.spareCount = all - shardCount
+        plan.replicaCount = 1 + random.below(min(plan.spareCount, 2 * shardCount))
+        let zoneCount = random.pick([2, 3, 3])
+        let zones = (0..<all).map { AutopilotPlan.zoneNames[$0 % zoneCount] }
+            .shuffled(using: &random)
+        let spec = drawSpec(shardCount: movesSlots ? shardCount : nil, &random)
+        let hosts = zones.map { "\($0)\(random.below(2))" }
+        plan.autopilot = AutopilotPlan(spec: spec, zones: zones, hosts: hosts)
+        return plan
+    }
+
+    private static func drawSpec(shardCount: Int?, _ random: inout SplitMix64) -> ClusterSpec {
+        var spec = ClusterSpec(shardCount: shardCount, replicasPerShard: random.pick([1, 1, 1, 2]))
+        spec.failureDomain = random.pick([.zone, .zone, .host])
+        // Only a long wait shows that a shard which refuses writes has a shorter one.
+        spec.repairWait = .milliseconds(random.chance(100) ? 7_000 : 1_000 + random.below(3_000))
+        spec.holdTime = .milliseconds(random.pick([0, 3_000, 6_000]))
+        spec.loadMode = .off
+        return spec
+    }
+
+    /// Nodes are away for longer than the wait, or for ever.
+    private mutating func addAbsences(_ random: inout SplitMix64) {
+        let victims = Array(0..<nodeCount).shuffled(using: &random)
+        for node in victims.suffix(random.pick([0, 0, 1, 1, 1, 2, 2, 3])) {
+            schedule.add(Fault(at: drawMoment(&random), .destroy(node)))
+        }
+        // Some fail together: one, two, or more than a third.
+        let at = drawMoment(&random) / 2
+        let everybody = (UInt64(1) << UInt64(nodeCount)) - 1
+        for node in victims.prefix(random.pick([1, 1, 2, nodeCount / 3 + 1])) {
+            let alone = UInt64(1) << UInt64(node)
+            let action: Fault.Action = random.pick([
+                .kill(node), .kill(node), .crash(node), .pause(node),
+                .split(alone, everybody & ~alone),
+            ])
+            schedule.add(Fault(at: at, action, for: Self.time(3_000 + random.below(6_000))))
+        }
+        if random.chance(300) {
+            let failure = random.pick([CopyFailure.primary, .primaryPower, .replica, .both])
+            schedule.add(
+                Fault(at: at, .interrupt(failure), for: Self.time(50 + random.below(5_000))))
+        }
+    }
+
+    private mutating func addOrders(_ random: inout SplitMix64) {
+        for _ in 0..<random.below(6) {
+            var at = drawMoment(&random)
+            func add(_ order: OperatorOrder, _ value: Int, after milliseconds: Int = 0) {
+                at += Self.time(milliseconds)
+                schedule.add(Fault(at: at, .order(order, value)))
+            }
+            switch random.below(8) {
+            case 0: add(.replicas, random.below(3))
+            case 1:
+                // The second order meets the step that the first has caused.
+                add(.replicas, random.below(3))
+                add(.replicas, random.below(3), after: 1 + random.below(15))
+            case 2: add(.zones, random.below(1 << AutopilotPlan.zoneNames.count))
+            case 3: add(.domain, random.below(ClusterSpec.FailureDomain.allCases.count))
+            case 4:
+                add(random.pick([.shape, .primaries]), random.pick([0, 1, 1, 2]))
+                add(.apply, 0, after: 100 + random.below(3_000))
+            case 5:
+                add(.pause, 500 + random.below(8_000))
+                if random.chance(500) { add(.resume, 0, after: 100 + random.below(3_000)) }
+            default:
+                let node = random.below(nodeCount)
+                add(.leaving, node)
+                if random.chance(300) { add(.staying, node, after: 1 + random.below(3_000)) }
+            }
+        }
+    }
+}

@@ -1,0 +1,236 @@
+import ClusterEngine
+import EmberCluster
+import GossipProtocol
+
+/// Counts a cluster against its spec, as one node sees it. It shares no code with the planner, and
+/// tries every choice where the planner searches.
+struct SpecCensus {
+    private struct Difference {
+        let text: String
+        /// Nil if a step could reduce the difference.
+        var blocker: ClusterPlan.Obstacle.Code?
+        /// The cluster counts as in shape with it, because it has no further failure domain.
+        var isTolerated = false
+    }
+
+    let view: ClusterView
+    let spec: ClusterSpec
+    /// On the clock of the view's node.
+    let now: Instant
+    /// These have been down for longer than gossip takes. They are lost, whatever the view says.
+    var longDown: Set<NodeID> = []
+
+    /// The wait of a shard that refuses writes for lack of a replica.
+    private static let urgentWait = Duration.seconds(5)
+
+    var state: ClusterState { view.state }
+    var copyCount: Int { 1 + max(spec.replicasPerShard, state.settings.requiresReplicas ? 1 : 0) }
+    var serving: [Shard] { state.shards.filter { state.holdsKeys($0.id) } }
+    var downCount: Int { state.nodes.count { !isPresent($0.id) } }
+    var isMassFailure: Bool { downCount * 3 > state.nodes.count }
+
+    // MARK: Nodes
+
+    func isPresent(_ id: NodeID) -> Bool { view.health(of: id).isPresent && !longDown.contains(id) }
+
+    func isUsable(_ node: ClusterNode) -> Bool { isPresent(node.id) && !node.isLeaving }
+
+    /// Whether it has been down for the wait.
+    func isLost(_ node: ClusterNode) -> Bool {
+        if longDown.contains(node.id) { return true }
+        guard let absence = absence(of: node.id), let shard = state.shards[node.shard] else {
+            return false
+        }
+        let refusesWrites =
+            state.settings.requiresReplicas && state.holdsKeys(shard.id)
+            && copies(of: shard).allSatisfy { $0 == shard.primary }
+        return absence >= (refusesWrites ? min(spec.repairWait, Self.urgentWait) : spec.repairWait)
+    }
+
+    /// For how long gossip has known that it is down; nil if it is not.
+    private func absence(of id: NodeID) -> Duration? {
+        view.health(of: id).isPresent ? nil : view.members[id]?.since.duration(to: now)
+    }
+
+    private func domain(of node: ClusterNode) -> String {
+        spec.failureDomain == .zone && !node.zone.isEmpty ? node.zone : node.host
+    }
+
+    /// The spares that can be given a role.
+    var spares: [ClusterNode] {
+        state.nodes.filter { state.isSpare($0.id) && isUsable($0) && state.arrivals[$0.id] == nil }
+    }
+
+    // MARK: Shards
+
+    private func members(of shard: Shard) -> [ClusterNode] {
+        ([shard.primary] + shard.replicas).compactMap { state.nodes[$0] }
+    }
+
+    /// The members that are neither lost nor leaving.
+    func staying(in shard: Shard) -> [ClusterNode] {
+        members(of: shard).filter { !isLost($0) && !$0.isLeaving }
+    }
+
+    /// The members that are alive as the processes that the log lists as in sync. A primary that
+    /// has restarted may have no keys.
+    func copies(of shard: Shard) -> [NodeID] {
+        shard.inSync.filter { member in
+            guard isPresent(member.node), view.health(of: member.node) == .alive else {
+                return false
+            }
+            return member.node == shard.primary
+                ? member.boot == .none || view.boot(of: member.node) <= member.boot
+                : view.isInSync(member.node, in: shard)
+        }.map(\.node)
+    }
+
+    /// The spares that would give the shard another failure domain.
+    func separatingSpares(for shard: Shard) -> [ClusterNode] {
+        let taken = staying(in: shard).map(domain)
+        return spares.filter { !taken.contains(domain(of: $0)) }
+    }
+
+    // MARK: Differences
+
+    var isInShape: Bool { differences.isEmpty }
+
+    /// The differences that are left without a reason, and the errors of the cluster's own plan.
+    func objections(to plan: ClusterPlan) -> [String] {
+        let differences = differences
+        let claimed = plan.blockers.map(\.code)
+        if isMassFailure {
+            return claimed.contains(.tooManyDown) ? [] : ["\(downCount) nodes down block nothing"]
+        }
+        var found = differences.filter { $0.blocker == nil }.map(\.text)
+        if plan.isInShape != differences.allSatisfy(\.isTolerated) {
+            found.append("the plan has \(plan.differences.map(\.message))")
+            found.append("the cluster has \(differences.map(\.text))")
+        }
+        if claimed.isEmpty, !plan.isInShape { found.append("the plan has no blocker") }
+        for code in claimed where !differences.contains(where: { $0.blocker == code }) {
+            found.append("the blocker \(code.rawValue) is not true")
+        }
+        return found
+    }
+
+    private var differences: [Difference] {
+        let serving = serving
+        var found = serving.flatMap(differences(of:))
+        for node in state.nodes where !serving.contains(where: { $0.id == node.shard }) {
+            if isLost(node) { found.append(Difference(text: "\(node.id.short) is lost")) }
+            if state.role(of: node.id) == .replica {
+                found.append(Difference(text: "\(node.id.short) is a replica without slots"))
+            }
+        }
+        if let wanted = spec.shardCount, wanted != serving.count {
+            let isBlocked = serving.count < wanted && spares.count < copyCount
+            found.append(
+                Difference(
+                    text: "\(serving.count) shards have slots, not \(wanted)",
+                    blocker: isBlocked ? .needsNodes : nil))
+        }
+        return spec.primariesMode == .off ? found : found + differencesOfPrimaries
+    }
+
+    private func differences(of shard: Shard) -> [Difference] {
+        let (members, staying) = (members(of: shard), staying(in: shard))
+        var found: [Difference] = []
+        func add(_ text: String, _ blocker: ClusterPlan.Obstacle.Code? = nil) {
+            found.append(Difference(text: "shard \(shard.id.short) \(text)", blocker: blocker))
+        }
+        if staying.count < copyCount {
+            add("lacks a member", spares.isEmpty ? .needsNodes : nil)
+        } else if members.count > copyCount {
+            add("has a member too many")
+        }
+        if copies(of: shard).count < members.count(where: { !isLost($0) }) {
+            add("has a member that is not in sync")
+        }
+        if members.first?.isLeaving == true, !staying.isEmpty { add("has a leaving primary") }
+        let domainCount = Set(staying.map(domain)).count
+        if domainCount < min(staying.count, copyCount) {
+            let isBlocked = separatingSpares(for: shard).isEmpty
+            add("has two members in one \(spec.failureDomain)", isBlocked ? .tooFewDomains : nil)
+            let all = state.nodes.filter { !isLost($0) && !$0.isLeaving }
+            found[found.count - 1].isTolerated = domainCount == Set(all.map(domain)).count
+        }
+        return found
+    }
+
+    // MARK: Primaries
+
+    private var differencesOfPrimaries: [Difference] {
+        var found: [Difference] = []
+        for shard in serving where !spec.preferredZones.isEmpty {
+            guard let primary = state.nodes[shard.primary], isUsable(primary), !isPreferred(primary)
+            else { continue }
+            let isBlocked = !candidates(of: shard).contains(where: isPreferred)
+            found.append(
+                Difference(
+                    text: "the primary of shard \(shard.id.short) is in no preferred zone",
+                    blocker: isBlocked ? .noCandidate : nil))
+        }
+        if canSpreadBetter(over: \.zone, allowing: { _, _ in true }) {
+            found.append(Difference(text: "the primaries are not spread over the zones"))
+        }
+        if canSpreadBetter(over: \.host, allowing: { $0.zone == $1.zone }) {
+            found.append(Difference(text: "the primaries are not spread over the hosts"))
+        }
+        return found
+    }
+
+    private func isPreferred(_ node: ClusterNode) -> Bool {
+        spec.preferredZones.contains(node.zone)
+    }
+
+    /// The primary, and then the replicas that could take over without leaving a preferred zone.
+    private func candidates(of shard: Shard) -> [ClusterNode] {
+        let members = members(of: shard)
+        guard let primary = members.first else { return [] }
+        guard isUsable(primary) else { return [primary] }
+        return members.filter { isUsable($0) && (isPreferred($0) || !isPreferred(primary)) }
+    }
+
+    /// Whether some choice of primaries has fewer pairs that share a name.
+    private func canSpreadBetter(
+        over name: (ClusterNode) -> String,
+        allowing isAllowed: (_ primary: ClusterNode, _ successor: ClusterNode) -> Bool
+    ) -> Bool {
+        var choices: [[String]] = [[]]
+        for shard in serving {
+            let candidates = candidates(of: shard)
+            let names = candidates.filter { isAllowed(candidates[0], $0) }.map(name)
+            choices = choices.flatMap { choice in names.map { choice + [$0] } }
+        }
+        let pairCounts = choices.map { choice in
+            choice.reduce(0) { sum, name in sum + choice.count { $0 == name } }
+        }
+        // The first choice is the present one.
+        return pairCounts.min() != pairCounts.first
+    }
+
+    // MARK: Text
+
+    /// The spec, and each shard with its members, the primary first.
+    func layout(in world: World) -> String {
+        let shards = state.shards.map { shard in
+            let members = members(of: shard).map { node in
+                var words = [world.describe(node.id), "on \(node.host)"]
+                words.append("\(view.health(of: node.id))")
+                if let time = absence(of: node.id) { words.append("for \(time)") }
+                if longDown.contains(node.id) { words.append("long down") }
+                if node.isLeaving { words.append("leaving") }
+                if !copies(of: shard).contains(node.id) { words.append("no copy") }
+                return words.joined(separator: " ")
+            }
+            let slotCount = state.slots.slots(of: shard.id).count
+            return "shard \(shard.id.short), \(slotCount) slots: \(members.joined(separator: ", "))"
+        }
+        let wish =
+            "wants \(copyCount) copies by \(spec.failureDomain), primaries in "
+            + "\(spec.preferredZones), a wait of \(spec.repairWait)"
+        return (["\(world.describe(view.selfID)) \(wish), and sees"] + shards)
+            .joined(separator: " | ")
+    }
+}

@@ -1,0 +1,235 @@
+import ClusterEngine
+import ClusterService
+import DurableLog
+import EmberCluster
+import RaftConsensus
+
+/// Judges each step of the planner that the log accepts (DESIGN D26), without calling the planner.
+///
+/// A leader plans on one view, and then asks the nodes for their memory. So a step is right if one
+/// of the views since the last change of the topology allows it. A node that is down counts as
+/// such once gossip has said so, or has had the time to.
+///
+/// - P1: no step leaves keys with fewer copies in sync than the spec has, or is forced.
+/// - P2: a member is replaced or removed only after the wait.
+/// - P3: no step is taken in a pause, for a spec that was replaced, without the mode for it, or
+///   while more than a third of the nodes are down.
+/// - P4: a primary that an operator has chosen stays for the hold.
+/// - P5: a repair takes a spare in a failure domain that the shard lacks, if there is one.
+/// - P6: a cluster that is in shape, or at rest, takes no step.
+final class PlannerChecker: Checker {
+    private typealias Objection = (rule: String, text: String)
+
+    /// What a leader knew when it proposed a step.
+    private struct Decision {
+        /// The latest one last.
+        let views: [ClusterView]
+        let now: Instant
+        /// Its wall clock has shown no later time.
+        let wallTime: Int64
+        let longDown: Set<NodeID>
+    }
+
+    /// Gossip finds a death in this time, if nothing else is wrong (S7). In nanoseconds.
+    private static let detectionTime: Int64 = 10_000_000_000
+    /// The wall time of a view is an estimate. In milliseconds.
+    private static let wallTolerance: Int64 = 100
+
+    /// Of each leader, by the number of the node: its views of the present topology.
+    private var views: [Int: [ClusterView]] = [:]
+    private var generations: [Int: UInt64] = [:]
+    private var decisions: [JobID: Decision] = [:]
+    /// The state after the last entry that anybody has applied.
+    private var log: (state: ClusterState, index: LogIndex)?
+    /// When the last process of each node has ended.
+    private var ends: [Int: Int64] = [:]
+    /// When gossip was last held up.
+    private var troubledAt: Int64 = 0
+    private var isAtRest = false
+
+    /// No step may follow, until a process ends or a primary fails.
+    func expectRest() { isAtRest = true }
+
+    func started(_ node: SimNode, from recovered: RecoveredLog<ClusterCommand>, in world: World) {
+        troubledAt = world.time
+    }
+
+    func ended(_ node: SimNode, in world: World) {
+        views[node.index] = nil
+        generations[node.index] = nil
+        ends[node.index] = world.time
+        isAtRest = false
+    }
+
+    func stepped(_ node: SimNode, in world: World) {
+        guard world.plan.autopilot != nil, let process = node.process,
+            process.summary.identity.cluster == world.cluster
+        else { return }
+        if world.network.extraLoss > 0 || !world.network.isWhole
+            || world.nodes.contains(where: \.isPaused)
+        {
+            troubledAt = world.time
+        }
+        keepView(of: node, process.published)
+        if process.summary.applied > log?.index ?? .zero { replay(process.engine, in: world) }
+    }
+
+    func planned(_ step: Job, by node: SimNode, in world: World) {
+        guard let published = node.process?.published else { return }
+        let present = published.view
+        let longDown = world.nodes.filter {
+            !$0.isUp && max(ends[$0.index] ?? 0, troubledAt) + Self.detectionTime < world.time
+        }
+        // A plan is outdated once a node has gone or come back.
+        let earlier = views[node.index, default: []].filter { $0.hasSameAbsentMembers(as: present) }
+        decisions[step.id] = Decision(
+            views: earlier + [present], now: node.clock.now(at: world.time),
+            wallTime: node.clock.latestWallMilliseconds(at: world.time),
+            longDown: Set(longDown.compactMap(\.identity?.node)))
+    }
+
+    private func keepView(of node: SimNode, _ published: PublishedState) {
+        let generation = published.content.generation
+        guard generations.updateValue(generation, forKey: node.index) != generation else { return }
+        let view = published.view
+        guard view.raft.role == .leader else { return }
+        if views[node.index]?.last?.state.revision != view.state.revision { views[node.index] = [] }
+        views[node.index]?.append(view)
+    }
+
+    // MARK: The log
+
+    /// A turn may apply several entries, so the checker applies them again, one by one.
+    private func replay(_ engine: ClusterEngine, in world: World) {
+        defer { log = (engine.state, engine.applied) }
+        guard var (state, index) = log else { return }
+        for entry in engine.logEntries(from: index.next, through: engine.applied) {
+            guard entry.index == index.next else { return }
+            index = entry.index
+            guard case .command(let command) = entry.payload else { continue }
+            let before = state
+            let outcome = state.apply(command, at: index.rawValue)
+            if case .failOver = command.action { isAtRest = false }
+            guard let step = command.step, outcome == .job(step.id),
+                let decision = decisions.removeValue(forKey: step.id)
+            else { continue }
+            judge(step, decision, after: before, at: index, in: world)
+        }
+    }
+
+    private func judge(
+        _ step: Job, _ decision: Decision, after state: ClusterState, at index: LogIndex,
+        in world: World
+    ) {
+        let censuses = decision.views.compactMap { view in
+            view.state.automation.spec.map {
+                SpecCensus(view: view, spec: $0, now: decision.now, longDown: decision.longDown)
+            }
+        }
+        guard let latest = censuses.last, case .step(let goal, _)? = step.purpose else {
+            return world.fail("P3", "\(world.describe(step: step)) has no spec, or no goal")
+        }
+        var found = objection(to: step, goal, decision, by: latest, after: state, in: world)
+        if found == nil, censuses.allSatisfy({ objection(to: step, goal, by: $0) != nil }) {
+            found = objection(to: step, goal, by: latest)
+        }
+        guard let found else { return }
+        world.fail(
+            found.rule,
+            "entry \(index) (\(world.describe(step: step))) \(found.text); "
+                + latest.layout(in: world))
+    }
+
+    /// What speaks against the step in the state that its entry meets.
+    private func objection(
+        to step: Job, _ goal: ClusterSpec.Goal, _ decision: Decision, by census: SpecCensus,
+        after state: ClusterState, in world: World
+    ) -> Objection? {
+        if isAtRest { return ("P6", "comes after the cluster was at rest") }
+        if state.automation.specRevision != census.state.automation.specRevision {
+            return ("P3", "is for the spec that entry \(state.automation.specRevision) replaced")
+        }
+        if state.pause(of: .autopilot, at: decision.wallTime + Self.wallTolerance) != nil {
+            return ("P3", "is taken in a pause")
+        }
+        switch step.kind {
+        case .membership(let change) where change.action != .add && state.holdsKeys(change.shard):
+            let listed = state.shards[change.shard]?.inSync ?? []
+            let count = listed.count { $0.node != change.node && census.isPresent($0.node) }
+            return count < census.copyCount ? ("P1", "leaves \(count) copies in the log") : nil
+        case .failover(let order) where order.mode != .graceful:
+            return ("P1", "may lose writes")
+        case .failover(let order) where goal == .primaries:
+            // The hold is measured on two wall clocks.
+            guard world.nodes.allSatisfy({ $0.clock.wallError == 0 }) else { return nil }
+            let hold = census.spec.holdTime.wholeMilliseconds - Self.wallTolerance
+            let choice = state.jobs.first { job in
+                guard case .failover(let chosen) = job.kind, let end = job.endedAt else {
+                    return false
+                }
+                return job.createdBy == world.operatorName && job.status == .succeeded
+                    && chosen.shard == order.shard && step.createdAt - end < hold
+            }
+            return choice.map { ("P4", "overrules operation \($0.id) within its hold") }
+        default: return nil
+        }
+    }
+
+    // MARK: The leader's knowledge
+
+    /// What speaks against the step in one view of the leader.
+    private func objection(
+        to step: Job, _ goal: ClusterSpec.Goal, by census: SpecCensus
+    ) -> Objection? {
+        let running = census.state.jobs.filter { $0.status == .running }
+        let applying = Job.Kind.plan(PlanOrder(specRevision: census.state.automation.specRevision))
+        let mode = census.spec.mode(of: goal)
+        if mode == .off || mode == .advise && !running.contains(where: { $0.kind == applying }) {
+            return ("P3", "is taken in the mode \(mode)")
+        }
+        if census.isMassFailure { return ("P3", "is taken with \(census.downCount) nodes down") }
+        if running.allSatisfy({ $0.kind == applying }), census.isInShape {
+            return ("P6", "changes a cluster that is in shape")
+        }
+        switch step.kind {
+        case .membership(let change): return objection(to: change, goal, by: census)
+        case .migration(let migration):
+            for move in migration.moves {
+                let counts = [move.source, move.target].map { id in
+                    census.state.shards[id].map { census.copies(of: $0).count } ?? 0
+                }
+                guard counts[1] < min(counts[0], census.copyCount) else { continue }
+                return ("P1", "takes keys with \(counts[0]) copies to a shard with \(counts[1])")
+            }
+            return nil
+        default: return nil
+        }
+    }
+
+    private func objection(
+        to change: MemberChange, _ goal: ClusterSpec.Goal, by census: SpecCensus
+    ) -> Objection? {
+        guard let node = census.state.nodes[change.node],
+            let shard = census.state.shards[change.shard]
+        else { return ("P3", "is for another topology") }
+        if change.action == .remove, !census.isLost(node) {
+            return ("P2", "removes a node that was not down for the wait")
+        }
+        guard census.state.holdsKeys(shard.id) else { return nil }
+        guard change.action == .add else {
+            let count = census.copies(of: shard).count { $0 != node.id }
+            return count < census.copyCount ? ("P1", "leaves \(count) copies") : nil
+        }
+        guard goal == .copies else { return nil }
+        func lack(_ shard: Shard) -> Int {
+            max(0, census.copyCount - census.staying(in: shard).count)
+        }
+        if lack(shard) == 0 { return ("P2", "replaces a member that was not down for the wait") }
+        // Steps that are not ready yet may have taken the better spares.
+        let better = census.separatingSpares(for: shard).map(\.id)
+        guard lack(shard) == 1, !better.contains(node.id),
+            better.count >= census.serving.map(lack).reduce(0, +)
+        else { return nil }
+        return ("P5", "passes over \(better.map(\.short)) in another failure domain")
+    }
+}
