@@ -37,16 +37,13 @@ extension ClusterService {
         var readings = sampledReadings(for: spec, in: view)
         let draft = ClusterPlan(for: spec, in: view, readings: readings, at: now())
         let lacksRoom = draft.obstacles.contains { $0.code == .noRoom }
-        guard !draft.steps.isEmpty || lacksRoom else {
-            return await namingHotKeys(of: draft, in: view)
-        }
+        guard !draft.steps.isEmpty || lacksRoom else { return draft }
         readings.memory = await memory(of: view.state.nodes.map(\.id), in: view)
         let movesSlots = draft.steps.contains { step in
             if case .migration = step.job { step.isReady } else { false }
         }
         if movesSlots || lacksRoom { readings.slotBytes = try? await weighSlots(.memory) }
-        let plan = ClusterPlan(for: spec, in: view, readings: readings, at: now())
-        return await namingHotKeys(of: plan, in: view)
+        return ClusterPlan(for: spec, in: view, readings: readings, at: now())
     }
 
     /// - Returns: Whether it has changed something.

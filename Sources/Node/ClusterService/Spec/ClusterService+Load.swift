@@ -82,24 +82,26 @@ extension ClusterService {
         return samples.readings
     }
 
-    /// Adds the hottest keys of each hot slot. Only admins may see the names of keys.
-    func namingHotKeys(of plan: ClusterPlan, in view: ClusterView) async -> ClusterPlan {
+    /// Adds the hottest keys of each hot slot. Only admins may see the names of keys, so the result
+    /// must not be shared with other readers.
+    func namingHotKeys(in reading: SpecReading?) async -> SpecReading? {
+        guard var plan = reading?.plan, let view = reading?.view, !plan.hotSlots.isEmpty,
+            caller.principal.role == .admin
+        else { return reading }
         let slots = plan.hotSlots
-        guard !slots.isEmpty, !caller.isNode, caller.principal.role == .admin else { return plan }
         let owners = slots.compactMap(view.state.slots.owner)
         let primaries = Set(owners.compactMap { view.state.shards[$0]?.primary }).sorted()
         let answers = await survey(.hotKeys(window: Self.hotKeyWindow), of: primaries, in: view)
         let keys = primaries.flatMap { primary -> [KeyRates.Key] in
             if case .hotKeys(let rates) = answers[primary] { rates.keys } else { [] }
         }
-        var plan = plan
         for slot in slots {
             let names = keys.filter { $0.slot == slot }.prefix(Self.namedKeyLimit).map {
                 String(decoding: $0.name.bytes, as: UTF8.self).debugDescription
             }
             plan.name(names, of: slot)
         }
-        return plan
+        return SpecReading(plan: plan, view: view)
     }
 }
 

@@ -44,9 +44,9 @@ extension ClusterService {
         let generation = published.content.generation
         while !Task.isCancelled, !published.isClosed {
             switch sharedPlan.request(generation, at: now()) {
-            case .use(let reading): return reading
+            case .use(let reading): return await namingHotKeys(in: reading)
             case .wait: await control.sleep(for: Self.planPollInterval)
-            case .plan: return await makeSharedPlan()
+            case .plan: return await namingHotKeys(in: makeSharedPlan())
             }
         }
         throw .notReady("the request has ended before its plan")
