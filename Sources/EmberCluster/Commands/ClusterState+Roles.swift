@@ -160,6 +160,15 @@ extension ClusterState {
         return .changed
     }
 
+    /// For a model of the future: the replica and its primary change roles.
+    package mutating func assume(primary id: NodeID) {
+        guard role(of: id) == .replica, let shard = nodes[id]?.shard else { return }
+        shards.update(shard) { shard in
+            shard.remove(id)
+            shard.add(exchange(&shard.primary, with: id))
+        }
+    }
+
     private func refusal(of failover: Failover, in shard: Shard) -> ClusterError? {
         guard shard.primarySince == failover.primarySince else {
             return .preconditionFailed(

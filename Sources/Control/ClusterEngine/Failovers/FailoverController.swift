@@ -172,6 +172,9 @@ struct FailoverController: Sendable {
         if attempts[id] == nil { begin(for: view, at: now) }
         guard var attempt = attempts[id] else { return endAgain(view) }
         if let job = attempt.job, view.job?.id != job { return end(attempt, at: now) }
+        // A node that leaves the shard gives up its data, also if it comes back at once.
+        let members = [view.shard.primary] + view.shard.replicas
+        attempt.answers = attempt.answers.filter { members.contains($0.key) }
         let steps = advance(&attempt, in: view, at: now)
         if attempts[id] != nil { attempts[id] = attempt }
         return steps

@@ -78,7 +78,7 @@ package struct ClusterPlan: Hashable, Sendable {
 
 /// What the planner needs beyond a view. Only the nodes know it, and any part may be missing.
 package struct PlannerReadings: Sendable {
-    /// A node that is missing is taken to have room.
+    /// Empty if the nodes were not asked. Otherwise no keys go to a node that is missing.
     package var memory: [NodeID: NodeMemory] = [:]
     /// The memory of the keys of each slot, in bytes.
     package var slotBytes: SlotWeights?

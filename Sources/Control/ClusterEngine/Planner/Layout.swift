@@ -68,7 +68,13 @@ struct Layout {
     /// Whether slots are on their way, by an operation or by a step of the plan.
     var isMoving: Bool
     var handoverCount = 0
+    /// New replicas that are not in sync after ``copyTimeLimit``.
+    private(set) var overdueCopies: [NodeID] = []
+    /// The names of all zones, ascending.
+    let zones: [String]
 
+    /// In milliseconds. Ten minutes are enough for tens of gigabytes.
+    private static let copyTimeLimit = 600_000.0
     /// A shard that refuses writes for lack of a replica waits no longer than this.
     private static let urgentWait = Duration.seconds(5)
 
@@ -92,15 +98,23 @@ struct Layout {
             }
         }
         nameCount = census.nameCount
+        zones = Set(state.nodes.map(\.zone)).subtracting([""]).sorted()
         downCount = state.nodes.count { !view.health(of: $0.id).isPresent }
         isMoving = !moves.isEmpty
-        for job in state.jobs where job.status == .running { follow(job.kind) }
+        for job in state.jobs where job.status == .running {
+            follow(job, at: view.wallMilliseconds)
+        }
     }
 
-    private mutating func follow(_ job: Job.Kind) {
-        if case .membership(let change) = job, let index = index(of: change.shard) {
-            if groups[index].isServing { groups[index].copyCount += 1 }
-        } else if case .failover(let order) = job, let index = index(of: order.shard) {
+    /// A copy that cannot go on takes nothing of the budget, or it would stop all other repairs.
+    private mutating func follow(_ job: Job, at wallTime: Int64) {
+        if case .membership(let change) = job.kind, let index = index(of: change.shard) {
+            if Double(wallTime) - Double(job.createdAt) > Self.copyTimeLimit {
+                overdueCopies.append(change.node)
+            } else if groups[index].isServing, groups[index].primary.status == .up {
+                groups[index].copyCount += 1
+            }
+        } else if case .failover(let order) = job.kind, let index = index(of: order.shard) {
             handOver(index, to: order.successor)
         }
     }
@@ -121,6 +135,7 @@ struct Layout {
     mutating func handOver(_ index: Int, to successor: NodeID?) {
         let position = groups[index].members.firstIndex { $0.id == successor } ?? 0
         groups[index].members.swapAt(0, position)
+        state.assume(primary: groups[index].primary.id)
         groups[index].isChanging = true
         groups[index].isTouched = true
         handoverCount += 1
@@ -189,7 +204,10 @@ private struct Census {
         let age = view.members[node.id]?.since.duration(to: now) ?? spec.repairWait
         let isLost = age >= wait && !predecessors.contains(node.id)
         let (zone, host) = (number(of: node.zone), number(of: node.host))
-        let isWhole = node.id == shard.primary || view.isInSync(node.id, in: shard)
+        // A primary too may have come back as another process, without its keys.
+        let isWhole =
+            view.isInSync(node.id, in: shard)
+            && (node.id != shard.primary || view.state.outage(of: shard)?.kind != .unserved)
         var isCopy = health == .alive && isWhole
         if Mutant.deadCopyCounted.isPlanted { isCopy = isWhole }
         return Layout.Member(

@@ -33,13 +33,30 @@ extension Planner {
         noteShardCount()
     }
 
-    /// Says which differences may pass without a step.
+    /// Says which differences may pass without a step, and what the steps wait for.
     mutating func noteWaits(in present: Layout) {
-        for group in present.groups where group.isServing {
+        for group in present.groups where group.isServing || spec.shardCount != nil {
             for member in group.members where member.status != .lost && member.inSync == nil {
-                let state = member.aliveFor == nil ? "may come back" : "is not in sync yet"
-                obstruct(.waiting, .copies, "node:\(member.id)", "node \(member.id.short) \(state)")
+                let (subject, name) = ("node:\(member.id)", "node \(member.id.short)")
+                if present.overdueCopies.contains(member.id) {
+                    let message =
+                        "\(name) is still not in sync; read its log, or mark it as leaving"
+                    obstruct(.stepFailed, .copies, subject, message)
+                } else {
+                    let state = member.aliveFor == nil ? "may come back" : "is not in sync yet"
+                    obstruct(.waiting, .copies, subject, "\(name) \(state)")
+                }
             }
+        }
+        guard plan.differences.contains(where: { $0.goal == .shards }) else { return }
+        for job in view.state.jobs where job.status == .running {
+            guard case .migration(let moves) = job.kind else { continue }
+            let goesOn =
+                view.state.options(of: job.id, moves).allowsCutOver
+                && view.state.openSlot(of: job.id) == nil
+            obstruct(
+                goesOn ? .waiting : .paused, .shards, wholeCluster,
+                "migration \(job.id) \(goesOn ? "is under way" : "waits for its operator")")
         }
     }
 
@@ -116,7 +133,7 @@ extension Planner {
     /// The replica that the group needs least. Of equals, it is one of the largest failure domain.
     private func surplus(of group: Layout.Group) -> Layout.Member? {
         let others = layout.groups.filter { $0.isServing && $0.id != group.id }
-        let crowded = others.filter { isCrowded($0) }
+        let crowded = others.filter(canSeparate)
         let lacking = others.filter { $0.stayingCount < copyCount }
         func need(_ member: Layout.Member) -> [Int] {
             let peers = group.members.filter { $0.isUsable && $0.id != member.id }
@@ -190,25 +207,33 @@ extension Planner {
     /// Where a new member should stand, as the end of a clause.
     private func whereabouts(beside group: Layout.Group) -> String {
         guard hasZones(group) else { return " on another host" }
-        let taken = Set(group.staying.map(\.node.zone))
-        let free = Set(view.state.nodes.map(\.zone)).subtracting(taken).subtracting([""]).sorted()
+        let taken = group.staying.map(\.node.zone)
+        let free = layout.zones.filter { !taken.contains($0) }.prefix(4)
         return free.isEmpty ? " in another zone" : " in zone \(free.joined(separator: " or "))"
     }
 
     // MARK: Failure domains
 
+    /// A rotation copies two nodes, so it waits until no spare helps any group directly.
     mutating func separateMembers() {
-        for index in layout.serving where isCrowded(layout.groups[index]) {
-            // Each exchange adds a failure domain to the group.
-            while isWhole(layout.groups[index]), isCrowded(layout.groups[index]) {
-                let group = layout.groups[index]
-                guard exchange(in: index) || rotate(for: group) && exchange(in: index) else {
-                    obstruct(
-                        .tooFewDomains, .failureDomains, group.subject,
-                        "\(group.name) needs \(more(1))\(whereabouts(beside: group))")
-                    break
-                }
+        for index in layout.serving {
+            while canSeparate(layout.groups[index]), exchange(in: index) {}
+        }
+        for index in layout.serving where canSeparate(layout.groups[index]) {
+            let group = layout.groups[index]
+            guard let donor = donor(for: group) else {
+                obstruct(
+                    .tooFewDomains, .failureDomains, group.subject,
+                    "\(group.name) needs \(more(1))\(whereabouts(beside: group))")
+                continue
             }
+            // A later plan must see why the donor has a member too many.
+            guard !group.isTouched, let spare = bestSpare(for: layout.groups[donor]) else {
+                continue
+            }
+            add(spare: spare, to: donor, for: .failureDomains, because: crowding(of: group))
+            trim(donor)
+            _ = exchange(in: index)
         }
     }
 
@@ -223,21 +248,21 @@ extension Planner {
         return true
     }
 
-    /// Gives another group a spare, so that it can release a replica which the crowded one needs.
-    private mutating func rotate(for crowded: Layout.Group) -> Bool {
-        guard layout.spares.contains(where: \.isUsable) else { return false }
-        for index in layout.serving {
-            let group = layout.groups[index]
-            guard group.replicas.contains(where: { separates($0, crowded) }), isWhole(group),
-                !isCrowded(group), let spare = bestSpare(for: group),
-                separates(layout.spares[spare], group)
-            else { continue }
-            add(spare: spare, to: index, for: .failureDomains, because: crowding(of: crowded))
-            trim(index)
-            return true
+    /// A group that can take a spare in exchange for a replica which the crowded one needs.
+    private func donor(for crowded: Layout.Group) -> Int? {
+        let domains = Set(layout.spares.lazy.filter(\.isUsable).map(\.domain))
+        guard !domains.isEmpty else { return nil }
+        return layout.groups.firstIndex { group in
+            guard group.isServing,
+                group.members.count(where: { domains.contains($0.domain) }) < domains.count,
+                group.replicas.contains(where: { separates($0, crowded) }), isWhole(group),
+                !isCrowded(group), let spare = bestSpare(for: group)
+            else { return false }
+            return separates(layout.spares[spare], group)
         }
-        return false
     }
+
+    private func canSeparate(_ group: Layout.Group) -> Bool { isWhole(group) && isCrowded(group) }
 
     private func isWhole(_ group: Layout.Group) -> Bool {
         group.members.count == copyCount && group.members.allSatisfy(\.isUsable)
@@ -247,11 +272,14 @@ extension Planner {
     ///
     /// - Parameter limit: It need have no more than so many.
     private func isCrowded(_ group: Layout.Group, within limit: Int = .max) -> Bool {
-        let members = group.staying
+        let members = group.members
         let domainCount = members.indices.count { index in
-            !members[..<index].contains { $0.domain == members[index].domain }
+            members[index].isStaying
+                && !members[..<index].contains {
+                    $0.isStaying && $0.domain == members[index].domain
+                }
         }
-        return domainCount < min(members.count, copyCount, limit)
+        return domainCount < min(group.stayingCount, copyCount, limit)
     }
 
     /// Whether the node would give the group another failure domain.

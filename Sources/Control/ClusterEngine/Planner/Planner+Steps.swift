@@ -22,7 +22,8 @@ extension Planner {
         let hasBudget = group.copyCount < Self.copiesPerPrimary && layout.copyCount < copyLimit
         let isReady =
             !member.isTouched && member.aliveFor != nil && !group.isChanging
-            && group.primary.aliveFor != nil && (hasBudget || !group.isServing)
+            && group.primary.aliveFor != nil
+            && (!group.isServing || hasBudget && hasReading(member) && hasReading(group.primary))
         member.inSync = nil
         member.isTouched = true
         group.members.append(member)
@@ -106,7 +107,9 @@ extension Planner {
         if let delay = restraints.migrationDelay {
             return obstruct(delay.code, goal, wholeCluster, delay.message)
         }
-        let groups = Dictionary(uniqueKeysWithValues: layout.groups.map { ($0.id, $0) })
+        let groups = Dictionary(layout.groups.filter { !$0.members.isEmpty }.map { ($0.id, $0) }) {
+            $1
+        }
         let involved = migration.moves.flatMap { [$0.source, $0.target] }
         if let stuck = involved.first(where: { groups[$0]?.primary.status == .lost }) {
             let message = "no slots move while shard \(stuck.short) has no primary"
@@ -128,10 +131,12 @@ extension Planner {
     private func isSafe(from source: Layout.Group?, to target: Layout.Group?) -> Bool {
         guard let source, let target else { return false }
         if Mutant.slotsGoToThinShard.isPlanted { return !target.isChanging }
+        // The model may have dropped copies of the source that are still there.
+        let sourceCount = view.state.shards[source.id]?.inSync.count ?? 0
         return !source.isChanging && !target.isChanging
             && source.primary.aliveFor != nil && target.primary.aliveFor != nil
-            && target.copies.count >= min(copyCount, source.copies.count)
-            && !target.members.contains(where: \.isTouched)
+            && target.copies.count >= min(copyCount, sourceCount)
+            && target.members.allSatisfy { !$0.isTouched && ($0.inSync == nil || hasReading($0)) }
     }
 
     private func firstFullTarget(of migration: MigrationPlan) -> ShardID? {
@@ -142,7 +147,16 @@ extension Planner {
             guard targets.contains(shard.id), let memory = shard.memory else { return false }
             // Keys from other shards leave a tenth of the limit to the target's own clients.
             return memory.room < memory.limit.byteCount / 10 || memory.diskRoom ?? 0 < 0
+                || shard.members.contains { replica in
+                    let limit = readings.memory[replica]?.limit.byteCount ?? 0
+                    return limit > 0 && limit < memory.byteCount - memory.excess
+                }
         }?.id
+    }
+
+    /// A node that has missed the question is not taken to have room. Without any readings all are.
+    private func hasReading(_ member: Layout.Member) -> Bool {
+        readings.memory.isEmpty || readings.memory[member.id] != nil
     }
 
     /// Whether the keys of the group fit into the node's memory and, unless it has them, its disk.

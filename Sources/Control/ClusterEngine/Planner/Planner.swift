@@ -64,8 +64,10 @@ struct Planner {
         noteShapeDifferences()
         for _ in 0..<Self.passLimit {
             let before = (steps: plan.steps.count, serving: layout.serving.count)
-            // An obstacle of an earlier pass may be gone.
-            plan.obstacles = []
+            // An obstacle of an earlier pass may be gone. A delayed handover is planned only once.
+            plan.obstacles.removeAll {
+                $0.goal != .copies || ![.paused, .stepFailed].contains($0.code)
+            }
             keepCopies()
             separateMembers()
             keepShardCount()

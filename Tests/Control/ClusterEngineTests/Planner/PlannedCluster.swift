@@ -135,8 +135,9 @@ struct PlannedCluster {
         }
     }
 
-    mutating func revive(_ number: Int) {
-        reports[Self.id(number)] = MemberReport(id: Self.id(number), since: now)
+    /// - Parameter boot: Another one than that of the log is a process that may have no keys.
+    mutating func revive(_ number: Int, boot: Boot = .none) {
+        reports[Self.id(number)] = MemberReport(id: Self.id(number), boot: boot, since: now)
     }
 
     mutating func wait(seconds: Int) { now = now.advanced(by: .seconds(seconds)) }
@@ -195,7 +196,7 @@ struct PlannedCluster {
         for _ in 0..<40 {
             finish()
             guard step() else { return }
-            for _ in 0..<200 { guard step() else { break } }
+            guard (0..<100).contains(where: { _ in !step() }) else { break }
         }
         Issue.record("the planner does not rest: \(history.suffix(20))")
     }

@@ -143,9 +143,9 @@ import Testing
         #expect(cluster.shape == "ab ac bc" && cluster.taken.count == 3)
     }
 
-    @Test(arguments: ["aa bb ca", "aa bc bc"])
-    func `one spare is enough to separate all members`(shards: String) {
-        var cluster = PlannedCluster(shards, spares: "a", Self.spec)
+    @Test(arguments: ["aa bb ca", "aa bc bc"], ["a", "b"])
+    func `one spare is enough to separate all members`(shards: String, spare: String) {
+        var cluster = PlannedCluster(shards, spares: spare, Self.spec)
         cluster.run()
         #expect(cluster.plan.isInShape, "\(cluster.shape) after \(cluster.history)")
     }
@@ -156,6 +156,32 @@ import Testing
         var cluster = PlannedCluster("a a a a a a", spares: "bbbbbb", spec)
         for _ in 0..<6 { cluster.step() }
         #expect(cluster.taken.count == 4)
+        // Copies that never end must not stop the others.
+        cluster.wait(seconds: 601)
+        #expect(cluster.blockers.count { $0 == .stepFailed } == 4)
+        for _ in 0..<6 { cluster.step() }
+        #expect(cluster.taken.count == 6)
+    }
+
+    @Test func `a primary that has come back as another process is no copy`() {
+        var cluster = PlannedCluster("ab", ClusterSpec(shardCount: 1, replicasPerShard: 0))
+        cluster.revive(0, boot: 2)
+        #expect(cluster.plan.steps.map(\.isReady) == [false])
+    }
+
+    @Test func `a spare that has not said what room it has gets no keys`() {
+        var cluster = PlannedCluster("a bc ca", spares: "b", Self.spec)
+        cluster.readings.memory[PlannedCluster.id(0)] = NodeMemory(byteCount: 900, limit: .init())
+        #expect(cluster.plan.steps.map(\.isReady) == [false])
+    }
+
+    @Test func `a leaving primary whose handover was cancelled has a blocker`() {
+        var cluster = cluster(spares: "a")
+        cluster.describe(0) { $0.isLeaving = true }
+        cluster.step()
+        cluster.finish(as: .cancelled)
+        cluster.run()
+        #expect(cluster.blockers == [.paused])
     }
 
     @Test func `advised steps are taken while an operator applies the plan`() {

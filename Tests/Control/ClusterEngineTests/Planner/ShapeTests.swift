@@ -71,6 +71,29 @@ import Testing
         #expect(cluster.plan == ClusterPlan())
     }
 
+    @Test func `a primary that is handing over can become a part of a new shard`() {
+        var cluster = PlannedCluster("aab aab", spec(3, 1))
+        for (primary, successor) in [(0, 1), (3, 4)] {
+            let shard = cluster.shard(of: primary).id
+            let heir = PlannedCluster.id(successor)
+            cluster.start(.failover(FailoverOrder(shard: shard, successor: heir, mode: .graceful)))
+        }
+        #expect(cluster.plan.steps.count >= 4 && !cluster.plan.steps.contains(where: \.isReady))
+        cluster.run()
+        #expect(cluster.servingShards.count == 3)
+    }
+
+    @Test func `a migration that waits for its operator is a blocker`() {
+        var cluster = PlannedCluster("ab ba", spares: "ab", spec(3, 1))
+        let (source, target) = (cluster.shard(of: 0).id, cluster.shard(of: 2).id)
+        var moves = MigrationPlan([
+            SlotMove(cluster.state.slots.slots(of: source), from: source, to: target)
+        ])
+        moves.options.isPaused = true
+        cluster.start(.migration(moves))
+        #expect(cluster.blockers.contains(.paused))
+    }
+
     // MARK: Primaries
 
     @Test func `primaries are spread by a chain of handovers, if no single one helps`() {
