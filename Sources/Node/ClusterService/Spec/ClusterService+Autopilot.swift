@@ -10,44 +10,61 @@ extension ClusterService {
     private static let planInterval = Duration.seconds(1)
     /// The pause between two plans of a cluster that keeps changing.
     private static let planPause = Duration.milliseconds(50)
+    /// The nodes are asked for their memory at most this often, however many steps there are.
+    private static let surveyInterval = Duration.seconds(1)
+
+    /// The answers of the nodes, and when they came.
+    private typealias Survey = (readings: PlannerReadings, time: Instant)
 
     /// Takes the planner's steps while this node leads, until the task is cancelled or the node
     /// stops.
     package func runAutopilot() async {
         async let watching: Void = watchLoad()
+        var survey: Survey?
         while !Task.isCancelled, !published.isClosed {
             let view = await published.view(by: deadline(.seconds(60)), satisfying: \.isPiloting)
             guard view.isPiloting, !published.isClosed else { continue }
             let caller = Caller(
                 principal: Principal(name: Job.autopilot, role: .operator),
                 address: view.selfAddress.resp, action: "plan")
-            if (try? await acting(for: caller).pilot(view)) == true { continue }
-            await control.sleep(for: Self.planPause)
-            _ = await published.view(by: deadline(Self.planInterval)) {
-                [index = view.raft.applied] in
-                $0.raft.applied != index
+            var pause = Self.planPause
+            do {
+                if try await acting(for: caller).pilot(view, &survey) { continue }
+            } catch {
+                // A refused step is an entry too. Only a race is worth another one at once.
+                if case .preconditionFailed = error {} else { pause = Self.planInterval }
             }
+            await control.sleep(for: pause)
+            let index = view.raft.applied
+            _ = await published.view(by: deadline(Self.planInterval)) { $0.raft.applied != index }
         }
         await watching
     }
 
     /// The plan for a spec, which need not be the cluster's. The nodes are asked for their memory
-    /// only if there are steps that may depend on it.
+    /// only if the plan may depend on it.
     package func plan(for spec: ClusterSpec, in view: ClusterView) async -> ClusterPlan {
-        var readings = sampledReadings(for: spec, in: view)
-        let draft = ClusterPlan(for: spec, in: view, readings: readings, at: now())
-        let lacksRoom = draft.obstacles.contains { $0.code == .noRoom }
-        guard !draft.steps.isEmpty || lacksRoom else { return draft }
-        readings.memory = await memory(of: view.state.nodes.map(\.id), in: view)
-        let movesSlots = draft.steps.contains { step in
-            if case .migration = step.job { step.isReady } else { false }
-        }
-        if movesSlots || lacksRoom { readings.slotBytes = try? await weighSlots(.memory) }
+        let sampled = sampledReadings(for: spec, in: view)
+        let draft = ClusterPlan(for: spec, in: view, readings: sampled, at: now())
+        guard draft.needsMemory else { return draft }
+        let readings = await readings(for: draft, in: view, beside: sampled)
         return ClusterPlan(for: spec, in: view, readings: readings, at: now())
     }
 
-    /// - Returns: Whether it has changed something.
-    private func pilot(_ view: ClusterView) async throws(ClusterError) -> Bool {
+    private func readings(
+        for draft: ClusterPlan, in view: ClusterView, beside sampled: PlannerReadings
+    ) async -> PlannerReadings {
+        var readings = sampled
+        readings.memory = await memory(of: view.state.nodes.map(\.id), in: view)
+        if draft.needsSlotBytes { readings.slotBytes = try? await weighSlots(.memory) }
+        return readings
+    }
+
+    /// - Returns: Whether it has changed something, or has asked the nodes. They may take a while,
+    ///   so the step follows from the next view.
+    private func pilot(
+        _ view: ClusterView, _ survey: inout Survey?
+    ) async throws(ClusterError) -> Bool {
         if let job = view.state.outdatedPlanJob {
             try await end(job, .failed(.notReady("the spec has changed; apply its plan")))
             return true
@@ -56,15 +73,20 @@ extension ClusterService {
             ClusterSpec.Goal.allCases.contains(where: { view.state.isAutomatic($0, by: spec) })
                 || published.plans.needsRefresh(in: view, at: now())
         else { return false }
-        let plan = await plan(for: spec, in: view)
+        var readings = sampledReadings(for: spec, in: view)
+        let recent = survey.flatMap {
+            $0.time.duration(to: now()) < Self.surveyInterval ? $0.readings : nil
+        }
+        readings.memory = recent?.memory ?? readings.memory
+        readings.slotBytes = recent?.slotBytes ?? readings.slotBytes
+        let plan = ClusterPlan(for: spec, in: view, readings: readings, at: now())
+        if plan.needsMemory, recent == nil {
+            survey = (await self.readings(for: plan, in: view, beside: readings), now())
+            return true
+        }
         published.plans.record(plan, in: view, at: now())
-        guard
-            let step = plan.steps.first(where: {
-                $0.isReady && view.state.isAutomatic($0.goal, by: spec)
-            })
-        else { return try await endPlanJob(after: plan, in: view) }
-        // The nodes may have taken a while to answer, and the log does not know who is up.
-        guard self.view.isPiloting, self.view.hasSameAbsentMembers(as: view) else { return false }
+        let due = plan.steps.first { $0.isReady && view.state.isAutomatic($0.goal, by: spec) }
+        guard let step = due else { return try await endPlanJob(after: plan, in: view) }
         var condition: Precondition? = Precondition(
             cluster: view.state.id, subject: .topology, revisions: [view.state.revision])
         if Mutant.stepGuardIgnored.isPlanted { condition = nil }
@@ -87,7 +109,7 @@ extension ClusterService {
         else { return false }
         if plan.isInShape {
             try await end(job, .succeeded)
-        } else if let blocker = plan.blockers.first, plan.blockers.count == plan.obstacles.count {
+        } else if let blocker = plan.blockers.first, !plan.isWaiting {
             try await end(job, .failed(.notReady(blocker.message)))
         } else {
             return false
@@ -107,6 +129,21 @@ extension ClusterView {
         raft.role == .leader && raft.applied == raft.commit && state.automation.specRevision > 0
             && state.seal == nil && remembered == nil
     }
+}
+
+extension ClusterPlan {
+    fileprivate var needsMemory: Bool { !steps.isEmpty || lacksRoom }
+
+    fileprivate var needsSlotBytes: Bool {
+        lacksRoom || steps.contains { if case .migration = $0.job { true } else { false } }
+    }
+
+    /// Whether steps may become ready by themselves. Nobody waits for the window of the load.
+    fileprivate var isWaiting: Bool {
+        obstacles.contains { $0.code == .waiting && $0.goal != .load }
+    }
+
+    private var lacksRoom: Bool { obstacles.contains { $0.code == .noRoom } }
 }
 
 extension ClusterState {
