@@ -43,7 +43,8 @@ extension ClusterState {
             else { continue }
             if target != owner {
                 moves.append(SlotMove(SlotSet(slot), from: owner, to: target))
-                rules.rooms[target]? -= rules.byteCount(of: slot)
+                let byteCount = rules.byteCount(of: slot)
+                rules.rooms[target]? -= byteCount
             }
             staying.removeAll { $0.shard == target }
             alone.insert(slot)
