@@ -161,7 +161,7 @@ extension VirtualCluster {
         let job = Job(
             id: JobID(high: 2, low: state.revision), kind: .membership(change), createdAt: 0,
             createdBy: "test")
-        guard case .success(.applied(.changed, _)) = answer(0, .propose(.createJob(job))) else {
+        guard case .success(.applied(.job, _)) = answer(0, .propose(.createJob(job))) else {
             Issue.record("the step was not taken\(trace)")
             return
         }

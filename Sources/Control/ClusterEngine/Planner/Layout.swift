@@ -204,10 +204,7 @@ private struct Census {
         let age = view.members[node.id]?.since.duration(to: now) ?? spec.repairWait
         let isLost = age >= wait && !predecessors.contains(node.id)
         let (zone, host) = (number(of: node.zone), number(of: node.host))
-        // A primary too may have come back as another process, without its keys.
-        let isWhole =
-            view.isInSync(node.id, in: shard)
-            && (node.id != shard.primary || view.state.outage(of: shard)?.kind != .unserved)
+        let isWhole = node.id == shard.primary ? hasKeys(shard) : view.isInSync(node.id, in: shard)
         var isCopy = health == .alive && isWhole
         if Mutant.deadCopyCounted.isPlanted { isCopy = isWhole }
         return Layout.Member(
@@ -216,6 +213,13 @@ private struct Census {
             status: health.isPresent ? .up : isLost ? .lost : .away,
             aliveFor: health == .alive ? age : nil,
             inSync: isCopy ? shard.inSync.first { $0.node == node.id } : nil)
+    }
+
+    /// A primary may have come back as another process, without its keys.
+    private func hasKeys(_ shard: Shard) -> Bool {
+        let isFirst = shard.inSync.contains(InSyncMember(node: shard.primary, boot: .none))
+        return (isFirst || view.isInSync(shard.primary, in: shard))
+            && view.state.outage(of: shard)?.kind != .unserved
     }
 
     private mutating func number(of name: String) -> Int {

@@ -76,7 +76,8 @@ import Testing
         small.diskRoom = 800
         cluster.readings.memory[PlannedCluster.id(6)] = small
         #expect(cluster.plan.steps.isEmpty && cluster.blockers == [.noRoom])
-        cluster.addSpare(in: "b")
+        small.diskRoom = 900
+        cluster.readings.memory[PlannedCluster.id(cluster.addSpare(in: "b"))] = small
         cluster.run()
         #expect(cluster.history == ["add 7"])
     }
@@ -165,6 +166,10 @@ import Testing
 
     @Test func `a primary that has come back as another process is no copy`() {
         var cluster = PlannedCluster("ab", ClusterSpec(shardCount: 1, replicasPerShard: 0))
+        let process = NodeProcess(id: PlannedCluster.id(0), boot: 1, place: .unknown)
+        cluster.apply(.admitProcess(process, after: .none))
+        cluster.revive(0, boot: 1)
+        #expect(cluster.plan.steps.map(\.isReady) == [true])
         cluster.revive(0, boot: 2)
         #expect(cluster.plan.steps.map(\.isReady) == [false])
     }
