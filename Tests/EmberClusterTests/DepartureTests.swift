@@ -19,8 +19,8 @@ import Testing
         let remaining = action == .add ? [] : journal.state.shards[served]?.inSync ?? []
         let change = MemberChange(action, node(3), shard: served, remaining: remaining)
         let id = JobID(high: journal.index, low: 1)
-        journal.expectChange(
-            .createJob(Job(id: id, kind: .membership(change), createdAt: 0, createdBy: "test")))
+        let job = Job(id: id, kind: .membership(change), createdAt: 0, createdBy: "test")
+        #expect(journal.apply(.createJob(job)) == .job(id))
     }
 
     private mutating func failOver(to number: Int) throws {

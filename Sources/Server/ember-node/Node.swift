@@ -86,13 +86,11 @@ struct Node {
 
         let tokenWatch = Task { try? await tokens.watch() }
         defer { tokenWatch.cancel() }
-        let imports = Task { await service.resumeImports() }
+        let work = [Task { await service.resumeImports() }, Task { await service.runAutopilot() }]
         let audit = Task { await service.flushAudit() }
         defer { audit.cancel() }
-        let autopilot = Task { await service.runAutopilot() }
         await waitForShutdown(of: service, reloading: runtime, certificates)
-        autopilot.cancel()
-        imports.cancel()
+        for task in work { task.cancel() }
         log.info("stopping")
         await handOver(service, resp)
         await resp.stop(draining: .seconds(2))

@@ -12,10 +12,8 @@ import Testing
     /// Nodes 4, 5 and 6 replicate nodes 1, 2 and 3. Node 7 is a spare, and the primary of shard 7.
     private static let seven = {
         var draft = ViewDraft(replicas: [1, 1, 1])
-        var admission = NodeAdmission(id: node(7), address: address(7), slots: SlotSet(), nonce: 1)
-        admission.level = FeatureLevel.highest.number
-        draft.apply(.admitNode(admission))
-        draft.apply(.arriveNode(node(7), nonce: 1))
+        let admission = NodeAdmission(id: node(7), address: address(7), slots: SlotSet(), nonce: 1)
+        draft.apply(.addNode(admission))
         return draft
     }()
 

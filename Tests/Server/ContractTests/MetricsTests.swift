@@ -107,7 +107,8 @@ import Testing
             _ = provocation.provoke(.stepsAdvised)
             #expect(try await values() == ["1", "1", "0", "1", "0"])
 
-            let primary = try #require(api.cluster.published.view.state.shards.first)
+            let shards = api.cluster.published.view.state.shards
+            let primary = try #require(shards.first { !$0.replicas.isEmpty })
             let release = MemberChange(
                 .release, StubCluster.nodeIDs[3], shard: primary.id,
                 remaining: primary.inSync.filter { $0.node == primary.primary })

@@ -164,7 +164,7 @@ struct Layout {
 private struct Census {
     private let view: ClusterView
     private let spec: ClusterSpec
-    private let now: Instant
+    private let time: Instant
     private var numbers: [String: Int] = [:]
     /// Lost members whose address a newcomer has taken over. That one replaces them.
     private let predecessors: Set<NodeID>
@@ -172,7 +172,7 @@ private struct Census {
     init(_ view: ClusterView, _ spec: ClusterSpec, at now: Instant) {
         self.view = view
         self.spec = spec
-        self.now = now
+        time = now
         let newcomers = view.state.formation.newcomers.filter {
             view.state.nodes[$0.id] != nil && view.health(of: $0.id).isPresent
         }
@@ -201,7 +201,7 @@ private struct Census {
     ) -> Layout.Member {
         let health = view.health(of: node.id)
         // This node has no report of itself, and has been up for long enough to lead.
-        let age = view.members[node.id]?.since.duration(to: now) ?? spec.repairWait
+        let age = view.members[node.id]?.since.duration(to: time) ?? spec.repairWait
         let isLost = age >= wait && !predecessors.contains(node.id)
         let (zone, host) = (number(of: node.zone), number(of: node.host))
         let isWhole = node.id == shard.primary ? hasKeys(shard) : view.isInSync(node.id, in: shard)
