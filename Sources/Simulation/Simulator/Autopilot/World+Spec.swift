@@ -56,7 +56,7 @@ extension World {
             let needed = indispensableNodes
             if needed.isEmpty { servedAt = time }
             if time - servedAt > Self.outageLimit { needed.forEach(recover) }
-            let found = reviewPlan()
+            let found = reviewPlan() + needed.map { "n\($0.index) is needed" }
             if !found.isEmpty || revision != reference?.state.revision {
                 open = found.isEmpty ? ["the topology keeps changing"] : found
                 restsSince = time
