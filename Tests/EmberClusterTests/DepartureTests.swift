@@ -34,7 +34,7 @@ import Testing
         journal.expectChange(.failOver(failover))
     }
 
-    @Test mutating func `a release names the primary of its time, whatever follows`() throws {
+    @Test mutating func `a release names the primary of its time, until the node is back`() throws {
         #expect(journal.state.lastDeparture(of: node(3)) == nil)
         try failOver(to: 2)
         let since = journal.index
@@ -42,8 +42,13 @@ import Testing
         let departure = Departure(from: served, at: journal.index, heldSince: since)
         #expect(journal.state.lastDeparture(of: node(3)) == departure)
         try failOver(to: 1)
-        take(.add)
         #expect(journal.state.lastDeparture(of: node(3)) == departure)
+        // Back in its shard, it gets writes of which the release says nothing.
+        var byHand = journal
+        byHand.expectChange(.replicate(node(3), served, expecting: nil))
+        #expect(byHand.state.lastDeparture(of: node(3)) == nil)
+        take(.add)
+        #expect(journal.state.lastDeparture(of: node(3)) == nil)
         take(.remove)
         #expect(
             journal.state.lastDeparture(of: node(3))

@@ -101,8 +101,11 @@ extension ReplicatedStore {
 
     /// Gives up all keys, unless they are of this shard. ``lead(_:isFollowed:)`` must follow, which
     /// replaces the files. Their damage does not concern the new shard.
-    package func dropKeys(unlessOf shard: ShardID) {
+    ///
+    /// - Parameter settingAside: Sets the files aside even if their shard had confirmed them.
+    package func dropKeys(unlessOf shard: ShardID, settingAside: Bool = false) {
         guard completeData(of: shard) == nil else { return }
+        if settingAside { isConfirmed = false }
         forget()
         (isDamaged, cutBefore) = (false, 0)
     }

@@ -15,15 +15,21 @@ package struct Departure: Hashable, Sendable {
 }
 
 extension ClusterState {
-    /// The last step on record that has released or removed the node.
+    /// The last step on record that has released or removed the node. A release counts only for the
+    /// role that follows it, because the node may have had newer keys of that shard since.
     package func lastDeparture(of id: NodeID) -> Departure? {
-        var last: (change: MemberChange, revision: Revision)?
-        for job in jobs where job.revision > last?.revision ?? 0 {
-            guard case .membership(let change) = job.kind, change.node == id, change.action != .add
-            else { continue }
-            last = (change, job.revision)
+        let steps = jobs.compactMap { job -> (change: MemberChange, revision: Revision)? in
+            guard case .membership(let change) = job.kind, change.node == id else { return nil }
+            return (change, job.revision)
+        }.sorted { $0.revision < $1.revision }
+        guard let (change, revision) = steps.last(where: { $0.change.action != .add }) else {
+            return nil
         }
-        guard let (change, revision) = last else { return nil }
+        let added = steps.last.flatMap { $0.change.action == .add ? $0.change.shard : nil }
+        let next = added ?? ShardID(madeAt: revision, in: self.id)
+        guard change.action == .remove || nodes[id]?.shard == next && next != change.shard else {
+            return nil
+        }
         // A shard without slots may have had the last keys of slots without an owner.
         let isHeld = change.action == .release && (!change.remaining.isEmpty || slots.isComplete)
         return Departure(

@@ -1,5 +1,6 @@
 package import ClusterEngine
 package import EmberCluster
+import RaftConsensus
 package import ShardReplication
 
 /// What the log assigns to a node's data plane: its role, its in-sync replicas and the settings.
@@ -47,7 +48,10 @@ package struct MemberAssignment: Hashable, Sendable {
             inSync: shard.inSync.filter { $0.node != shard.primary }, view.state.settings)
         unpromotable = shard.replicas.filter { view.state.nodes[$0]?.promotion == .mustNot }
         failoverPauseEnd = view.state.pause(of: .failover, at: 0)?.expiresAt ?? 0
-        if view.state.automation.hasHadSpec { followPlanner(of: view.selfID, shard, view.state) }
+        guard view.state.automation.hasHadSpec else { return }
+        // A node that joins again replays its former roles. As a spare it would give up its keys.
+        guard view.selfNode?.raftID == view.raft.selfID.rawValue else { return nil }
+        followPlanner(of: view.selfID, shard, view.state)
     }
 
     /// Only the planner takes nodes out of shards while they may not hear of it for long.

@@ -65,14 +65,15 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     /// A replica gives up the keys of another shard by itself. A primary would keep them.
     private func leaveFormerShard(for asked: MemberAssignment) {
         let (store, shard) = (replicator.store, asked.replication.shard)
-        var dropsKeys = asked.hasNoSlots
         if let departure = asked.departure, departure.shard != shard,
             store.completeData(of: departure.shard) != nil
         {
             store.judgeKeys(after: departure)
-            dropsKeys = asked.replication.isPrimary
+            if asked.replication.isPrimary { store.dropKeys(unlessOf: shard) }
+        } else if asked.hasNoSlots {
+            // The record of its removal may be gone, so nothing says that others have these keys.
+            store.dropKeys(unlessOf: shard, settingAside: true)
         }
-        if dropsKeys { store.dropKeys(unlessOf: shard) }
     }
 
     /// A former replica may not know that it has left. Replies would wait for it, and the log would

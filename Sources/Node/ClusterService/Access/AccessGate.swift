@@ -115,7 +115,10 @@ package final class AccessGate: Sendable {
         // The Raft id of a member is the index of its admission.
         let isAdmitted =
             view.remembered != nil || view.raft.applied.rawValue >= view.raft.selfID.rawValue
-        guard state.nodes[view.selfID] != nil, isAdmitted else { return known }
+        // A node that the planner has removed reads the log while it waits to rejoin.
+        let isFollowing =
+            state.nodes[view.selfID] != nil || state.tombstones[view.selfID]?.mayReturn == true
+        guard isFollowing, isAdmitted else { return known }
         if let known, known.cluster == state.id, known.revision > state.access.revision,
             !view.condition.knowsPast
         {
