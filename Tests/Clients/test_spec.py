@@ -139,9 +139,9 @@ def lossless_writes(cluster, **options):
 
 
 @contextlib.contextmanager
-def undisturbed_writes(cluster):
+def undisturbed_writes(cluster, first_slot=0):
     """As `lossless_writes`, all over the slots. The clients may see nothing but `MOVED`."""
-    keys = [tag.strip("{}") for tag in tags(SLOTS)[::SLOTS // 9]]
+    keys = [tag.strip("{}") for tag in tags(SLOTS)[first_slot::SLOTS // 9]]
     with lossless_writes(cluster, keys=keys, timeout=30) as ledgers:
         yield ledgers
     assert set().union(*(ledger.refusals for ledger in ledgers)) == set()
@@ -299,8 +299,9 @@ def test_one_request_grows_the_cluster_and_one_shrinks_it(size):
     with ZonedCluster(replicas=1, durability="sync", **LONG_TIMEOUTS) as cluster:
         fill(cluster, count)
         cluster.add_spares(*ZONES * 3)
-        for shape in ((5, 2), (3, 1)):
-            with undisturbed_writes(cluster) as ledgers:
+        for number, shape in enumerate(((5, 2), (3, 1))):
+            # A ledger begins at 1, so each round needs keys of its own.
+            with undisturbed_writes(cluster, first_slot=number) as ledgers:
                 reshape(cluster, *shape)
             assert any(len(ledger.last) > 1 for ledger in ledgers), "no client was redirected"
             assert_shape(cluster, *shape)
