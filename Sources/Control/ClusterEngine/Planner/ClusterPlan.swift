@@ -76,7 +76,7 @@ package struct ClusterPlan: Hashable, Sendable {
     package var blockers: [Obstacle] { obstacles.filter { $0.code != .waiting } }
 }
 
-/// What the planner needs beyond a view. Only the nodes know it, and any part may be missing.
+/// The planner's inputs beside the view. They come from the nodes, and any may be missing.
 package struct PlannerReadings: Sendable {
     /// Empty if the nodes were not asked. Otherwise no keys go to a node that is missing.
     package var memory: [NodeID: NodeMemory] = [:]

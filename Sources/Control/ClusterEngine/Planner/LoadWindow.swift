@@ -11,7 +11,7 @@ package struct LoadWindow: Sendable {
         let weights: SlotWeights
     }
 
-    /// Who served the slots at the time of a report.
+    /// The owners of the slots at the time of a report.
     private struct Owners {
         let slots: SlotMap
         let shards: OrderedTable<Shard>

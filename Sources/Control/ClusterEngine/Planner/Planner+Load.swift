@@ -165,11 +165,11 @@ struct ShardTable {
     func owner(of slot: HashSlot) -> Int { owners[slot.index] }
 }
 
-/// What the shards weigh by one report, with the slots that they have now.
+/// The load of each shard in one report, summed over the slots that it has now.
 private struct ShardLoads {
     private(set) var sums: [Double]
     private(set) var heaviest: [(slot: HashSlot, weight: Double)?]
-    /// What an operator has put there.
+    /// The load of the slots that an operator has moved to each shard.
     private var held: [Double]
     private(set) var mean = 0.0
 
@@ -206,7 +206,7 @@ private struct ShardLoads {
 }
 
 extension ClusterSpec.Measure {
-    /// What the primaries are asked for.
+    /// The measure that the leader requests from the primaries.
     package var slotMeasure: SlotMeasure { self == .cpu ? .cpu : .memory }
 
     /// No move is worth its cost while all shards are below this: 5 ms of commands per second,

@@ -88,7 +88,7 @@ extension Planner {
         var gap = 2
         if Mutant.primariesNeverRest.isPlanted { gap = 1 }
         let sources = counts.indices.filter { counts[$0] >= gap && !hops[$0].isEmpty }
-        // What a more crowded source has reached in vain is of no use to the next one.
+        // The search skips zones and hosts that did not help a more crowded source.
         var isReached = [Bool](repeating: false, count: counts.count)
         for source in sources.sorted(by: { (counts[$1], $0) < (counts[$0], $1) })
         where !isReached[source] {

@@ -1,6 +1,6 @@
 @_spi(Mutants) import EmberCluster
 
-/// What the planner leaves alone for a while, by the jobs on record: what operators have moved, and
+/// The holds and delays that follow from the jobs on record. They cover moves by operators, and
 /// steps that were cancelled or have failed.
 struct Restraints {
     /// Why a step is not tried again yet.

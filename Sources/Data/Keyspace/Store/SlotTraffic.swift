@@ -1,6 +1,6 @@
 import EmberCluster
 
-/// What clients do with the keys of each slot of a partition, per second.
+/// The rates of client activity for each slot of a partition, per second.
 struct SlotRates {
     /// Bytes of requests and replies.
     var traffic: SlotTraffic
