@@ -89,6 +89,7 @@ final class KeyFileChecker: Checker {
         if steps % world.plan.invariantInterval == 0 { keyDisk.checkInvariants() }
         let store = process.replicator.store
         // A released replica replaces its files as it begins to lead, and has no replicas then.
+        // It serves none of the damaged keys: "A spare is a member with no slots" (`spec.md`).
         let isEmptied = store.followers == [] && store.copyCount > 0
         if process.replicator.assignment?.isPrimary == true, damaged.contains(node.index),
             !isEmptied
