@@ -1,7 +1,7 @@
 /// A step of the planner that changes the members of one shard (DESIGN D26). The entry that makes
 /// its job also makes the change, so a step whose guard fails leaves nothing behind.
 public struct MemberChange: Hashable, Sendable {
-    /// What happens to the node.
+    /// The change to the node.
     public enum Action: UInt8, Hashable, Sendable, CaseIterable {
         /// A spare becomes a replica. The job ends when it is in sync.
         case add = 0
@@ -11,7 +11,7 @@ public struct MemberChange: Hashable, Sendable {
         case remove = 2
     }
 
-    /// What happens to ``node``.
+    /// The change to ``node``.
     public let action: Action
     /// A member of the cluster.
     public let node: NodeID

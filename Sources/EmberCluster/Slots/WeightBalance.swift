@@ -93,7 +93,7 @@ extension ClusterState {
     }
 }
 
-/// What a balance by weight must respect, and how far it goes.
+/// The constraints and the extent of a balance by weight.
 package struct BalanceRules: Sendable {
     /// These slots stay where they are.
     package var pinned = SlotSet()

@@ -1,7 +1,7 @@
 /// The shape that a cluster should have (DESIGN D26). It has counts and rules, and never says who
 /// is a primary, so a failover does not contradict it.
 public struct ClusterSpec: Hashable, Sendable {
-    /// What the cluster does about a difference from its spec.
+    /// The cluster's response to a difference from its spec.
     public enum Mode: UInt8, Hashable, Sendable, CaseIterable {
         /// Nothing. The difference is not reported either.
         case off = 0
@@ -11,7 +11,7 @@ public struct ClusterSpec: Hashable, Sendable {
         case auto = 2
     }
 
-    /// What the members of a shard should not share.
+    /// The failure domain that a shard's members should not share.
     public enum FailureDomain: UInt8, Hashable, Sendable, CaseIterable {
         /// ``ClusterNode/zone``. A node without one counts by its host.
         case zone = 0
@@ -19,7 +19,7 @@ public struct ClusterSpec: Hashable, Sendable {
         case host = 1
     }
 
-    /// What the slots are balanced by.
+    /// The measure by which the slots are balanced.
     public enum Measure: UInt8, Hashable, Sendable, CaseIterable {
         /// The processor time of their commands. Memory is a limit then.
         case cpu = 0
@@ -133,7 +133,7 @@ public struct ClusterSpec: Hashable, Sendable {
     }
 }
 
-/// What operators have declared for the cluster's own work.
+/// The operators' declarations for the cluster's own work.
 public struct AutomationState: Hashable, Sendable {
     /// The automation that operators have stopped. A pause may have run out.
     public package(set) var pauses: OrderedTable<AutomationPause> = OrderedTable()

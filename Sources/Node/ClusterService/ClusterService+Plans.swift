@@ -32,7 +32,7 @@ package struct ChangePlan: Hashable, Sendable {
         case receiveKeys([SlotRange], at: ShardID)
         /// The primary of the shard visits the keys of these slots for a key job.
         case visitKeys([SlotRange], at: ShardID)
-        /// What the planner would do after the change.
+        /// The planner's steps after the change.
         case planned(ClusterPlan.Step)
         /// Any change without a step of its own.
         case change(ChangeSummary)

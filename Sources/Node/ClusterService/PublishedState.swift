@@ -52,7 +52,7 @@ package final class PublishedState: Sendable {
     let plans = PlanCache()
     /// The changes of functions that clients have sent to this node.
     let answeredChanges = AnsweredChanges()
-    /// What this node has seen of the load as the leader.
+    /// The load that this node has seen as the leader.
     let load = LoadMonitor()
     /// The changes from view to view.
     package let events = EventJournal()

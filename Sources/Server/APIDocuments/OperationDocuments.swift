@@ -139,7 +139,7 @@ public struct OperationRequestDocument: Codable, Hashable, Sendable {
     public var drain: DrainRequestDocument?
     /// The body of `POST /v1/key_operations`.
     public var key_operation: KeyOperationRequestDocument?
-    /// What the autopilot has asked for.
+    /// The autopilot's requests.
     public var membership: MembershipDocument?
     /// The spec that `POST /v1/cluster/plan` was about.
     public var plan: PlanOrderDocument?

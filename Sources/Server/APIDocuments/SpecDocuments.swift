@@ -7,7 +7,7 @@ public struct SpecDocument: Codable, Hashable, Sendable {
     @Nullable public var shards: Int?
     /// The replicas of each shard with slots.
     public var replicas_per_shard: Int
-    /// What the members of a shard should not share: `zone` or `host`.
+    /// The failure domain that a shard's members should not share: `zone` or `host`.
     public var failure_domain: String?
     /// A shard has its primary in one of these zones if it can. Empty: in any.
     public var preferred_zones: [String]?
@@ -17,7 +17,7 @@ public struct SpecDocument: Codable, Hashable, Sendable {
     public var hold_ms: Int64?
     /// When slots move because of their load.
     public var balance: SpecBalanceDocument?
-    /// What the cluster does about a difference.
+    /// The cluster's response to a difference.
     public var modes: SpecModesDocument?
 
     /// The body of `PUT /v1/cluster/spec`. Set the other fields afterwards.
@@ -44,7 +44,7 @@ public struct SpecBalanceDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// What the cluster does about a difference from its spec: `off`, `advise` or `auto`.
+/// The cluster's response to a difference from its spec: `off`, `advise` or `auto`.
 public struct SpecModesDocument: Codable, Hashable, Sendable {
     /// For copies, failure domains and the number of shards.
     public var shape: String?

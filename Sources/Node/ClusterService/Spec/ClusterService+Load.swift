@@ -6,7 +6,7 @@ import EmberCluster
 import RaftConsensus
 import Synchronization
 
-/// What a leader has measured in its term. Writer: `watchLoad`. Readers: any task.
+/// A leader's measurements in its term. Writer: `watchLoad`. Readers: any task.
 final class LoadMonitor: Sendable {
     struct Samples {
         let term: Term

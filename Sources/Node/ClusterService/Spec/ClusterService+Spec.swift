@@ -79,7 +79,7 @@ extension ClusterService {
 }
 
 extension ChangePlan {
-    /// What blocks the planner does not block the change, so it is only a warning.
+    /// An obstacle to the planner does not block the change, so it is a warning.
     fileprivate mutating func add(_ plan: ClusterPlan) {
         steps += plan.steps.map(Step.planned)
         warnings += plan.blockers.map { .waits($0.message) }

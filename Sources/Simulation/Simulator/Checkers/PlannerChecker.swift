@@ -20,7 +20,7 @@ import RaftConsensus
 final class PlannerChecker: Checker {
     private typealias Objection = (rule: String, text: String)
 
-    /// What a leader knew when it proposed a step.
+    /// A leader's knowledge when it proposed a step.
     private struct Decision {
         /// The latest one last.
         let views: [ClusterView]
@@ -140,7 +140,7 @@ final class PlannerChecker: Checker {
                 + latest.layout(in: world))
     }
 
-    /// What speaks against the step in the state that its entry meets.
+    /// The objection to the step in the state that its entry meets.
     private func objection(
         to step: Job, _ goal: ClusterSpec.Goal, _ decision: Decision, by census: SpecCensus,
         after state: ClusterState, in world: World
@@ -177,7 +177,7 @@ final class PlannerChecker: Checker {
 
     // MARK: The leader's knowledge
 
-    /// What speaks against the step in one view of the leader.
+    /// The objection to the step in one view of the leader.
     private func objection(
         to step: Job, _ goal: ClusterSpec.Goal, by census: SpecCensus
     ) -> Objection? {
