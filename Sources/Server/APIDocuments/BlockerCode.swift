@@ -19,6 +19,9 @@ public enum BlockerCode: String, Hashable, Sendable, CaseIterable {
     case noMemory = "no_memory"
     /// Slots that take writes now would refuse them. The override of this name accepts that.
     case stopsWrites = "stops_writes"
+    /// Slots would be unserved, or the quorum lost, during a maintenance. The override of this name
+    /// accepts that.
+    case stopsServing = "stops_serving"
     /// Keys would be lost for good. The override of this name accepts that.
     case losesKeys = "loses_keys"
     /// The spec has another number of replicas or shards, and the autopilot would undo the change.

@@ -45,6 +45,8 @@ public struct NodeDocument: Codable, Hashable, Sendable {
     public var host_label: String?
     /// Whether the autopilot empties it, and gives it nothing. Older releases lack it.
     public var is_leaving: Bool?
+    /// The granted maintenance that covers it. Missing if there is none.
+    public var maintenance_id: String?
 
     package init(
         id: String, address: String, host: String, resp_port: UInt16, http_port: UInt16,

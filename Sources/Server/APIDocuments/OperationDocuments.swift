@@ -11,6 +11,7 @@ public enum OperationKind: String, Hashable, Sendable, CaseIterable {
     case keyOperation = "key_operation"
     case membership
     case plan
+    case maintenance
 }
 
 /// Whether an operation runs, and how it ended.
@@ -60,6 +61,8 @@ public struct OperationDocument: Codable, Hashable, Sendable {
     @Nullable public var `import`: ImportDocument?
     /// Missing unless it is a key operation.
     public var key_operation: KeyOperationDocument?
+    /// Missing unless it is a maintenance.
+    public var maintenance: MaintenanceDocument?
     /// Null until a failover is decided or skipped.
     @Nullable public var failover: FailoverDocument?
 
@@ -87,7 +90,9 @@ public struct OperationDocument: Codable, Hashable, Sendable {
 
     /// The member of its kind; nil if it has none.
     package var details: (any OperationDetails)? {
-        let members: [(any OperationDetails)?] = [migration, `import`, key_operation, failover]
+        let members: [(any OperationDetails)?] = [
+            migration, `import`, key_operation, maintenance, failover,
+        ]
         return members.lazy.compactMap(\.self).first
     }
 
@@ -143,6 +148,8 @@ public struct OperationRequestDocument: Codable, Hashable, Sendable {
     public var membership: MembershipDocument?
     /// The spec that `POST /v1/cluster/plan` was about.
     public var plan: PlanOrderDocument?
+    /// The body of `POST /v1/maintenances`.
+    public var maintenance: MaintenanceRequestDocument?
 
     package init() {}
 }

@@ -106,7 +106,7 @@ extension Job {
     var location: String {
         switch kindName {
         case .bootstrap, .restore, .join, .membership, .plan: "/v1/operations/\(id)"
-        case .failover, .migration, .rebalance, .drain, .keyImport, .keyOperation:
+        case .failover, .migration, .rebalance, .drain, .keyImport, .keyOperation, .maintenance:
             "/v1/\(kindName.rawValue)s/\(id)"
         }
     }
