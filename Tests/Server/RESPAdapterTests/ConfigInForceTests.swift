@@ -43,6 +43,7 @@ import Testing
     /// These need a cluster, a disk, a slow script or certificates.
     private static let provenElsewhere = [
         "appendfsync": "PersistenceTests", "busy-reply-threshold": "SlowScriptTests",
+        "availability-zone": "TopologyReplyTests",
         "cluster-allow-replica-migration": "ReplicaTests",
         "cluster-migration-barrier": "ReplicaTests",
         "cluster-require-full-coverage": "ServedSlotTests", "port": "TLSTests",

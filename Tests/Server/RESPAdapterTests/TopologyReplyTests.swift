@@ -126,6 +126,31 @@ private func short(_ reply: String) -> String {
         }
     }
 
+    @Test func `a zone is named where Valkey names it, as soon as the log has it`() async throws {
+        var fixture = ClusterFixture()
+        try await withNode(fixture) { node, client in
+            for line in ["HELLO 3", "CLUSTER SLOTS", "CLUSTER SHARDS"] {
+                #expect(!(try await client.askInline(line)).contains("zone"))
+            }
+            try await client.expect("INFO", "server", shows: "\r\navailability_zone:\r\n")
+            fixture.zones = [ClusterFixture.first: "a", ClusterFixture.replica: "b"]
+            fixture.revision += 1
+            node.publish(fixture)
+            let parts = [
+                ("HELLO 3", "%8 server"), ("HELLO 3", "modules *0 availability_zone a"),
+                ("INFO server", " availability_zone:a "),
+                ("CONFIG GET availability-zone", "%1 availability-zone a"),
+                ("CLUSTER SLOTS", "\(ids[3]) %1 availability-zone b *3"),
+                ("CLUSTER SLOTS", "\(ids[1]) %0"),
+                ("CLUSTER SHARDS", "health online availability-zone a %8 id \(ids[3])"),
+                ("CLUSTER SHARDS", "%7 id \(ids[1])"),
+            ]
+            for (line, part) in parts {
+                #expect(short(try await client.askInline(line)).contains(part))
+            }
+        }
+    }
+
     @Test func `a node that is joining still shows itself`() async throws {
         var fixture = ClusterFixture()
         fixture.selfID = ClusterFixture.replica

@@ -63,6 +63,9 @@ package struct ClusterView: Sendable {
     /// Nil until this node has applied its own admission.
     package var selfNode: ClusterNode? { state.nodes[selfID] }
 
+    /// The zone of this node, as the log has it. Empty if it has none.
+    package var selfZone: String { selfNode?.zone ?? "" }
+
     package var topologyVersion: TopologyVersion {
         TopologyVersion(cluster: state.id, revision: state.revision, hash: topologyHash)
     }

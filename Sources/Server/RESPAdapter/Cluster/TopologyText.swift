@@ -105,7 +105,13 @@ struct TopologyText {
         reply.bulk(text: node.address.host)
         reply.integer(Int(node.address(forTLS: isTLS).respPort))
         reply.bulk(text: "\(node.id)")
-        reply.map(0)
+        reply.map(node.zone.isEmpty ? 0 : 1)
+        zone(of: node, into: &reply)
+    }
+
+    /// As in Valkey 9.1, a node without a zone has no such field.
+    private func zone(of node: ClusterNode, into reply: inout ReplyWriter) {
+        if !node.zone.isEmpty { reply.field("availability-zone", node.zone) }
     }
 
     // MARK: SHARDS
@@ -135,7 +141,7 @@ struct TopologyText {
         _ node: ClusterNode, isPrimary: Bool, into reply: inout ReplyWriter
     ) {
         let hasPlainPort = node.tls?.resp != node.address.respPort
-        reply.map(hasPlainPort && node.tls != nil ? 8 : 7)
+        reply.map((hasPlainPort && node.tls != nil ? 8 : 7) + (node.zone.isEmpty ? 0 : 1))
         reply.field("id", "\(node.id)")
         if hasPlainPort { reply.field("port", node.address.respPort) }
         if let tls = node.tls { reply.field("tls-port", tls.resp) }
@@ -144,5 +150,6 @@ struct TopologyText {
         reply.field("role", isPrimary ? "master" : "replica")
         reply.field("replication-offset", 0)
         reply.field("health", view.health(of: node.id).isPresent ? "online" : "fail")
+        zone(of: node, into: &reply)
     }
 }

@@ -60,6 +60,7 @@ struct ConfigParameter: Sendable {
         },
         .fixed("appendfsync") { $0.persistence?.status.flushing.rawValue ?? "no" },
         .fixed("appendonly") { $0.persistence == nil ? "no" : "yes" },
+        .fixed("availability-zone") { $0.published.view.selfZone },
         .fixed("cluster-allow-pubsubshard-when-down") { _ in "yes" },
         .flag("cluster-allow-reads-when-down") {
             $0.serving.allowsReadsWhenDown

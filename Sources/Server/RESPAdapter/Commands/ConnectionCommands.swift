@@ -101,7 +101,7 @@ enum ConnectionCommands {
         if let name { request.sender.details.withLock { $0.name = name } }
         setVersion(version ?? client.options.version, request, client, &reply)
         let view = request.view
-        reply.map(7)
+        reply.map(view.selfZone.isEmpty ? 7 : 8)
         reply.field("server", "redis")
         reply.field("version", ServerContext.redisVersion)
         reply.field("proto", client.options.version.rawValue)
@@ -110,6 +110,7 @@ enum ConnectionCommands {
         reply.field("role", view.state.role(of: view.selfID) == .replica ? "replica" : "master")
         reply.bulk("modules")
         reply.array(0)
+        if !view.selfZone.isEmpty { reply.field("availability_zone", view.selfZone) }
     }
 
     /// - Returns: With the position of the user's name, behind which the password stands.

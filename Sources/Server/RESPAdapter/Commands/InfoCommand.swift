@@ -166,11 +166,12 @@ struct InfoCommand {
 
 // MARK: Fields from the view
 
-/// The fields that identify the process.
+/// The fields that identify the process, and say where it runs.
 func identityInfo(_ view: ClusterView) -> [UInt8] {
     var info = InfoText()
     info.field("run_id", text: "\(view.selfID)")
     info.field("boot_epoch", view.boot.epoch)
+    info.field("availability_zone", text: view.selfZone)
     return info.bytes
 }
 

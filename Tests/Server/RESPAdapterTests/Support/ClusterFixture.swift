@@ -27,6 +27,7 @@ struct ClusterFixture {
     /// Whether the replica is in sync.
     var isInSync = false
     var tls: [NodeID: TLSPorts] = [:]
+    var zones: [NodeID: String] = [:]
     var tombstones: [NodeID] = []
     var jobs: [Job] = []
     var seal: ClusterSeal?
@@ -73,7 +74,10 @@ struct ClusterFixture {
                     id: Self.replica, address: Self.address(3), shard: Self.shard(Self.first),
                     raftID: 4, revision: 10))
         }
-        for position in records.indices { records[position].tls = tls[records[position].id] }
+        for position in records.indices {
+            records[position].tls = tls[records[position].id]
+            records[position].zone = zones[records[position].id] ?? ""
+        }
         let shards = nodes.enumerated().map { position, id in
             Shard(
                 id: Self.shard(id), primary: id,
