@@ -67,6 +67,11 @@ package struct NodeUsage: Sendable {
     package var memory = NodeMemory(byteCount: 0, limit: NodeMemory.Limit())
     /// Redis commands since the start of the process.
     package var commandCount: UInt64 = 0
+    /// Error replies since then, without redirects. Nil from an older release.
+    package var errorCount: UInt64?
+    /// Executions since then by their time: below 1,024 ns, and then below each further power of
+    /// two. Nil from an older release.
+    package var durationCounts: [UInt64]?
     package var clientCount = 0
     /// A replica counts its copies.
     package var keyCount = 0

@@ -16,6 +16,8 @@ public struct FindingDocument: Codable, Hashable, Sendable {
     public var remedy: String
     /// Command lines that carry out the remedy, or show more of the cause.
     public var commands: [String]
+    /// Those of the commands that are requests to this API. Older releases lack it.
+    public var requests: [RemedyRequestDocument]?
 
     package init(
         id: String, code: String, severity: String, subject: String, began_at: String,
@@ -29,6 +31,25 @@ public struct FindingDocument: Codable, Hashable, Sendable {
         self.evidence = evidence
         self.remedy = remedy
         self.commands = commands
+    }
+}
+
+/// A request that carries out a step of a remedy, or shows more of the cause.
+public struct RemedyRequestDocument: Codable, Hashable, Sendable {
+    /// The HTTP method.
+    public var method: String
+    /// The path with its query.
+    public var path: String
+    /// JSON text. Missing if the request has no body.
+    public var body: String?
+    /// The node that must get the request. Missing if any will do.
+    public var node_id: String?
+
+    package init(method: String, path: String, body: String?, node_id: String?) {
+        self.method = method
+        self.path = path
+        self.body = body
+        self.node_id = node_id
     }
 }
 

@@ -71,15 +71,35 @@ public struct SpecPlanDocument: Codable, Hashable, Sendable {
     public var steps: [SpecStepDocument]
     /// Why a difference has no step, or why steps do not start.
     public var obstacles: [SpecObstacleDocument]
+    /// The primaries and slots that stay where an operator has put them.
+    public var operator_holds: [SpecHoldDocument]
 
     package init(
         is_in_shape: Bool, differences: [SpecDifferenceDocument], steps: [SpecStepDocument],
-        obstacles: [SpecObstacleDocument]
+        obstacles: [SpecObstacleDocument], operator_holds: [SpecHoldDocument] = []
     ) {
         self.is_in_shape = is_in_shape
         self.differences = differences
         self.steps = steps
         self.obstacles = obstacles
+        self.operator_holds = operator_holds
+    }
+}
+
+/// A primary or slots that the autopilot leaves for `hold_ms` where an operator has put them.
+public struct SpecHoldDocument: Codable, Hashable, Sendable {
+    /// The failover or the migration of the operator.
+    public var operation_id: String
+    /// The shard whose primary stays. Missing if slots stay.
+    public var shard_id: String?
+    /// Missing unless slots stay.
+    public var slot_count: Int?
+    /// RFC 3339.
+    public var expires_at: String
+
+    package init(operation_id: String, expires_at: String) {
+        self.operation_id = operation_id
+        self.expires_at = expires_at
     }
 }
 

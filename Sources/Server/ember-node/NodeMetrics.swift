@@ -22,7 +22,12 @@ extension Node {
                 let free = space.available - space.reserve - usage.memory.byteCount
                 usage.memory.diskRoom = max(0, free / 2)
             }
-            (usage.commandCount, usage.clientCount) = (resp.totals.commands, resp.connections)
+            let totals = resp.totals
+            (usage.commandCount, usage.clientCount) = (totals.commands, resp.connections)
+            usage.errorCount = totals.errors.totalWithoutRedirects
+            var durations = LatencyHistogram()
+            for command in resp.commands { durations.add(command.histogram) }
+            usage.durationCounts = durations.countsByPowerOfTwo
             return usage
         }
     }

@@ -98,8 +98,38 @@ struct SpecFindingTests {
 
     @Test func `a spec without replicas makes their lack no warning`() async {
         let found = await findings(cluster(replicas: [0, 0, 0], wanted: 0))
-        #expect(found.map(\.severity) == [.info, .info, .info])
+        #expect(found.map(\.severity) == [.info])
         #expect(found.first?.remedy == "raise replicas_per_shard in the spec")
+    }
+
+    @Test func `without replicas no remedy promises a replacement, or names a replica`() async {
+        var draft = cluster(replicas: [1, 0, 0], wanted: 0)
+        (draft.health[3], draft.health[4]) = (.dead, .dead)
+        let rules = FindingRules(draft.view, ClusterSummary(draft.view), wallTime: 0)
+        let remedies = rules.findings(.nodeDown).map(\.remedy)
+        #expect(remedies.count == 2)
+        #expect(remedies.contains { $0.hasSuffix("the plan cannot replace it") })
+        #expect(remedies.contains { $0.contains("the plan for the spec removes it") })
+
+        let elsewhere = cluster(replicas: [0, 0, 0], wanted: 0) {
+            ($0.primariesMode, $0.preferredZones) = (.auto, ["b"])
+        }
+        let blocked = await findings(elsewhere).first { $0.code == .specBlocked }
+        #expect(blocked?.remedy.hasPrefix("raise replicas_per_shard") == true)
+    }
+
+    @Test func `the loss of a zone is one finding of bounded length`() async {
+        var draft = cluster(replicas: [1, 1, 1, 1, 1])
+        for number in 6...10 { draft.health[number] = .dead }
+        let rules = FindingRules(draft.view, ClusterSummary(draft.view), wallTime: 0)
+        let found = rules.all.merged.filter { $0.code != .lowFailureTolerance }
+        #expect(found.map(\.code) == [.domainDown])
+        let clauses = found.first?.evidence.split(separator: "; ") ?? []
+        #expect(clauses.first == "all 5 nodes of zone b are down")
+        #expect(clauses.count { $0.contains("is dead") } == 3)
+        draft.health[10] = nil
+        let rest = FindingRules(draft.view, ClusterSummary(draft.view), wallTime: 0)
+        #expect(rest.findings(.domainDown) == [])
     }
 
     @Test func `a blocker that only the leader knows reaches the others in its report`()

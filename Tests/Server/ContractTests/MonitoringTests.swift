@@ -22,7 +22,14 @@ import Testing
     /// Sends the requests among the commands of a finding. The API must understand each.
     private func runCommands(of finding: JSONValue, _ api: RunningAPI) async throws {
         let form = /curl -s (?:-X (\w+) )?'http:\/\/[^\/]+([^']+)'(?: --json '([^']+)')?/
-        for line in finding["commands"]?.strings ?? [] where line.hasPrefix("curl") {
+        let lines = (finding["commands"]?.strings ?? []).filter { $0.hasPrefix("curl") }
+        let requests = finding["requests"]?.array ?? []
+        #expect(requests.count == lines.count)
+        for (line, request) in zip(lines, requests) {
+            let parts = try #require(line.wholeMatch(of: form), "\(line)")
+            #expect(request["method"]?.string == String(parts.1 ?? "GET"))
+            #expect(request["path"]?.string == String(parts.2))
+            #expect(request["body"]?.string == parts.3.map(String.init))
             let filled = line.replacing("HOST:PORT", with: "127.0.0.1:7003")
                 .replacing("wait=60s", with: "wait=0s")
             let match = try #require(filled.wholeMatch(of: form), "\(line)")

@@ -48,6 +48,7 @@ import Testing
     @Test func `answers are read and written without a loss`() throws {
         let usage = """
             {"key_count":1,"memory_bytes":2,"memory_limit_bytes":3,"commands_total":4,\
+            "errors_total":1,"duration_counts":[3,0,1],\
             "connected_clients":5,"replicas":[{"node_id":"\(node)","link":"connected","offset":6,\
             "lag_bytes":7,"lag_ms":8,"last_heard_age_ms":9,"last_end":"closed"},\
             {"node_id":"\(node)","link":"connecting","offset":null,"lag_bytes":null,"lag_ms":null,\

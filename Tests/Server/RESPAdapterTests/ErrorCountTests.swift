@@ -11,6 +11,7 @@ import Testing
         errors.count("MOVED")
         #expect(errors.byCode.count == 130 && errors.byCode["MOVED"] == 1)
         #expect(errors.byServerCode == ["MOVED": 1, "OTHER": 1_000])
+        #expect(errors.totalWithoutRedirects == 1_000)
     }
 
     @Test func `INFO shows no key and no long word as a code`() async throws {

@@ -217,4 +217,13 @@ private func counts(_ value: String?) -> [Int] {
         }
         #expect(LatencyHistogram.bucket(of: .max) == LatencyHistogram.bucketCount - 1)
     }
+
+    @Test func `durations are counted by powers of two, up to the longest`() {
+        var histogram = LatencyHistogram()
+        #expect(histogram.countsByPowerOfTwo == [])
+        for nanoseconds: Int64 in [0, 1_023, 1_024, 8_191] {
+            histogram.counts[LatencyHistogram.bucket(of: nanoseconds)] += 1
+        }
+        #expect(histogram.countsByPowerOfTwo == [2, 1, 0, 1])
+    }
 }

@@ -13,6 +13,8 @@ struct Restraints {
     private(set) var heldShards: Set<ShardID> = []
     /// Slots that an operator has moved.
     private(set) var heldSlots = SlotSet()
+    /// The jobs behind both, in the order of the log.
+    private(set) var holds: [OperatorHold] = []
     private(set) var handoverDelays: [ShardID: Delay] = [:]
     private(set) var migrationDelay: Delay?
 
@@ -27,7 +29,7 @@ struct Restraints {
             // Clocks differ, so the job may have ended in this node's future.
             let age = view.wallMilliseconds.subtractingReportingOverflow(end).partialValue.magnitude
             let isHeld = age < spec.holdTime.wholeMilliseconds
-            if job.isOfClient, isHeld { hold(job) }
+            if job.isOfClient, isHeld { hold(job, until: end &+ spec.holdTime.wholeMilliseconds) }
             guard job.createdBy == Job.autopilot else { continue }
             let shard: ShardID?
             switch job.kind {
@@ -47,12 +49,14 @@ struct Restraints {
         }
     }
 
-    private mutating func hold(_ job: Job) {
+    private mutating func hold(_ job: Job, until end: Int64) {
         if Mutant.operatorOverruled.isPlanted { return }
         if case .failover(let order) = job.kind, job.status == .succeeded {
             heldShards.insert(order.shard)
+            holds.append(OperatorHold(job: job.id, subject: .primary(order.shard), end: end))
         } else if case .migration(let plan) = job.kind {
             heldSlots = heldSlots.union(plan.slots)
+            holds.append(OperatorHold(job: job.id, subject: .slots(plan.slots), end: end))
         }
     }
 

@@ -5,6 +5,9 @@ extension Finding {
     /// Names a finding that another one is a part of.
     typealias Whole = (code: Code, subject: String)
 
+    /// The parts with one code add at most so many clauses to the evidence of their whole.
+    fileprivate static let clauseLimit = 3
+
     /// The same finding, as a part of the first of these that is found too.
     ///
     /// - Parameter clause: What this adds to the evidence of that one; nil if nothing.
@@ -24,8 +27,15 @@ extension [Finding] {
             self[position].wholeIDs.lazy.compactMap { positions[$0] }.first.map(root) ?? position
         }
         var findings = self
+        // The loss of a zone can have hundreds of parts.
+        var counts: [Int: [Finding.Code: Int]] = [:]
         for part in indices where root(of: part) != part {
-            if let clause = self[part].clause { findings[root(of: part)].evidence += "; \(clause)" }
+            guard let clause = self[part].clause else { continue }
+            let (whole, code) = (root(of: part), self[part].code)
+            let count = counts[whole]?[code] ?? 0
+            counts[whole, default: [:]][code] = count + 1
+            if count < Finding.clauseLimit { findings[whole].evidence += "; \(clause)" }
+            if count == Finding.clauseLimit { findings[whole].evidence += " (and more)" }
         }
         return indices.filter { root(of: $0) == $0 }.map { findings[$0] }
     }

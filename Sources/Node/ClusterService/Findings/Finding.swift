@@ -35,11 +35,14 @@ package struct Finding: Hashable, Sendable {
         case failoverBlocked = "failover_blocked"
         /// A member is suspect or dead, or has been stopped.
         case nodeDown = "node_down"
+        /// All nodes of a zone or a host are down, and it has more than one.
+        case domainDown = "domain_down"
         /// One more lost voter would leave the cluster without a leader.
         case lowFailureTolerance = "low_failure_tolerance"
         /// A shard has fewer replicas than the spec says, or else than most shards with slots.
         case replicasMissing = "replicas_missing"
-        /// No replica could take over a shard that has slots. Only `info` if the spec has none.
+        /// No replica could take over a shard that has slots. A spec without replicas makes it one
+        /// `info` for the cluster.
         case noPromotableReplica = "no_promotable_replica"
         /// A replica is not in sync with its primary.
         case replicaBehind = "replica_behind"
@@ -113,7 +116,7 @@ package struct Finding: Hashable, Sendable {
                 .replicaBehind, .replicasMissing, .mixedTLS, .specBlocked, .stepsAdvised,
                 .replicaInPrimaryZone, .openSlot, .failoverDisabled, .diskNearlyFull,
                 .memoryNearlyFull, .certificateExpiring, .noCredentials, .nodeCheckFailed,
-                .clockSkew, .leaseTooShort, .leaseAtRisk:
+                .clockSkew, .leaseTooShort, .leaseAtRisk, .domainDown:
                 .warning
             case .failoverPaused, .joining, .mixedVersions, .reportsMissing: .info
             }

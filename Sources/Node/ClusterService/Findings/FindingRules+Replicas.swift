@@ -24,6 +24,13 @@ extension FindingRules {
     }
 
     var noPromotableReplica: [Finding] {
+        if wantsNoReplicas {
+            let finding = Finding(
+                .noPromotableReplica, of: cluster,
+                "the spec has no replicas, so a shard stops when its primary does",
+                remedy: "raise replicas_per_shard in the spec", [Self.showSpec])
+            return [finding.lowered(to: .info, if: true)]
+        }
         let offers = spareOffers
         return servingShards.compactMap { shard -> Finding? in
             let preview = FailoverPreview(shard, in: view)
@@ -49,8 +56,7 @@ extension FindingRules {
                 let causes: [Finding.Whole] = [
                     (.replicasMissing, subject), (.slotsUnserved, subject),
                 ]
-                return finding.lowered(to: .info, if: state.shapingSpec?.replicasPerShard == 0)
-                    .part(of: refusal(.noReplica, in: shard.id) + causes)
+                return finding.part(of: refusal(.noReplica, in: shard.id) + causes)
             }
             let causes = shard.replicas.flatMap { replica -> [Finding.Whole] in
                 [(.nodeDown, "node:\(replica)"), (.replicaBehind, "node:\(replica)")]

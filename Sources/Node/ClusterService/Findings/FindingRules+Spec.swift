@@ -60,6 +60,9 @@ extension FindingRules {
             return ("add a node there, or correct --\(domain) of the nodes", [Self.addNode])
         case .noRoom:
             return ("raise maxmemory, make room on the disks, or add larger nodes", [Self.showPlan])
+        case .noCandidate where wantsNoReplicas:
+            let remedy = "raise replicas_per_shard in the spec, or change its preferred_zones"
+            return (remedy, [Self.showSpec])
         case .noCandidate:
             let remedy = "change the promotion rule of a replica, or the spec's preferred_zones"
             return (remedy, [Self.showPlan])
@@ -81,6 +84,11 @@ extension FindingRules {
     }
 
     // MARK: For other rules
+
+    /// Whether the spec keeps each shard at its primary alone.
+    var wantsNoReplicas: Bool {
+        state.shapingSpec?.replicasPerShard == 0 && !state.settings.requiresReplicas
+    }
 
     /// The findings that may say why the autopilot does not repair the shard.
     func repairBlockers(of shard: ShardID) -> [Finding.Whole] {
@@ -105,9 +113,6 @@ extension FindingRules {
     func replicaOffer(
         by spec: ClusterSpec, hasSpare: Bool
     ) -> (remedy: String, commands: [Finding.Command]) {
-        if spec.replicasPerShard == 0, !state.settings.requiresReplicas {
-            return ("raise replicas_per_shard in the spec", [Self.showSpec])
-        }
         switch (state.isAutomatic(.copies, by: spec), hasSpare) {
         case (true, true): return ("wait until the autopilot gives it a spare", [Self.showPlan])
         case (true, false): return ("add a node for the autopilot to give it", [Self.addNode])

@@ -45,6 +45,7 @@ package struct FindingRules: Sendable {
         case .writesRefused: summary.readOnlyShards.compactMap(writesRefused)
         case .failoverBlocked: state.shards.compactMap(failoverBlocked)
         case .nodeDown: state.nodes.compactMap(nodeDown)
+        case .domainDown: domainsDown
         case .lowFailureTolerance: lowFailureTolerance
         case .replicasMissing: replicasMissing
         case .noPromotableReplica: noPromotableReplica
@@ -165,30 +166,6 @@ package struct FindingRules: Sendable {
                 [.request(method: "GET", path: "/readyz?verbose", to: node)]
             ).lowered(to: .warning, if: state.slots.assignedCount > 0)
         }
-    }
-
-    func nodeDown(_ node: ClusterNode) -> Finding? {
-        let health = view.health(of: node.id)
-        guard health != .alive else { return nil }
-        let word = health == .suspect ? "suspect" : health == .dead ? "dead" : "stopped"
-        let evidence = "\(name(node.id)) is \(word)"
-        var ifLost = "remove it only if it is lost for good"
-        var command = Finding.Command.request(method: "DELETE", path: "/v1/nodes/\(node.id)")
-        if let spec = state.shapingSpec {
-            // The planner removes a member only when its successor is in sync.
-            let wait = spec.repairWait.wholeMilliseconds / 1_000
-            ifLost = "the plan for the spec replaces it when it has been down for \(wait) s"
-            command = Self.showPlan
-        }
-        let finding = Finding(
-            .nodeDown, of: "node:\(node.id)", since: healthChange(of: node.id), evidence,
-            remedy: "start it again, or fix its network; \(ifLost)",
-            health.isPresent ? [] : [command])
-        if state.role(of: node.id) == .primary {
-            return finding.part(of: [(.slotsUnserved, "shard:\(node.shard)")])
-        }
-        let blockers = health.isPresent ? [] : repairBlockers(ofAbsent: node)
-        return finding.part(of: refusal(.noReplica, in: node.shard) + blockers, adding: evidence)
     }
 
     private var lowFailureTolerance: [Finding] {

@@ -199,6 +199,8 @@ extension NodeUsage {
         memory.byteCount = document.memory_bytes
         memory.limit.byteCount = document.memory_limit_bytes ?? 0
         commandCount = document.commands_total
+        errorCount = document.errors_total
+        durationCounts = document.duration_counts
         clientCount = document.connected_clients
         keyCount = document.key_count
         replicas = document.replicas.compactMap(LinkedReplica.init)

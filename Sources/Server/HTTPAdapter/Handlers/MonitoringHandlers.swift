@@ -58,6 +58,13 @@ extension FindingDocument {
             subject: finding.subject, began_at: RFC3339.string(milliseconds: finding.since ?? 0),
             evidence: finding.evidence, remedy: finding.remedy,
             commands: finding.commands.map { $0.line(in: view) })
+        requests = finding.commands.compactMap { command in
+            guard case .request(let method, let path, let body, let node) = command else {
+                return nil
+            }
+            return RemedyRequestDocument(
+                method: method, path: path, body: body, node_id: node?.description)
+        }
     }
 }
 

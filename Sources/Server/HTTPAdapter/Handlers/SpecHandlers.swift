@@ -6,6 +6,7 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 import HTTPServer
+import HostSystem
 
 extension ControlHandlers {
     func getSpec(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
@@ -32,7 +33,7 @@ extension ControlHandlers {
         _ = try request.query()
         guard let found = try await result(of: await service.specPlan()) else { throw noSpec }
         return try reply(
-            SpecPlanDocument(found.plan),
+            SpecPlanDocument(found.plan, OperatorHold.all(in: found.view)),
             from: Reading(view: found.view, consistency: .linearizable),
             headers: [(HTTPResponse.shapeHeader, "\(found.plan.isInShape)")])
     }
@@ -101,7 +102,7 @@ extension Int64 {
 // MARK: Plans
 
 extension SpecPlanDocument {
-    fileprivate init(_ plan: ClusterPlan) {
+    fileprivate init(_ plan: ClusterPlan, _ holds: [OperatorHold]) {
         self.init(
             is_in_shape: plan.isInShape,
             differences: plan.differences.map {
@@ -112,7 +113,18 @@ extension SpecPlanDocument {
                 SpecObstacleDocument(
                     code: $0.code.rawValue, goal: $0.goal.name, subject: $0.subject,
                     message: $0.message)
-            })
+            }, operator_holds: holds.map(SpecHoldDocument.init))
+    }
+}
+
+extension SpecHoldDocument {
+    fileprivate init(_ hold: OperatorHold) {
+        self.init(
+            operation_id: hold.job.description, expires_at: RFC3339.string(milliseconds: hold.end))
+        switch hold.subject {
+        case .primary(let shard): shard_id = shard.description
+        case .slots(let slots): slot_count = slots.count
+        }
     }
 }
 

@@ -49,5 +49,7 @@ extension NodeUsageDocument {
             memory_limit_bytes: limit > 0 ? limit : nil, commands_total: usage.commandCount,
             connected_clients: usage.clientCount,
             replicas: usage.replicas.map(LinkedReplicaDocument.init))
+        errors_total = usage.errorCount
+        duration_counts = usage.durationCounts
     }
 }

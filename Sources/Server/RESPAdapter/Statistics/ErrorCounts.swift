@@ -25,6 +25,11 @@ package struct ErrorCounts: Hashable, Sendable {
 
     var total: UInt64 { byCode.values.reduce(0, +) }
 
+    /// Clients follow a redirect, so it is no failure.
+    package var totalWithoutRedirects: UInt64 {
+        total - byCode["MOVED", default: 0] - byCode["ASK", default: 0]
+    }
+
     mutating func count(_ word: String) {
         var code = Self.isCode(word) ? word : Self.otherCode
         if byCode[code] == nil, !Self.serverCodes.contains(code) {

@@ -26,6 +26,15 @@ package struct LatencyHistogram: Hashable, Sendable {
         counts[..<((exponent - Self.lowestExponent) * 8)].reduce(0, +)
     }
 
+    /// The durations below 2^10 nanoseconds, and then those that each further power of two adds.
+    /// It has no zeros at its end.
+    package var countsByPowerOfTwo: [UInt64] {
+        let totals = (10...36).map(count(belowPowerOfTwo:))
+        var steps = zip(totals, [0] + totals).map { $0 - $1 }
+        while steps.last == 0 { steps.removeLast() }
+        return steps
+    }
+
     /// The upper bound of the bucket that has this percentile, in nanoseconds.
     ///
     /// - Parameter permille: 990 for the 99th percentile.

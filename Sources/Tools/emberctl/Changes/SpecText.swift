@@ -60,6 +60,13 @@ extension SpecPlanDocument {
                 return (step.is_ready ? "ready" : "later", StyledText("\(text): \(step.reason)"))
             })
         add("Obstacles:", obstacles.map { ($0.code, StyledText($0.message.inOurTerms)) })
+        add(
+            "Held where an operator has put them:",
+            operator_holds.map { hold in
+                let slots = "\(hold.slot_count ?? 0) slots"
+                let subject = hold.shard_id.map { "the primary of \(shard($0))" } ?? slots
+                return ("until \(hold.expires_at)", StyledText(subject))
+            })
         return lines
     }
 }

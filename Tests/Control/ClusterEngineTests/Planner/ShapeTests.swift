@@ -127,7 +127,9 @@ import Testing
         cluster.start(.failover(order))
         cluster.run()
         #expect(cluster.primaryZones == "bb" && cluster.plan.isInShape)
+        #expect(OperatorHold.all(in: cluster.view).map(\.subject) == [.primary(order.shard)])
         cluster.wait(seconds: 3_600)
+        #expect(OperatorHold.all(in: cluster.view) == [])
         cluster.run()
         #expect(cluster.primaryZones == "ab")
     }

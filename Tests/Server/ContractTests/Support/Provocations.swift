@@ -44,6 +44,9 @@ struct Provocation {
             if code != .lowFailureTolerance {
                 return (code == .nodeDown ? peer : "shard:\(shards[1])", false)
             }
+        case .domainDown:
+            for node in [nodes[1], nodes[2]] { cluster.apply(.labelNode(node, zone: "b")) }
+            cluster.publish { $0.losing(StubCluster.nodeIDs[1]).losing(StubCluster.nodeIDs[2]) }
         case .writesRefused, .replicaBehind:
             configure(SettingsChange(\.durability, .sync))
             setInSync([])

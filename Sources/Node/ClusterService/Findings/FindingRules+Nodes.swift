@@ -1,0 +1,70 @@
+// The rules about members that are down, alone or with their whole zone or host.
+
+import ClusterEngine
+import EmberCluster
+import GossipProtocol
+
+extension FindingRules {
+    func nodeDown(_ node: ClusterNode) -> Finding? {
+        let health = view.health(of: node.id)
+        guard health != .alive else { return nil }
+        let word = health == .suspect ? "suspect" : health == .dead ? "dead" : "stopped"
+        let evidence = "\(name(node.id)) is \(word)"
+        let (ifLost, commands) = remedy(forLoss: node)
+        let finding = Finding(
+            .nodeDown, of: "node:\(node.id)", since: healthChange(of: node.id), evidence,
+            remedy: "start it again, or fix its network; \(ifLost)",
+            health.isPresent ? [] : commands)
+        let domains = [domain("zone", node.zone), domain("host", node.host)]
+        if state.role(of: node.id) == .primary {
+            return finding.part(of: [(.slotsUnserved, "shard:\(node.shard)")] + domains)
+        }
+        let blockers = health.isPresent ? [] : repairBlockers(ofAbsent: node)
+        return finding.part(
+            of: refusal(.noReplica, in: node.shard) + domains + blockers, adding: evidence)
+    }
+
+    private func remedy(forLoss node: ClusterNode) -> (String, [Finding.Command]) {
+        guard let spec = state.shapingSpec, let shard = state.shards[node.shard] else {
+            let removal = Finding.Command.request(method: "DELETE", path: "/v1/nodes/\(node.id)")
+            return ("remove it only if it is lost for good", [removal])
+        }
+        let hasSlots = !state.slots.slots(of: shard.id).isEmpty
+        if hasSlots, shard.replicas.isEmpty {
+            return ("no other node has its keys, so the plan cannot replace it", [])
+        }
+        // The planner removes a member that its shard needs only when a successor is in sync.
+        let isNeeded = hasSlots && shard.replicas.count <= summary.wantedReplicaCount
+        let wait = spec.repairWait.wholeMilliseconds / 1_000
+        let clause =
+            "the plan for the spec \(isNeeded ? "replaces" : "removes") it when it has been down "
+            + "for \(wait) s"
+        return (clause, [Self.showPlan])
+    }
+
+    var domainsDown: [Finding] { down("zone", by: \.zone) + down("host", by: \.host) }
+
+    private func down(_ kind: String, by label: (ClusterNode) -> String) -> [Finding] {
+        let domains = Dictionary(grouping: state.nodes, by: label).filter { name, nodes in
+            !name.isEmpty && nodes.count > 1
+                && nodes.allSatisfy { view.health(of: $0.id) != .alive }
+        }
+        return domains.sorted { $0.key < $1.key }.map { name, nodes in
+            let parts = nodes.compactMap(nodeDown)
+            let evidence = "all \(nodes.count) nodes of \(kind) \(name) are down"
+            var finding = Finding(
+                .domainDown, of: cluster, since: parts.compactMap(\.since).min(), evidence,
+                remedy: "check the power and the network of that \(kind), and start its nodes",
+                state.shapingSpec == nil ? [] : [Self.showPlan])
+            finding.id = Finding.id(of: .domainDown, domain(kind, name).subject)
+            let zone = kind == "host" ? [domain("zone", nodes[0].zone)] : []
+            let absent = nodes.filter { !view.health(of: $0.id).isPresent }
+            return finding.lowered(to: .info, if: parts.allSatisfy { $0.severity == .info })
+                .part(of: zone + absent.flatMap { repairBlockers(ofAbsent: $0) }, adding: evidence)
+        }
+    }
+
+    private func domain(_ kind: String, _ name: String) -> Finding.Whole {
+        (.domainDown, "\(cluster):\(kind):\(name)")
+    }
+}
