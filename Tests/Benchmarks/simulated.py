@@ -1,8 +1,10 @@
-"""What Raft and gossip promise, measured in virtual time with the engines that nodes run. Here a
-missed bar is a failure. All parts take about two hours of one core.
+"""What Raft, gossip and the planner promise, measured in virtual time with the engines that nodes
+run. Here a missed bar is a failure. All parts take about two hours of one core.
 
   elections     a lost leader is replaced, and a live one is kept: whole clusters
   mass-failure  500 shards lose their primaries at once: the time until all serve again
+  balance       a Zipf load is balanced, and then a day of noisy reports moves no slot
+  planning      1,000 nodes: the processor time of one plan, which is not virtual
   detection     1,000 nodes: what an idle one sends, and how soon a dead one is known
   topology      10,000 nodes: how soon a change is known everywhere
   stalls-1000   1,000 nodes for half an hour, some of which stall: who is declared dead and is not
@@ -17,6 +19,8 @@ from Tests.Harness.tools import Failure, product, run_visibly
 
 COMMANDS = {"elections": ["ember-sim", "bars"],
             "mass-failure": ["ember-sim", "bars", "--shards", 500],
+            "balance": ["ember-sim", "bars", "--noise-hours", 24],
+            "planning": ["ember-sim", "bars", "--plan-nodes", 1000],
             **{part: ["gossip-bars", part]
                for part in ("detection", "topology", "stalls-1000", "stalls-100")}}
 

@@ -240,6 +240,7 @@ public enum Mutant: String, CaseIterable, Sendable {
     case slotsGoToThinShard = "D26-slots-go-to-thin-shard"
     case spareIgnoresDomain = "D26-spare-ignores-domain"
     case primariesNeverRest = "D26-primaries-never-rest"
+    case loadLacksThreshold = "D26-load-lacks-threshold"
 
     /// Whether this run is to have this bug.
     @inlinable

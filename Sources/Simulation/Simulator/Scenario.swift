@@ -323,6 +323,9 @@ package struct Scenario: Sendable {
         Scenario("reshaping", "the planner forms and empties shards while nodes fail") {
             .reshaping(&$0)
         },
+        Scenario("balance", "the planner balances a Zipf load, and then ignores noise") {
+            .balancing(&$0)
+        },
         Scenario("swarm", "everything drawn anew for each seed") { random in
             var plan = Plan.varied(
                 nodeCount: [1, 2, 3, 3, 4, 5, 5, 7][random.below(8)], spareCount: random.below(3),

@@ -12,6 +12,10 @@ struct BarsCommand: ParsableCommand {
     @Option(help: "The same seed gives the same results.") var seed: UInt64 = 1
     @Option(help: "Measures instead how soon this many shards recover from losing their primaries.")
     var shards: UInt?
+    @Option(help: "Balances a Zipf load instead, and then adds noise to it for so many hours.")
+    var noiseHours: UInt?
+    @Option(help: "Measures instead the processor time of a plan for so many nodes, at least 10.")
+    var planNodes: UInt?
 
     func run() throws {
         var isMet = true
@@ -25,6 +29,10 @@ struct BarsCommand: ParsableCommand {
         print("seed \(seed)")
         if let shards {
             report([MassFailureBar(shardCount: Int(shards), seed: seed).measure()])
+        } else if let noiseHours {
+            report([BalanceBar(hours: Int(noiseHours), seed: seed).measure()])
+        } else if let planNodes {
+            report(PlanningBar(nodeCount: max(10, Int(planNodes))).measure(by: processorSeconds))
         } else {
             for nodes in [3, 5] {
                 for loss in [0, 10] {
@@ -37,4 +45,7 @@ struct BarsCommand: ParsableCommand {
         }
         guard isMet else { throw ExitCode.failure }
     }
+
+    /// Other programs on the machine do not count.
+    private func processorSeconds() -> Double { Double(clock()) / Double(CLOCKS_PER_SEC) }
 }

@@ -20,6 +20,11 @@ import Testing
         }
     }
 
+    @Test func `each situation of the planning bar but the first has steps`() {
+        let bars = PlanningBar(nodeCount: 40, repetitions: 1).measure { 0 }
+        #expect(bars.filter { $0.remark.hasSuffix("; 0 steps") } == [bars[0]], "\(bars)")
+    }
+
     @Test func `a bar is missed by what exceeds it`() {
         let bar = Bar(name: "b", measured: 451, limit: 450, unit: "ms", remark: "why")
         #expect(!bar.isMet)

@@ -4,7 +4,7 @@
 // Slots move when a shard is above the threshold in every report of a window. The moves aim at a
 // quarter of the threshold, so the next small change moves nothing.
 
-package import EmberCluster
+@_spi(Mutants) package import EmberCluster
 
 extension Planner {
     /// A slot that has moved for the load stays for so many windows: by default for half an hour.
@@ -36,7 +36,10 @@ extension Planner {
         for index in hot { reportHotSlot(of: index, typical) }
     }
 
-    private var threshold: Double { Double(spec.thresholdPercent) / 100 }
+    private var threshold: Double {
+        if Mutant.loadLacksThreshold.isPlanted { return 0 }
+        return Double(spec.thresholdPercent) / 100
+    }
 
     /// The loads of the shards are about to change then. Steps that nobody takes hold nothing up.
     private mutating func isBusyWithOtherMoves() -> Bool {

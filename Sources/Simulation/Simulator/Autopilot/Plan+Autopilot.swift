@@ -7,6 +7,8 @@ struct AutopilotPlan: Sendable {
     let spec: ClusterSpec
     let zones: [String]
     let hosts: [String]
+    /// Nil if the clients are all the load that there is.
+    var load: LoadPlan?
 
     static let zoneNames = ["a", "b", "c"]
 }

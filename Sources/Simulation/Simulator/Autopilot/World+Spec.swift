@@ -30,6 +30,7 @@ extension World {
         guard hasAll else { return fail("L0", "no spares within 30 s: \(differences)") }
         // The operators who make the replicas must see that they are done.
         run(for: 100_000_000)
+        startLoad()
         propose(.automate(.specify(autopilot.spec)), at: nodes[0])
         let hasSpec = run(for: 10_000_000_000) { [self] in reference?.state.automation.spec != nil }
         if !hasSpec { fail("L0", "no spec within 10 s: \(differences)") }

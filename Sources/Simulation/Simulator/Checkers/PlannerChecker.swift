@@ -188,7 +188,8 @@ final class PlannerChecker: Checker {
             return ("P3", "is taken in the mode \(mode)")
         }
         if census.isMassFailure { return ("P3", "is taken with \(census.downCount) nodes down") }
-        if running.allSatisfy({ $0.kind == applying }), census.isInShape {
+        // The census knows no load; `World.balanceLoad()` judges these steps.
+        if goal != .load, running.allSatisfy({ $0.kind == applying }), census.isInShape {
             return ("P6", "changes a cluster that is in shape")
         }
         switch step.kind {

@@ -224,7 +224,10 @@ extension World {
         switch work ?? process.dataThread.queue.removeFirst() {
         case .task(let task):
             let last = process.replicator.assignment
-            if case .query(.weights(.cpu), _, _) = task { process.sampleProcessorTime(at: now) }
+            if case .query(.weights(.cpu), _, _) = task {
+                load?.count(at: node, process, until: time)
+                process.sampleProcessorTime(at: now)
+            }
             process.driver.handle(task, at: now)
             if let assignment = process.replicator.assignment, assignment != last {
                 began(assignment, at: node, process)

@@ -22,6 +22,7 @@ extension World {
         promiseWrites()
         declareSpec()
         if violation == nil { goWrong() }
+        balanceLoad()
         if violation == nil { healCore() }
         if violation == nil { healAll() }
         if violation == nil { releaseTheRemoved() }

@@ -91,6 +91,7 @@ package final class World: @unchecked Sendable {
     var ambushes = Ambushes()
     var attacker: (any Attacker)?
     var messageClients: MessageClients?
+    var load: ZipfLoad?
     /// Meetings of a scattered run that succeeded.
     var meetings: [Meeting] = []
     /// The nodes that an operator has tried to remove from a cluster of founders.

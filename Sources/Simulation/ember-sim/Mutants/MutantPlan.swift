@@ -62,6 +62,7 @@ enum MutantPlan {
             .operatorOverruled, .handoverForced, .spareIgnoresDomain, .primariesNeverRest:
             ["autopilot", "reshaping"]
         case .deadCopyCounted, .slotsGoToThinShard: ["reshaping", "autopilot"]
+        case .loadLacksThreshold: ["balance"]
         default: scenarios(forKeys: mutant)
         }
     }
