@@ -57,7 +57,7 @@ run(start_failover, client, request)
 assert get_shard.sync(source.id, client=client).primary_id == source.replica_ids[0]
 assert start_failover.sync(client=client, body=request).status == 412
 
-assert get_spec.sync(client=client).status == 404
+assert get_spec.sync(client=client).replicas_per_shard == 1
 put_spec.sync(client=client, body=models.Spec(shards=4, replicas_per_shard=0))
 plan = get_spec_plan.sync(client=client, wait="60s")
 assert isinstance(plan, models.SpecPlan) and plan.is_in_shape, plan

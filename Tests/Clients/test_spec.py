@@ -8,6 +8,8 @@ import random
 import statistics
 import time
 
+import pytest
+
 from Tests.Harness.cluster import SHARDS, Cluster
 from Tests.Harness.processes import Repeater, free_ports, wait_until
 from Tests.Harness.resp import SLOTS, Client, Router, tags
@@ -182,6 +184,41 @@ def replace(cluster, victim, spare):
     # The spare is added, and the victim is removed. The second step takes no time.
     assert [(job["state"], job["goal"]) for job in steps] == [("succeeded", "copies")] * 2, steps
     return seconds, max(map(seconds_of, steps))
+
+
+class FoundedCluster(ZonedCluster):
+    """Its nodes form and join it by themselves."""
+
+    def launch(self):
+        founders = ",".join(f"127.0.0.1:{port}" for port in self.ports)
+        self.settings |= {"founders": founders, "replicas_per_shard": self.replicas_per_shard}
+        super().launch()
+
+    def bootstrap(self):
+        """A founder is ready only when the cluster is formed."""
+
+    def join(self, node, primary=None):
+        """A later node is ready only when it has joined."""
+
+
+@pytest.mark.parametrize("kind", [ZonedCluster, FoundedCluster], ids=["bootstrap", "founders"])
+def test_a_new_cluster_repairs_itself_at_the_defaults(kind):
+    """Nobody sets a spec or a setting, so this takes the default wait of a minute."""
+    with kind(replicas=1, has_spec=True) as cluster:
+        fill(cluster, 1_000)
+        cluster.await_shape()
+        assert cluster.steps() == {}, "the autopilot agrees with the first layout"
+        victim = cluster.primaries()[-1]
+        shard_id, survivors = victim.shard_id, cluster.copies(victim.shard_id) - {victim.id}
+        cluster.lose(victim)
+        wait_until(lambda: cluster.copies(shard_id) == survivors, "a failover", 30, cluster)
+        [spare] = cluster.add_spares(zone_of(victim))
+        wait_until(lambda: cluster.copies(shard_id) == survivors | {spare.id}, "a whole shard", 90,
+                   cluster)
+        cluster.await_removal(victim)
+        cluster.await_shape()
+        assert len(cluster.steps("membership")) == 2
+        assert_keys(cluster, 1_000)
 
 
 def test_a_node_that_is_lost_for_good_is_replaced_in_time(size, pytestconfig):

@@ -77,15 +77,17 @@ class Cluster(Group):
 
     `settings` are those of each `Node`. With `has_hosts`, each node has a network namespace of its
     own, and the calling thread has one more. Without `is_formed`, the nodes stay blank.
+    Most tests shape their cluster by hand, so only with `has_spec` the bootstrap writes its spec.
     """
 
     def __init__(self, shards=SHARDS, replicas=0, *, durability=None, ports=None, has_hosts=False,
-                 is_formed=True, **settings):
+                 is_formed=True, has_spec=False, **settings):
         self.ports = ports or free_ports(shards * (replicas + 1))
         self.replicas_per_shard = replicas
         self.durability = durability
         self.has_hosts = has_hosts
         self.is_formed = is_formed
+        self.has_spec = has_spec
         self.settings = settings
 
     def launch(self):
@@ -103,9 +105,12 @@ class Cluster(Group):
         return Node(port=port, host=host, **self.settings)
 
     def bootstrap(self):
-        self.operate("/v1/cluster/bootstrap", {
-            "nodes": [{"address": node.address} for node in self.nodes],
-            "replicas_per_shard": self.replicas_per_shard})
+        manifest = {"nodes": [{"address": node.address} for node in self.nodes],
+                    "replicas_per_shard": self.replicas_per_shard}
+        # Older releases write no spec, and refuse the field.
+        if not self.has_spec and b'"write_spec"' in self.nodes[0].read("/openapi.json"):
+            manifest["write_spec"] = False
+        self.operate("/v1/cluster/bootstrap", manifest)
 
     def add_blank(self, count):
         """Starts more nodes, which are no members yet."""

@@ -18,6 +18,7 @@ extension RealProcesses {
                     seen.append(topology.text)
                 }
                 #expect(Set(seen).count == 1, "\(seen)")
+                #expect(try await clients[0].get("/v1/cluster/spec").status == 404)
                 #expect(try await clients[1].redisCluster("set", "foo", "bar") == "OK")
                 #expect(try await clients[0].redisCluster("get", "foo") == "bar")
             }
@@ -74,7 +75,7 @@ extension RealProcesses {
                 let clients = nodes.map(\.client)
                 let target = "/v1/cluster/bootstrap?wait=30s"
                 let key = ["Idempotency-Key": "first-try"]
-                let manifest = Cluster.manifest(clients)
+                let manifest = Cluster.manifest(clients, hasSpec: true)
                 let first = try await clients[0].send("POST", target, manifest, key)
                 #expect(first.status == 200, "\(first.text)")
                 let id = try #require(try first.json["id"].string)
@@ -84,10 +85,14 @@ extension RealProcesses {
                 let replay = try await clients[0].send("POST", target, manifest, key)
                 #expect(replay.status == 200)
                 #expect(try replay.json["id"].string == id)
+                let spec = try await clients[0].get("/v1/cluster/spec")
+                #expect(try spec.json["modes"]["shape"].string == "auto", "\(spec.text)")
+                #expect(try await clients[0].send("DELETE", "/v1/cluster/spec").status < 300)
                 // Without the key, and asked of another node.
                 let again = try await clients[2].send("POST", target, manifest)
                 #expect(again.status == 200, "\(again.text)")
                 #expect(try again.json["id"].string == id)
+                #expect(try await clients[0].get("/v1/cluster/spec").status == 404)
                 #expect(
                     try await clients[1].get("/v1/operations").json["operations"].list.count == 1)
 

@@ -71,6 +71,7 @@ extension RealProcesses {
 
                 try nodes[0].launch()
                 for node in nodes { try await waitUntilReady(node) }
+                try await expect(#""shape":"auto""#, in: "/v1/cluster/spec", of: nodes[0])
                 // The first node is the coordinator, and the primary of this key's slot.
                 let key = "{06S}k"
                 try await eventually(

@@ -30,6 +30,9 @@ extension ClusterCommand {
 }
 
 extension ClusterState {
+    /// Whether the cluster's level lets its log have the entry.
+    package func permits(_ command: ClusterCommand) -> Bool { command.level <= featureLevel }
+
     /// The lowest level of a cluster that can have these jobs, and these records of the planner.
     package var contentLevel: FeatureLevel {
         let hasPlannerRecords =

@@ -31,6 +31,19 @@ extension ClusterState {
         tombstones[id] != nil && formation.newcomers[id] == nil
     }
 
+    /// The entry that gives a new cluster its first spec (DESIGN D26). It precedes the entry of the
+    /// slots, so no crash leaves a formed cluster without it. The spec has no number of shards, so
+    /// it contradicts no move of slots.
+    ///
+    /// - Returns: Nil if the cluster has slots, has or had a spec, or is below the level of one.
+    package func firstSpec(replicasPerShard: Int) -> ClusterCommand? {
+        let spec = ClusterSpec(replicasPerShard: replicasPerShard)
+        let entry = ClusterCommand.automate(.specify(spec))
+        guard slots.assignedCount == 0, !automation.hasHadSpec, permits(entry) else { return nil }
+        // An operator's spec may be on its way into the log.
+        return entry.expecting(Precondition(cluster: id, subject: .topology, revisions: [revision]))
+    }
+
     mutating func form(_ step: FormationStep, _ index: Revision) -> ApplyOutcome {
         let before = formation
         switch step {

@@ -3,19 +3,27 @@ public struct BootstrapManifest: Hashable, Sendable {
     /// Each becomes the primary of a shard, or a replica.
     public let nodes: [JoinTarget]
 
-    /// How many replicas each primary gets. ``placement(zones:)`` chooses them.
+    /// How many replicas each primary gets. ``placement(zones:hosts:)`` chooses them.
     public let replicasPerShard: Int
 
     /// The slots for each node, in the order of the nodes; empty for an even split.
     public let layout: [SlotSet]
+
+    /// Whether a cluster that has never had a spec gets one with its slots: the defaults, and
+    /// ``replicasPerShard``. It needs feature level 7.
+    public let writesSpec: Bool
 
     /// More nodes than this are better added one by one. 1,000 is the practical size of a Redis
     /// Cluster by its specification.
     public static let nodeLimit = 1_000
 
     /// `layout` must have one set for each node and no slot twice, or be empty for an even split.
-    /// With replicas it must be empty, and the nodes must make whole shards.
-    public init(nodes: [JoinTarget], layout: [SlotSet] = [], replicasPerShard: Int = 0) {
+    /// With replicas or a spec it must be empty, and the nodes must make whole shards.
+    public init(
+        nodes: [JoinTarget], layout: [SlotSet] = [], replicasPerShard: Int = 0,
+        writesSpec: Bool = false
+    ) {
+        precondition(!writesSpec || layout.isEmpty, "a spec with a layout of \(layout.count) sets")
         precondition(
             replicasPerShard == 0 || layout.isEmpty && nodes.count % (replicasPerShard + 1) == 0,
             "\(nodes.count) nodes with \(replicasPerShard) replicas for each shard")
@@ -25,6 +33,7 @@ public struct BootstrapManifest: Hashable, Sendable {
         self.nodes = nodes
         self.layout = layout
         self.replicasPerShard = replicasPerShard
+        self.writesSpec = writesSpec
     }
 
     /// How many of the nodes become primaries.
@@ -92,39 +101,64 @@ extension BootstrapManifest {
     /// zone, and among nodes without one, they share as few hosts as possible. The primaries are
     /// spread in the same way. Where nothing else decides, the first nodes become the primaries.
     ///
-    /// - Parameter zones: One for each node; empty if it has none.
+    /// - Parameters:
+    ///   - zones: One for each node; empty if it has none.
+    ///   - hosts: One for each node. Nil: the hosts of their addresses.
     /// - Returns: For each of ``slots``, the positions in ``nodes`` of the members, primary first.
-    public func placement(zones: [String]) -> [[Int]] {
+    public func placement(zones: [String], hosts: [String]? = nil) -> [[Int]] {
+        let hosts = hosts ?? nodes.map(\.host)
         precondition(zones.count == nodes.count, "\(zones.count) zones, \(nodes.count) nodes")
-        // A failure domain is named by the position of its first node.
-        let zone = Self.firstPositions(zones)
-        let host = Self.firstPositions(zip(zones, nodes).map { [$0, $1.host] })
-        // Neighbours in this order go to different shards.
-        let order = nodes.indices.sorted { (zone[$0], host[$0], $0) < (zone[$1], host[$1], $1) }
-        var primariesInZone = [Int](repeating: 0, count: nodes.count)
-        var primariesOnHost = primariesInZone
-        func rank(_ node: Int) -> (Int, Int, Int) {
-            (primariesInZone[zone[node]], primariesOnHost[host[node]], node)
-        }
-        var shards: [[Int]] = []
-        for first in 0..<shardCount {
-            let members = stride(from: first, to: nodes.count, by: shardCount).map { order[$0] }
-                .sorted { rank($0) < rank($1) }
-            primariesInZone[zone[members[0]]] += 1
-            primariesOnHost[host[members[0]]] += 1
-            shards.append(members)
+        precondition(hosts.count == nodes.count, "\(hosts.count) hosts, \(nodes.count) nodes")
+        var table = SiteTable()
+        let sites = zip(zones, hosts).map { table.site(zone: $0, host: $1) }
+        var shards = stripes(of: sites, nameCount: table.nameCount)
+        // The planner would do the same with handovers, so a new cluster needs none.
+        for _ in 0..<shardCount {
+            let hasChanged = PrimarySpread.Scope.allCases.contains { scope in
+                Self.spread(&shards, over: scope, sites, nameCount: table.nameCount)
+            }
+            if !hasChanged { break }
         }
         return shards.sorted { $0[0] < $1[0] }
     }
 
-    private static func firstPositions<Value: Hashable>(_ values: [Value]) -> [Int] {
-        let first = Dictionary(zip(values, values.indices)) { earlier, _ in earlier }
-        return values.compactMap { first[$0] }
+    /// Deals the nodes of each zone and host out to different shards. The first member of a shard
+    /// stands where the earlier shards have the fewest primaries.
+    private func stripes(of sites: [Site], nameCount: Int) -> [[Int]] {
+        let order = sites.indices.sorted {
+            (sites[$0].zone, sites[$0].host, $0) < (sites[$1].zone, sites[$1].host, $1)
+        }
+        var primariesInZone = [Int](repeating: 0, count: nameCount)
+        var primariesOnHost = primariesInZone
+        func rank(_ node: Int) -> (Int, Int, Int) {
+            (primariesInZone[sites[node].zone], primariesOnHost[sites[node].host], node)
+        }
+        return (0..<shardCount).map { first in
+            let members = stride(from: first, to: sites.count, by: shardCount).map { order[$0] }
+                .sorted { rank($0) < rank($1) }
+            primariesInZone[sites[members[0]].zone] += 1
+            primariesOnHost[sites[members[0]].host] += 1
+            return members
+        }
+    }
+
+    /// - Returns: Whether a shard has got another primary.
+    private static func spread(
+        _ shards: inout [[Int]], over scope: PrimarySpread.Scope, _ sites: [Site], nameCount: Int
+    ) -> Bool {
+        var spread = PrimarySpread(over: scope, nameCount: nameCount)
+        for (shard, members) in shards.enumerated() {
+            let replicas = members.indices.dropFirst().map { (id: $0, site: sites[members[$0]]) }
+            spread.add(shard: shard, primary: sites[members[0]], successors: replicas)
+        }
+        let handovers = spread.handovers()
+        for handover in handovers { shards[handover.shard].swapAt(0, handover.successor) }
+        return !handovers.isEmpty
     }
 }
 
 extension BootstrapManifest: JobOrder {
-    package var level: FeatureLevel { .sixth }
+    package var level: FeatureLevel { writesSpec ? .seventh : .sixth }
     package var requiredRole: AccessRole { .operator }
     package var outlivesCluster: Bool { true }
 

@@ -152,6 +152,11 @@ extension ClusterState {
         automation.spec.flatMap { $0.shapeMode == .off ? nil : $0 }
     }
 
+    /// The members that a shard should have. With `sync`, one without a replica takes no writes.
+    package func copyCount(by spec: ClusterSpec) -> Int {
+        1 + max(spec.replicasPerShard, settings.requiresReplicas ? 1 : 0)
+    }
+
     /// Whether the node is a member with no slots and no replicas, and is getting none.
     package func isSpare(_ id: NodeID) -> Bool {
         guard let shard = nodes[id].flatMap({ shards[$0.shard] }) else { return false }

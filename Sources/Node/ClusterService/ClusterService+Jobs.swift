@@ -21,8 +21,12 @@ extension ClusterService {
         _ manifest: BootstrapManifest, createdBy: String, idempotencyKey: String?
     ) async throws(ClusterError) -> Job {
         try Self.check(manifestNodes: manifest.nodes)
+        // A node that has just started may not know its level yet.
+        var state = view.state
+        if manifest.writesSpec, !state.permitsSpec { state = try await stableState() }
         return try await start(
-            .bootstrap(manifest), createdBy: createdBy, idempotencyKey: idempotencyKey)
+            .bootstrap(state.effective(manifest)), createdBy: createdBy,
+            idempotencyKey: idempotencyKey)
     }
 
     /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` for no node, too many, or the
@@ -43,7 +47,7 @@ extension ClusterService {
     /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` unless the nodes make whole
     ///   shards.
     package static func manifest(
-        of nodes: [JoinTarget], replicasPerShard replicas: Int
+        of nodes: [JoinTarget], replicasPerShard replicas: Int, writesSpec: Bool
     ) throws(ClusterError) -> BootstrapManifest {
         guard (0...Shard.replicaLimit).contains(replicas) else {
             throw .invalidArgument(
@@ -54,7 +58,7 @@ extension ClusterService {
                 pointer: "/nodes",
                 message: "a shard takes \(replicas + 1) nodes, so name a multiple of that")
         }
-        return BootstrapManifest(nodes: nodes, replicasPerShard: replicas)
+        return BootstrapManifest(nodes: nodes, replicasPerShard: replicas, writesSpec: writesSpec)
     }
 
     /// Whether the node is no member, and does not answer a request for its report.
@@ -75,7 +79,8 @@ extension ClusterService {
     }
 
     /// The manifest that gives a new cluster the layout of an old one: each shard that served slots
-    /// has one of the nodes as its primary.
+    /// has one of the nodes as its primary. It writes no spec, which would refuse the replicas
+    /// that an operator adds next.
     ///
     /// - Throws: That the backup takes another number of nodes.
     package static func manifest(
@@ -192,6 +197,19 @@ extension ClusterService {
 }
 
 extension ClusterState {
+    /// Whether the cluster's level allows a spec.
+    var permitsSpec: Bool { permits(.automate(.specify(nil))) }
+
+    /// The manifest without its spec if the cluster cannot have one, or was formed by the same
+    /// nodes without one. So a script can repeat its bootstrap after an upgrade.
+    func effective(_ manifest: BootstrapManifest) -> BootstrapManifest {
+        let plain = BootstrapManifest(
+            nodes: manifest.nodes, layout: manifest.layout,
+            replicasPerShard: manifest.replicasPerShard)
+        let isRepeated = jobs.contains { $0.formsCluster && $0.kind == .bootstrap(plain) }
+        return permitsSpec && !isRepeated ? manifest : plain
+    }
+
     /// The job itself, or the bootstrap of the same nodes, in whatever order they are named.
     fileprivate func job(standingFor job: Job) -> Job? {
         if let same = jobs[job.id] { return same }

@@ -56,6 +56,8 @@ package struct ChangePlan: Hashable, Sendable {
         /// So many shards would have two members in one zone.
         case sharesZones(shardCount: Int)
         case everySlotIsAssigned
+        /// The level of the new cluster is too low for the spec of its bootstrap.
+        case getsNoSpec
         case removesThisNode
         case nodeIsAbsent
         case ownsSlotsAlready(ShardID)
@@ -148,7 +150,7 @@ extension ClusterService {
         _ manifest: BootstrapManifest, zones: [JoinTarget: String] = [:], idempotencyKey: String?,
         in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
-        var plan = try plan(.bootstrap(manifest), idempotencyKey, in: view)
+        var plan = try plan(.bootstrap(view.state.effective(manifest)), idempotencyKey, in: view)
         let newNodes = manifest.nodes.filter { view.state.member(at: $0) == nil }
         plan.steps = newNodes.map(ChangePlan.Step.addNode)
         let silent = newNodes.filter { zones[$0] == nil }
@@ -163,6 +165,7 @@ extension ClusterService {
             plan.blockers.append(.slotBusy(run.range.start, owner: run.shard))
         } else {
             try plan.arrange(manifest, in: zones, view.state)
+            plan.addSpec(of: manifest, in: view.state)
         }
         return plan
     }
@@ -260,11 +263,23 @@ extension ClusterService {
 }
 
 extension ChangePlan {
+    /// Adds the step of the first spec, or says why the cluster gets none.
+    fileprivate mutating func addSpec(of manifest: BootstrapManifest, in state: ClusterState) {
+        guard manifest.writesSpec else { return }
+        guard state.permitsSpec else { return warnings.append(.getsNoSpec) }
+        guard state.effective(manifest).writesSpec,
+            let entry = state.firstSpec(replicasPerShard: manifest.replicasPerShard)
+        else { return }
+        steps.append(.change(ChangeSummary(entry.action, in: state.id)))
+    }
+
     /// Adds the steps that make shards of the nodes.
     fileprivate mutating func arrange(
         _ manifest: BootstrapManifest, in known: [JoinTarget: String], _ state: ClusterState
     ) throws(ClusterError) {
-        let shards = manifest.placement(zones: manifest.nodes.map { known[$0] ?? "" })
+        // Only members have named their host labels.
+        let hosts = manifest.nodes.map { state.member(at: $0)?.host ?? $0.host }
+        let shards = manifest.placement(zones: manifest.nodes.map { known[$0] ?? "" }, hosts: hosts)
             .map { $0.map { manifest.nodes[$0] } }
         if let error = state.refusal(ofPrimaries: shards.compactMap { state.member(at: $0[0]) }) {
             throw error

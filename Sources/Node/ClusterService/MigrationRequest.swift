@@ -87,11 +87,7 @@ extension ClusterService {
             plan = try Self.balance(
                 by: weights, of: load, excluding: excluded, tolerance: tolerance, in: view)
             let untouched = view.shardsLeftOut(ofRebalanceBy: weights)
-            if !untouched.isEmpty {
-                let reason = "a primary is down, or waits for its role"
-                warnings.append(
-                    .uneven("the plan leaves out \(untouched.sorted().names): \(reason)"))
-            }
+            warnings += view.warnings(leavingOut: untouched)
             guard let measure, let load else { break }
             warnings += view.state.projected(after: plan).overloads(
                 by: load, weights: weights, leaving: excluded.union(untouched), tolerance: tolerance
@@ -100,6 +96,22 @@ extension ClusterService {
         }
         if let change = request.options { plan.options = change.changed(plan.options) }
         return (plan, warnings)
+    }
+}
+
+extension ClusterView {
+    /// Says why a rebalance leaves these shards out.
+    fileprivate func warnings(leavingOut shards: Set<ShardID>) -> [ChangePlan.Warning] {
+        let spares = shards.subtracting(absentShards).filter { id in
+            state.shards[id].map { state.formation.newcomers[$0.primary] == nil } ?? false
+        }
+        let reasons = [
+            (shards.subtracting(spares), "a primary is down, or waits for its role"),
+            (spares, "a spare gets slots only if you give it a weight, or raise the spec's shards"),
+        ]
+        return reasons.filter { !$0.0.isEmpty }.map { shards, reason in
+            .uneven("the plan leaves out \(shards.sorted().names): \(reason)")
+        }
     }
 }
 

@@ -186,11 +186,16 @@ public struct ClusterManifestDocument: Codable, Hashable, Sendable {
     public var nodes: [NodeTargetDocument]
     /// Nil for none. The number of nodes must be a multiple of one more than this.
     public var replicas_per_shard: Int?
+    /// Whether the cluster gets its first spec. Nil for true.
+    public var write_spec: Bool?
 
     /// The body of `POST /v1/cluster/bootstrap`.
-    public init(nodes: [NodeTargetDocument], replicas_per_shard: Int? = nil) {
+    public init(
+        nodes: [NodeTargetDocument], replicas_per_shard: Int? = nil, write_spec: Bool? = nil
+    ) {
         self.nodes = nodes
         self.replicas_per_shard = replicas_per_shard
+        self.write_spec = write_spec
     }
 }
 

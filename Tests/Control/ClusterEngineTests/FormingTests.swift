@@ -5,13 +5,15 @@ import WireCodec
 
 @testable import ClusterEngine
 
-/// Nodes form and grow their cluster by themselves. The scenario `founders` adds faults.
+/// Nodes form and grow their cluster by themselves, without a spec. The scenario `founders` adds
+/// faults.
 @Suite struct FormingTests {
     private static func settings(_ count: Int, replicas: Int = 0) -> EngineSettings {
         var settings = EngineSettings.brisk
         settings.forming.founders = (0..<count).map { founder($0) }
         settings.forming.replicasPerShard = replicas
         settings.forming.graceTime = .milliseconds(500)
+        settings.forming.writesSpec = false
         return settings
     }
 

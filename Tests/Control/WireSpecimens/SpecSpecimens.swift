@@ -30,7 +30,10 @@ extension Draw {
             .automate(.pause(pause(of: .autopilot))), .automate(.resume(.autopilot)),
             .describeNode(node(), labelled), .describeNode(node(), marked),
         ]
-        return commands + plannerJobs().map { .createJob($0) }
+        let manifest = BootstrapManifest(
+            nodes: [joinTarget(), joinTarget()], replicasPerShard: int(0...1), writesSpec: true)
+        let jobs = plannerJobs() + [job(of: .bootstrap(manifest))]
+        return commands + jobs.map { .createJob($0) }
     }
 
     mutating func addSpec(to state: inout ClusterState) {

@@ -2,9 +2,11 @@ import TestKit
 
 /// What several tests ask of a cluster.
 enum Cluster {
-    static func manifest(_ clients: [NodeClient]) -> String {
+    /// By default it has no spec, because most tests shape their cluster by hand.
+    static func manifest(_ clients: [NodeClient], hasSpec: Bool = false) -> String {
         let nodes = clients.map { #"{"address":"\#($0.address)"}"# }
-        return #"{"nodes":[\#(nodes.joined(separator: ","))]}"#
+        let option = hasSpec ? "" : #","write_spec":false"#
+        return #"{"nodes":[\#(nodes.joined(separator: ","))]\#(option)}"#
     }
 
     /// Joins the nodes to the first and spreads the slots.

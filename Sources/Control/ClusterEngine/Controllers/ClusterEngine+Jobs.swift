@@ -85,6 +85,7 @@ extension ClusterEngine {
             meet(target, .invite, for: .job(job.id, target: position), at: now)
         case .replicate(let node, let shard):
             proposeInternally(.replicate(node, shard, expecting: nil), at: now)
+        case .specify(let entry): proposeInternally(entry, at: now)
         case .assign(let assignments): proposeInternally(.assignSlots(assignments), at: now)
         case .end(let status):
             proposeInternally(.endJob(job.id, status, at: clock.wallTime(at: now)), at: now)

@@ -8,6 +8,8 @@ enum JobStep: Equatable, Sendable {
     case setPhase(String)
     case meet(JoinTarget, position: Int)
     case replicate(NodeID, ShardID)
+    /// Commit the entry of the first spec.
+    case specify(ClusterCommand)
     case assign([SlotAssignment])
     case end(Job.Status)
 }
@@ -107,7 +109,7 @@ struct JobController: Sendable {
         if case .bootstrap(let manifest) = job.kind {
             let (nodes, state) = (gathering.nodes, view.state)
             let placed = manifest.replicasPerShard > 0 ? nodes : []
-            // A node reports its zone before it arrives.
+            // A node reports its zone and its host before it arrives.
             if let late = placed.first(where: { state.arrivals[$0] != nil }) {
                 return wait(for: late, in: state, isLate: isLate)
             }
@@ -128,13 +130,19 @@ struct JobController: Sendable {
             return [.end(.failed(.slotBusy(run.range.start, owner: run.shard)))]
         }
         let members = nodes.compactMap { state.nodes[$0] }
-        let groups = manifest.placement(zones: members.map(\.zone)).map { $0.map { members[$0] } }
+        let groups = manifest.placement(zones: members.map(\.zone), hosts: members.map(\.host))
+            .map { $0.map { members[$0] } }
         if let error = state.refusal(ofPrimaries: groups.map { $0[0] }) {
             return [.end(.failed(error))]
         }
         let shards = groups.map { $0[0].shard }
         if manifest.replicasPerShard > 0, let steps = replicaSteps(for: groups, in: state) {
             return steps
+        }
+        if manifest.writesSpec,
+            let entry = state.firstSpec(replicasPerShard: manifest.replicasPerShard)
+        {
+            return [.specify(entry)]
         }
         let assignments = zip(shards, manifest.slots).filter { !$1.isEmpty }.map {
             SlotAssignment(shard: $0, slots: $1)

@@ -1,7 +1,7 @@
 import EmberCluster
 
 /// Gives a replica to shards that have lost all of theirs, from shards that can spare one. Redis
-/// calls this replica migration.
+/// calls this replica migration. With a spec it does not run: the planner repairs shards.
 ///
 /// A shard first waits for its own replicas, which may only be restarting. One replica moves at a
 /// time, because each costs its new primary a copy of all keys.
@@ -51,8 +51,9 @@ struct ReplicaMigration: Sendable {
         among views: [View], keeping barrier: Int, of nodes: OrderedTable<ClusterNode>,
         at now: Instant
     ) -> Move? {
+        var table = SiteTable()
         let spares = views.filter { $0.isSteady && $0.ready.count > barrier }
-            .flatMap { Self.spares(of: $0, in: nodes) }
+            .flatMap { Self.spares(of: $0, in: nodes, &table) }
         let lonely = spares.isEmpty ? [] : views.filter(\.isOrphan)
         orphans = Dictionary(
             uniqueKeysWithValues: lonely.map { ($0.shard.id, orphans[$0.shard.id] ?? now) })
@@ -61,10 +62,9 @@ struct ReplicaMigration: Sendable {
                 orphans[view.shard.id].map { $0.advanced(by: delay) <= now } ?? false
             })?.shard
         else { return nil }
-        let zone = nodes[target.primary]?.zone
-        guard let spare = spares.min(by: { $0.rank(besides: zone) < $1.rank(besides: zone) }) else {
-            return nil
-        }
+        let primary = nodes[target.primary].map { [table.site(of: $0)] } ?? []
+        guard let spare = spares.min(by: { $0.rank(beside: primary) < $1.rank(beside: primary) })
+        else { return nil }
         precondition(nodes[spare.node]?.shard != target.id, "\(target.id) has a replica already")
         nextMove = now.advanced(by: delay)
         return Move(node: spare.node, target: target.id, epoch: target.epoch)
@@ -73,25 +73,28 @@ struct ReplicaMigration: Sendable {
     /// A replica that its shard can do without.
     private struct Spare {
         let node: NodeID
-        let zone: String
-        /// Whether it stands in the zone of its primary. Without it the shard is spread as before.
+        let site: Site
+        /// Whether it shares its primary's failure domain. Then its shard loses no domain with it.
         let isNearPrimary: Bool
         /// Replicas of its shard that could take over.
         let readyCount: Int
 
-        /// The lowest is the best for a primary in this zone.
-        func rank(besides zone: String?) -> (Int, Int, Int, NodeID) {
-            (self.zone == zone ? 1 : 0, -readyCount, isNearPrimary ? 0 : 1, node)
+        /// The lowest is the best for a shard with these members.
+        func rank(beside members: [Site]) -> (Int, Int, Int, NodeID) {
+            (site.overlap(with: members).domain, -readyCount, isNearPrimary ? 0 : 1, node)
         }
     }
 
     /// A replica that its operator does not want as a primary is of no use to a shard without one.
-    private static func spares(of view: View, in nodes: OrderedTable<ClusterNode>) -> [Spare] {
-        let primaryZone = nodes[view.shard.primary]?.zone
+    private static func spares(
+        of view: View, in nodes: OrderedTable<ClusterNode>, _ table: inout SiteTable
+    ) -> [Spare] {
+        let primary = nodes[view.shard.primary].map { table.site(of: $0) }
         return view.ready.compactMap { id in
             guard let node = nodes[id], node.promotion != .mustNot else { return nil }
+            let site = table.site(of: node)
             return Spare(
-                node: id, zone: node.zone, isNearPrimary: node.zone == primaryZone,
+                node: id, site: site, isNearPrimary: site.domain == primary?.domain,
                 readyCount: view.ready.count)
         }
     }

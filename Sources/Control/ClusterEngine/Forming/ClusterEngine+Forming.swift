@@ -9,8 +9,9 @@
 //   4) enroll    A blank node asks a member to list it as a newcomer. It asks a coordinator that
 //                is still alone only if its latest promise is for the decided attempt.
 //   5) join      It joins as any node does (`ClusterEngine+Joining`).
-//   6) place     When all founders serve, the leader makes the shards in one entry. It gives later
-//                nodes their roles one by one (`ClusterEngine+Newcomers`).
+//   6) place     When all founders serve, the leader writes the first spec, and then makes the
+//                shards in one entry. Later nodes get their roles one by one
+//                (`ClusterEngine+Newcomers`).
 //
 // There is one cluster, because a founding needs every founder, and a member is not blank. The
 // promises matter when two processes take themselves for the coordinator: one has lost its disk, or

@@ -14,7 +14,7 @@ extension ClusterEngine {
         guard !state.formation.newcomers.isEmpty || state.awaitsFounders else { return false }
         clock.wake(by: now.advanced(by: EngineClock.idleInterval.lowerBound))
         var commands = newcomerPlan.commands
-        if let layout { commands.append(.formation(.layOut(layout))) }
+        if let layout { commands.append(firstSpec ?? .formation(.layOut(layout))) }
         // A removal that waits for the autopilot must not hold up the other controllers.
         for command in commands where !mustYieldVote(command, at: now) {
             proposeInternally(command, at: now)
@@ -35,6 +35,11 @@ extension ClusterEngine {
         }.sorted { rank($0) < rank($1) }
     }
 
+    private var firstSpec: ClusterCommand? {
+        guard settings.forming.writesSpec else { return nil }
+        return state.firstSpec(replicasPerShard: settings.forming.replicasPerShard)
+    }
+
     /// The members of each shard, as a bootstrap places them; nil unless they are due.
     private var layout: [[NodeID]]? {
         let forming = settings.forming
@@ -53,7 +58,8 @@ extension ClusterEngine {
         var zones = nodes.map(\.zone)
         if Mutant.layoutIgnoresZones.isPlanted { zones = nodes.map { _ in "" } }
         return BootstrapManifest(nodes: targets, replicasPerShard: forming.replicasPerShard)
-            .placement(zones: zones).map { group in group.map { nodes[$0].id } }
+            .placement(zones: zones, hosts: nodes.map(\.host))
+            .map { group in group.map { nodes[$0].id } }
     }
 
     /// Says why the cluster has no layout yet, as a clause.

@@ -9,6 +9,10 @@ package struct FormingSettings: Sendable {
     /// Default 0.
     package var replicasPerShard = 0
 
+    /// Whether the founders give their cluster its first spec. Default true. The value of the
+    /// founder that leads then counts.
+    package var writesSpec = true
+
     /// How long all founders must be blank before they found a cluster. Default 3 s: the other
     /// members of a cluster that they have forgotten contact them once a second. Lower: founders
     /// that have all lost their disks may make a second cluster. Higher: forming takes longer.

@@ -8,6 +8,9 @@
 ///   predecessor is the primary of a shard without slots, its replicas come to the newcomer.
 /// - Another one becomes a replica of a shard that lacks one. If none does, it stays the primary of
 ///   its empty shard, which the next newcomers complete.
+///
+/// With a spec, only the planner chooses a shard for a node. A newcomer takes the place of its
+/// predecessor if that place is still free, and is a spare otherwise.
 struct NewcomerPlan {
     let state: ClusterState
     let alive: Set<NodeID>
@@ -88,6 +91,7 @@ struct NewcomerPlan {
         if let command = reunion(of: node, replacing: former) { return command }
         if isSpare(node) {
             guard let shard = state.shards[former.shard], isOpen(shard) else { return nil }
+            if isRepaired(shard) { return .formation(.finish(node.id)) }
             return .replicate(node.id, shard.id, expecting: shard.epoch)
         }
         // The node has another role, so it holds none of the predecessor's keys. A predecessor in a
@@ -101,6 +105,16 @@ struct NewcomerPlan {
         guard state.shards[node.shard]?.isInSync(anyOf: [node.id]) == true else { return nil }
         let removable = predecessors.first { state.removalBlockers(of: $0).isEmpty }
         return removable.map { .removeNode($0.id) } ?? .formation(.finish(node.id))
+    }
+
+    /// Whether the shard has all members that the spec gives it, so that the planner would take
+    /// another one out again. The planner then removes the predecessor too.
+    private func isRepaired(_ shard: Shard) -> Bool {
+        guard let spec = state.shapingSpec, serving.contains(shard.id) else { return false }
+        let staying = ([shard.primary] + shard.replicas).count {
+            alive.contains($0) && !isReplaced($0) && state.nodes[$0]?.isLeaving == false
+        }
+        return staying >= state.copyCount(by: spec)
     }
 
     /// Moves a replica, so that the members of a shard without slots end in one shard again.
@@ -141,11 +155,11 @@ struct NewcomerPlan {
     }
 
     private func rank(of shard: Shard, for node: ClusterNode) -> (Int, Int, Int, Int) {
+        var table = SiteTable()
         let members = ([shard.primary] + shard.replicas).compactMap { state.nodes[$0] }
-        return (
-            serving.contains(shard.id) ? 0 : 1, members.count { $0.zone == node.zone },
-            members.count { $0.address.host == node.address.host }, members.count
-        )
+            .map { table.site(of: $0) }
+        let overlap = table.site(of: node).overlap(with: members)
+        return (serving.contains(shard.id) ? 0 : 1, overlap.domain, overlap.rest, members.count)
     }
 
     // MARK: Queries

@@ -33,7 +33,7 @@ extension ClusterEngine {
         var description = NodeDescription()
         description.host = settings.hostLabel
         let entry = ClusterCommand.describeNode(node.id, description)
-        return entry.level <= state.featureLevel ? entry : nil
+        return state.permits(entry) ? entry : nil
     }
 
     /// Whether another member is alive at the address, so that this one was started with the wrong

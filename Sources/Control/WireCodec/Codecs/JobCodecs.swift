@@ -63,8 +63,8 @@ extension Job: WireCodable {
 extension Job.Kind: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch self {
-        case .bootstrap(let manifest) where manifest.replicasPerShard > 0:
-            writer.uint8(63)
+        case .bootstrap(let manifest) where manifest.replicasPerShard > 0 || manifest.writesSpec:
+            writer.uint8(manifest.writesSpec ? 64 : 63)
             writer.list(manifest.nodes)
             writer.varint(UInt64(manifest.replicasPerShard))
         case .bootstrap(let manifest):
@@ -115,15 +115,22 @@ extension Job.Kind: WireCodable {
         case 11: self = .keyJob(try reader.record("key job"))
         case 12: self = .membership(try reader.record("member change"))
         case 13: self = .plan(try reader.record("plan"))
-        case 63:
-            let nodes: [JoinTarget] = try reader.list("nodes", limit: BootstrapManifest.nodeLimit)
-            let replicas = try reader.number("replicas", limit: Shard.replicaLimit)
-            guard replicas > 0, nodes.count % (replicas + 1) == 0 else {
-                throw reader.error("replicas", .malformed("the nodes make no whole shards"))
-            }
-            self = .bootstrap(BootstrapManifest(nodes: nodes, replicasPerShard: replicas))
+        case 63: self = .bootstrap(try reader.manifest(writesSpec: false))
+        case 64: self = .bootstrap(try reader.manifest(writesSpec: true))
         case let kind: throw reader.error("job kind", .unknownKind(UInt64(kind)))
         }
+    }
+}
+
+extension WireReader {
+    /// Reads a manifest that has replicas or a spec, and so no layout.
+    fileprivate mutating func manifest(writesSpec: Bool) throws(WireError) -> BootstrapManifest {
+        let nodes: [JoinTarget] = try list("nodes", limit: BootstrapManifest.nodeLimit)
+        let replicas = try number("replicas", limit: Shard.replicaLimit)
+        guard replicas > 0 || writesSpec, nodes.count % (replicas + 1) == 0 else {
+            throw error("replicas", .malformed("the nodes make no whole shards"))
+        }
+        return BootstrapManifest(nodes: nodes, replicasPerShard: replicas, writesSpec: writesSpec)
     }
 }
 

@@ -151,7 +151,8 @@ extension AccessState {
 }
 
 extension Job {
-    fileprivate var formsCluster: Bool {
+    /// Whether it is a bootstrap that runs or has succeeded.
+    var formsCluster: Bool {
         guard case .bootstrap = kind else { return false }
         return status == .running || status == .succeeded
     }

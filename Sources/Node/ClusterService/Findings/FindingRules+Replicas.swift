@@ -88,13 +88,15 @@ extension FindingRules {
         let serving = servingShards
         var spares = spareNodes(besides: serving)
         var offers: [ShardID: NodeID] = [:]
+        var table = SiteTable()
         for shard in serving where !spares.isEmpty {
             guard
                 summary.shardsLackingReplicas.contains(shard.id)
                     || FailoverPreview(shard, in: view).successor == nil
             else { continue }
-            let zone = state.nodes[shard.primary]?.zone
-            offers[shard.id] = spares.remove(at: spares.firstIndex { $0.zone != zone } ?? 0).id
+            let primary = state.nodes[shard.primary].map { [table.site(of: $0)] } ?? []
+            let apart = spares.firstIndex { table.site(of: $0).overlap(with: primary).domain == 0 }
+            offers[shard.id] = spares.remove(at: apart ?? 0).id
         }
         return offers
     }

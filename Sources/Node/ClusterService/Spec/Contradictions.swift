@@ -25,8 +25,7 @@ extension Impact {
     private func replicaBlockers(
         of spec: ClusterSpec, since before: Impact, in view: ClusterView
     ) -> [Blocker] {
-        // With `sync` the planner keeps one replica, whatever the spec says.
-        let wanted = 1 + max(spec.replicasPerShard, state.settings.requiresReplicas ? 1 : 0)
+        let wanted = state.copyCount(by: spec)
         // A member that is dead or leaving does not count, so an operator can replace it by hand.
         func isStaying(_ node: NodeID) -> Bool {
             view.health(of: node).isPresent && view.state.nodes[node]?.isLeaving != true

@@ -63,7 +63,9 @@ extension ClusterManifestDocument {
     fileprivate func manifest(_ service: ClusterService) throws(Problem) -> BootstrapManifest {
         let targets = try nodes.targets(service)
         return try validated(
-            ClusterService.manifest(of: targets, replicasPerShard: replicas_per_shard ?? 0))
+            ClusterService.manifest(
+                of: targets, replicasPerShard: replicas_per_shard ?? 0,
+                writesSpec: write_spec ?? true))
     }
 }
 
@@ -131,7 +133,8 @@ extension BootstrapManifest: DocumentedJob {
     func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
         let body = ClusterManifestDocument(
             nodes: nodes.map(NodeTargetDocument.init),
-            replicas_per_shard: replicasPerShard > 0 ? replicasPerShard : nil)
+            replicas_per_shard: replicasPerShard > 0 ? replicasPerShard : nil,
+            write_spec: writesSpec ? nil : false)
         if layout.isEmpty {
             document.request?.bootstrap = body
         } else {

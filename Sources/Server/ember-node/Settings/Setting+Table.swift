@@ -122,8 +122,12 @@ extension Setting {
             Setting(
                 "replicas-per-shard", \.engine.forming.replicasPerShard,
                 .number(0...FormationStep.founderLimit - 1),
-                help: "replicas of each shard that the founders make; later nodes fill shards up "
-                    + "to this number"),
+                help: "replicas of each shard that the founders make, and of their spec; without "
+                    + "a spec, later nodes fill shards up to this number"),
+            Setting(
+                "write-spec", \.engine.forming.writesSpec, .flag,
+                help: "the founders give their new cluster a spec, so that it repairs itself from "
+                    + "spares; the same on all founders"),
         ]
     }
 

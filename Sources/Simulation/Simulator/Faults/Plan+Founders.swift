@@ -19,6 +19,7 @@ extension Plan {
         plan.hasWitness = random.chance(500)
         plan.diskLatencyMean *= Int64(random.pick([1, 1, 10]))
         plan.settings.forming.replicasPerShard = replicas
+        plan.settings.forming.writesSpec = false
         plan.settings.forming.founders = (0..<plan.nodeCount).shuffled(using: &random).map {
             JoinTarget(World.address(port: UInt16(7_001 + $0)))
         }

@@ -9,7 +9,8 @@ struct FormationCommand: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Makes one cluster of new nodes, and spreads the slots over its shards.",
             discussion: """
-                The members of a shard get different zones or hosts, as far as possible. If \
+                The members of a shard get different zones or hosts, as far as possible. The \
+                cluster gets a spec with this number of replicas; see 'emberctl spec'. If \
                 nothing names endpoints, the first node gets the request, 1000 above its port.
 
                   emberctl cluster create 10.0.0.{1..6}:6379 --replicas-per-shard 1
@@ -21,6 +22,9 @@ struct FormationCommand: ParsableCommand {
         @Option(help: ArgumentHelp("Replicas of each primary.", valueName: "count"))
         var replicasPerShard = 0
 
+        @Flag(help: "Gives the cluster no spec, so that only your orders change its shape.")
+        var noSpec = false
+
         @OptionGroup var change: ChangeOptions
         @OptionGroup var follow: FollowOptions
         @OptionGroup var options: GlobalOptions
@@ -29,7 +33,8 @@ struct FormationCommand: ParsableCommand {
             let client = try options.client(fallback: addresses[0].api)
             let manifest = ClusterManifestDocument(
                 nodes: addresses.map { NodeTargetDocument(address: $0.text, bus_port: $0.busPort) },
-                replicas_per_shard: replicasPerShard == 0 ? nil : replicasPerShard)
+                replicas_per_shard: replicasPerShard == 0 ? nil : replicasPerShard,
+                write_spec: noSpec ? false : nil)
             var creation = Change(try APIRequest("POST", "/v1/cluster/bootstrap", json: manifest))
             creation.whenEmpty = "These nodes are a cluster already."
             creation.describe = { plan, topology in

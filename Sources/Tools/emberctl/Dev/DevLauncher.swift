@@ -79,11 +79,13 @@ struct DevLauncher {
     }
 
     /// Takes the next step for a node that is no member, or has no part while a shard lacks a
-    /// replica. New replicas go to the shards in turn.
+    /// replica. The autopilot places new replicas; where it does not, they go to the shards in
+    /// turn.
     ///
     /// - Returns: The step; nil if none is left.
     private func completeMembership(by client: APIClient) throws -> String? {
         let topology: TopologyDocument = try client.get("/v1/topology")
+        let spec = try client.spec()?.document
         func shard(of node: DevNode) -> ShardDocument? {
             topology.nodes.first { $0.address == node.address }
                 .flatMap { topology.shard(withID: $0.shard_id) }
@@ -94,13 +96,17 @@ struct DevLauncher {
         let (nodes, shardCount) = (cluster.nodes, cluster.shape.shardCount)
         for (index, node) in nodes.enumerated() {
             guard let own = shard(of: node) else {
+                if var spec, spec.replicas_per_shard < cluster.shape.replicas {
+                    spec.replicas_per_shard = cluster.shape.replicas
+                    try client.send(APIRequest("PUT", SpecCommand.path, json: spec))
+                }
                 let addition = NodeAdditionDocument(address: node.address)
                 try client.send(
                     APIRequest("POST", "/v1/nodes", query: ["wait": "5s"], json: addition))
                 return "node \(node.number) joins"
             }
             let shards = [shard(of: nodes[index % shardCount])].compactMap { $0 } + topology.shards
-            guard own.slot_count == 0, own.replica_ids.isEmpty,
+            guard spec?.modes?.shape != "auto", own.slot_count == 0, own.replica_ids.isEmpty,
                 let wanted = shards.first(where: lacksReplica)
             else { continue }
             let order = ReplicationDocument(primary_id: wanted.primary_id)

@@ -1,0 +1,139 @@
+// The rules of placement by zone and host (DESIGN D26): which node suits which shard, and which
+// members should be the primaries. The planner, a bootstrap, the founders, and the rules of a
+// cluster without a spec all use these, so none of them undoes the work of another.
+
+/// Where a node stands. The names are numbers of a ``SiteTable``, so that they can index arrays.
+package struct Site: Hashable, Sendable {
+    /// Nodes without a zone have the same number.
+    package let zone: Int
+    /// The number of ``ClusterNode/host``.
+    package let host: Int
+    /// Its failure domain: the zone or the host.
+    package let domain: Int
+
+    /// Counts what a new member here would share with the members of a shard. Less is better.
+    ///
+    /// - Returns: The members in its failure domain; then those in its zone plus those on its host.
+    package func overlap(with members: [Site]) -> (domain: Int, rest: Int) {
+        (
+            members.count { $0.domain == domain },
+            members.count { $0.zone == zone } + members.count { $0.host == host }
+        )
+    }
+}
+
+/// Numbers the names of zones and hosts, in the order in which it sees them.
+package struct SiteTable: Sendable {
+    private let failureDomain: ClusterSpec.FailureDomain
+    private var numbers: [String: Int] = [:]
+
+    /// The default is that of a spec, and holds for a cluster without one.
+    package init(failureDomain: ClusterSpec.FailureDomain = .zone) {
+        self.failureDomain = failureDomain
+    }
+
+    /// No zone, host or domain has this number or a higher one.
+    package var nameCount: Int { numbers.count }
+
+    /// The site of a member.
+    package mutating func site(of node: ClusterNode) -> Site {
+        site(zone: node.zone, host: node.host)
+    }
+
+    /// A node without a zone counts by its host.
+    package mutating func site(zone: String, host: String) -> Site {
+        let (zoneNumber, hostNumber) = (number(of: zone), number(of: host))
+        let isByZone = failureDomain == .zone && !zone.isEmpty
+        return Site(zone: zoneNumber, host: hostNumber, domain: isByZone ? zoneNumber : hostNumber)
+    }
+
+    private mutating func number(of name: String) -> Int {
+        if numbers[name] == nil { numbers[name] = numbers.count }
+        return numbers[name, default: 0]
+    }
+}
+
+/// Finds the changes of primaries after which no zone, or no host, has two primaries more than one
+/// that could take one.
+package struct PrimarySpread {
+    /// Primaries are spread over zones first, and then over the hosts of each zone.
+    package enum Scope: String, CaseIterable {
+        case zones, hosts
+    }
+
+    /// A shard gets another primary. The caller chooses both numbers.
+    package struct Handover {
+        package let shard: Int
+        package let successor: Int
+        fileprivate let source: Int
+        fileprivate let target: Int
+    }
+
+    private let scope: Scope
+    /// The primaries of each zone or host.
+    private var counts: [Int]
+    /// The handovers that would take a primary from each zone or host.
+    private var options: [[Handover]]
+
+    /// `nameCount` is that of the table which has made the sites.
+    package init(over scope: Scope, nameCount: Int) {
+        self.scope = scope
+        counts = [Int](repeating: 0, count: nameCount)
+        options = [[Handover]](repeating: [], count: nameCount)
+    }
+
+    /// Counts the primary of a shard. Only the `successors` may take over from it.
+    package mutating func add(shard: Int, primary: Site, successors: [(id: Int, site: Site)]) {
+        let source = name(of: primary)
+        counts[source] += 1
+        for (id, site) in successors where scope == .zones || site.zone == primary.zone {
+            options[source].append(
+                Handover(shard: shard, successor: id, source: source, target: name(of: site)))
+        }
+    }
+
+    /// Returns the handovers in the order in which to make them; at most one for each shard.
+    package mutating func handovers() -> [Handover] {
+        var all: [Handover] = []
+        while let chain = shortestChain() {
+            for handover in chain {
+                counts[handover.source] -= 1
+                counts[handover.target] += 1
+                options[handover.source].removeAll { $0.shard == handover.shard }
+            }
+            all += chain
+        }
+        return all
+    }
+
+    private func name(of site: Site) -> Int { scope == .zones ? site.zone : site.host }
+
+    /// A breadth-first search for handovers that take a primary from a crowded zone or host, and
+    /// leave one where there are at least two fewer. No single handover may do that.
+    ///
+    /// - Returns: The last handover first, so that what is left of the chain is a shorter chain.
+    private func shortestChain() -> [Handover]? {
+        var gap = 2
+        if Mutant.primariesNeverRest.isPlanted { gap = 1 }
+        let sources = counts.indices.filter { counts[$0] >= gap && !options[$0].isEmpty }
+        // The search skips zones and hosts that did not help a more crowded source.
+        var isReached = [Bool](repeating: false, count: counts.count)
+        for source in sources.sorted(by: { (counts[$1], $0) < (counts[$0], $1) })
+        where !isReached[source] {
+            isReached[source] = true
+            var queue: [(end: Int, chain: [Handover])] = [(source, [])]
+            var position = 0
+            while position < queue.count {
+                let (end, chain) = queue[position]
+                position += 1
+                for handover in options[end] where !isReached[handover.target] {
+                    let next = handover.target
+                    if counts[next] + gap <= counts[source] { return [handover] + chain }
+                    isReached[next] = true
+                    queue.append((next, [handover] + chain))
+                }
+            }
+        }
+        return nil
+    }
+}
