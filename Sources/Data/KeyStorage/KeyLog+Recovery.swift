@@ -50,15 +50,16 @@ extension KeyLog {
             damage: id.map { (scan.damage?.fault ?? "", $0) })
     }
 
-    /// Gives a new log, or one of an older version, its first checkpoint.
+    /// Gives a new log, or one of an older version, its first checkpoint. One that no record
+    /// mentions yet is written again, because its flush may have failed.
     ///
     /// - Returns: False if the disk has no room for it.
     private static func ensureCheckpoint(
         for scan: KeyLogScan, on disk: Storage
     ) throws(KeyLogError) -> Bool {
-        guard scan.checkpoint == nil, !scan.isCheckpointLost else { return true }
+        guard !scan.hadCheckpoint else { return true }
         do throws(KeyLogError) {
-            try KeyCheckpoint(flushed: scan.nextNumber - 1, hasPeers: false)
+            try KeyCheckpoint(flushed: scan.nextNumber - 1, hasPeers: scan.hasPeers)
                 .write(to: disk, flushing: true)
             return true
         } catch {
@@ -95,9 +96,32 @@ extension KeyLog {
                 }
                 try disk.truncate(last.name, to: last.byteCount)
             }
+            try writeUnflushedAgain(scan, on: disk)
             // A killed process may have left bytes that only the kernel has.
             for segment in scan.segments { try disk.flush(segment.name) }
             if !scan.segments.isEmpty { try disk.flushDirectory() }
+        }
+    }
+
+    /// After a failed flush, Linux keeps pages that look written, and later flushes pass over them.
+    /// The next power cut would leave a hole among records that count as flushed.
+    private static func writeUnflushedAgain(
+        _ scan: KeyLogScan, on disk: Storage
+    ) throws(DiskError) {
+        guard let mark = scan.firstUnflushed, mark.number < scan.nextNumber else { return }
+        let portion = 1 << 20
+        for segment in scan.segments[scan.segment(of: mark)...] {
+            let start = segment.firstNumber < mark.number ? mark.offset : 0
+            for offset in stride(from: start, to: segment.byteCount, by: portion) {
+                let bytes = try disk.read(segment.name, from: offset, count: portion)
+                do throws(DiskError) {
+                    try disk.write(bytes, to: segment.name, at: offset)
+                } catch {
+                    // A file system that copies on write needs room. A full one must still start.
+                    guard error.reason == .full else { throw error }
+                    return
+                }
+            }
         }
     }
 

@@ -15,8 +15,10 @@ struct KeyLogScan {
     /// Whether the log ends in the middle of records that were not flushed.
     private(set) var isTorn = false
     let checkpoint: KeyCheckpoint?
+    /// The first record behind the checkpoint.
+    private(set) var firstUnflushed: KeyLogMark?
     /// Whether a record says that the log has a checkpoint.
-    private var hadCheckpoint = false
+    private(set) var hadCheckpoint = false
     /// Set if records are lost that had been flushed. The log then ends before them.
     private(set) var damage: KeyLogError?
     /// Whether the damage is in the base, so that only the keys of some slots are left.
@@ -104,6 +106,9 @@ struct KeyLogScan {
                 segments.append(KeyLogPart(firstNumber: firstNumber, byteCount: offset))
                 position = before + offset
                 return false
+            }
+            if firstUnflushed == nil, nextNumber > checkpoint?.flushed ?? 0 {
+                firstUnflushed = mark
             }
             bases.flushed(through: nextNumber)
             nextNumber += 1

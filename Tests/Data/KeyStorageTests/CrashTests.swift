@@ -79,6 +79,41 @@ import Testing
         }
     }
 
+    /// - Parameter count: Of the writes in the flush that fails. Many take several segments.
+    @Test(arguments: [1, 100])
+    func `records of a failed flush are on the device once the next process has flushed`(
+        count: Int
+    ) throws {
+        let volume = SimVolume()
+        let first = try KeptStore(volume)
+        first.lead(since: 1)
+        try first.fill(10)
+        for number in 0..<count {
+            first.send("SET", "{t1}\(number)", String(repeating: "y", count: 1_500))
+            try first.commit()
+        }
+        volume.failsNextFlush = true
+        #expect(throws: KeptStore.Failure.self) { try first.flush() }
+        let second = try KeptStore(volume)
+        second.lead(since: 2)
+        try second.fill(10, tag: "t2")
+        let third = try KeptStore(volume.platter())
+        #expect(third.repair == nil && third.digest == second.digest)
+    }
+
+    @Test func `a first checkpoint whose flush has failed is written again`() throws {
+        let volume = SimVolume()
+        _ = try KeptStore(volume)
+        let bytes = try volume.root.read("checkpoint", from: 0, count: 100)
+        try volume.root.create("checkpoint")
+        try volume.root.flushDirectory()
+        try volume.root.write(bytes, to: "checkpoint", at: 0)
+        volume.failsNextFlush = true
+        #expect(throws: DiskError.self) { try volume.root.flush("checkpoint") }
+        _ = try KeptStore(volume)
+        #expect(try volume.platter().root.read("checkpoint", from: 0, count: 100) == bytes)
+    }
+
     @Test func `a crash during recovery changes nothing`() throws {
         for operations in 0..<12 {
             var generator = SplitMix64(seed: 7)
