@@ -1,6 +1,7 @@
 // Rules of gossip that can be seen on the wire and in what each node says it believes.
 
 import ClusterEngine
+import ClusterService
 import DurableLog
 import EmberCluster
 import GossipProtocol
@@ -51,6 +52,15 @@ final class GossipRuleChecker: Checker {
         // The phases of a run also cut links, without a fault in the schedule.
         if !world.network.isWhole { networkTrouble = world.time }
         checkAwakening(of: node, in: world)
+        forgetRemoved(at: node)
+    }
+
+    /// Gossip forgets a removed member without an event. One that rejoins begins as alive.
+    private func forgetRemoved(at node: SimNode) {
+        guard let accused = beliefs[node.index]?.keys else { return }
+        for id in accused where node.process?.published.view.state.nodes[id] == nil {
+            beliefs[node.index]?[id] = nil
+        }
     }
 
     func deathReported(

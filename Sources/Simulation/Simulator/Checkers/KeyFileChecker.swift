@@ -1,3 +1,5 @@
+import ClusterEngine
+import ClusterService
 import DurableLog
 import EmberCluster
 import KeyStorage
@@ -90,11 +92,11 @@ final class KeyFileChecker: Checker {
         let store = process.replicator.store
         // A released replica replaces its files as it begins to lead, and has no replicas then.
         // It serves none of the damaged keys: "A spare is a member with no slots" (`spec.md`).
-        let isEmptied = store.followers == [] && store.copyCount > 0
-        if process.replicator.assignment?.isPrimary == true, damaged.contains(node.index),
-            !isEmptied
-        {
-            world.fail("D15", "n\(node.index) leads with damaged files")
+        if damaged.contains(node.index), let role = process.replicator.assignment, role.isPrimary {
+            let isEmptied = store.followers == [] && store.copyCount > 0
+            if !isEmptied || !process.published.view.state.slots.slots(of: role.shard).isEmpty {
+                world.fail("D15", "n\(node.index) leads with damaged files")
+            }
         }
         if !store.isDamaged { damaged.remove(node.index) }
         guard let histories = store.histories else { return checkFallback(of: node, in: world) }
