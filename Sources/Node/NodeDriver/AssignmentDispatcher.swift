@@ -47,6 +47,8 @@ package struct AssignmentDispatcher: Sendable {
     /// The last time that the planner has removed this node. The node then reads the log again from
     /// its start, and must not take its former roles.
     private var removal: (cluster: ClusterID, revision: Revision)?
+    /// Whether ``member`` is from before that removal.
+    private var wasRemoved = false
 
     /// The number of the last barrier, and whether the data thread has passed it. Before its first
     /// role it has passed none.
@@ -119,11 +121,14 @@ package struct AssignmentDispatcher: Sendable {
             !isBeforeRemoval(view.state)
         {
             removal = (view.state.id, tombstone.revision)
+            wasRemoved = true
         }
-        if mayFollow(view, with: ports.foundKeys), let assignment = MemberAssignment(view),
-            assignment != member
-        {
-            follow(assignment, through: ports)
+        if mayFollow(view, with: ports.foundKeys), var assignment = MemberAssignment(view) {
+            if let former = member?.replication {
+                assignment.inferDeparture(from: former, wasRemoved: wasRemoved, in: view.state)
+            }
+            wasRemoved = false
+            if assignment != member { follow(assignment, through: ports) }
         }
         let hasOtherEntries = followEntries(view)
         let hasOtherMoves = hasOtherEntries && followMoves(view)

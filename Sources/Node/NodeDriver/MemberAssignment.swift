@@ -62,6 +62,22 @@ package struct MemberAssignment: Hashable, Sendable {
         hasNoSlots = state.slots.slots(of: shard.id).isEmpty
     }
 
+    /// The log forgets old jobs, and with them ``departure``. A replica that comes straight from
+    /// another shard then sets that shard's keys aside, unless it has followed its last primary.
+    ///
+    /// - Parameters:
+    ///   - former: The last role that this process has had.
+    ///   - wasRemoved: Whether the planner has removed the node since then.
+    package mutating func inferDeparture(
+        from former: ReplicationAssignment, wasRemoved: Bool, in state: ClusterState
+    ) {
+        guard !replication.isPrimary, former.shard != replication.shard,
+            departure?.shard != former.shard,
+            wasRemoved || state.shards[former.shard]?.primarySince ?? 0 > former.since
+        else { return }
+        departure = Departure(from: former.shard, at: state.revision, heldSince: nil)
+    }
+
     /// Whether replies of this node wait for its replicas.
     var isSynchronousPrimary: Bool { replication.isPrimary && settings.durability == .sync }
 }

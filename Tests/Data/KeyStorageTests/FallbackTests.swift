@@ -208,6 +208,12 @@ import Testing
         #expect(next.setAside == [])
     }
 
+    @Test func `a removed primary that becomes a replica at once sets its files aside`() throws {
+        own.store.judgeKeys(after: Departure(from: KeptStore.shard, at: 20, heldSince: nil))
+        try copy(from: HistoryChain(spare))
+        #expect(own.setAside.count == 1)
+    }
+
     @Test func `a copy that cannot fit does not begin`() throws {
         own.disk.capacity = 1 << 20
         own.store.follow(primaryOf: KeptStore.shard)
