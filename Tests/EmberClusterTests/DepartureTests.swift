@@ -69,6 +69,21 @@ import Testing
             .joinRefused(.duplicateNode(node(3))), of: .rejoinNode(node(3), address(8), nonce: 8))
     }
 
+    @Test(arguments: [nil, "b"] as [String?])
+    mutating func `a node rejoins with all that an operator has set`(zone: String?) throws {
+        var description = NodeDescription(promotion: .mustNot, zone: zone)
+        description.isLeaving = true
+        journal.expectChange(.labelNode(node(3), zone: "a"))
+        journal.expectChange(.describeNode(node(3), description))
+        journal.expectChange(.preferVoting(node(3), .never))
+        take(.remove)
+        journal.expectChange(.rejoinNode(node(3), address(9), nonce: 7))
+        let back = try #require(journal.state.nodes[node(3)])
+        #expect(back.isLeaving && back.promotion == .mustNot && back.voting == .never)
+        // It may run elsewhere now, and reports its own zone again.
+        #expect(back.zone == zone ?? "" && back.hasFixedZone == (zone != nil))
+    }
+
     @Test mutating func `an operator's removal makes that of the planner final`() {
         take(.remove)
         journal.expectChange(.removeNode(node(3)))

@@ -222,7 +222,13 @@ extension Tombstone: WireCodable {
         writer.value(id)
         writer.varint(revision)
         writer.optional(shard)
-        if mayReturn { writer.bool(mayReturn) }
+        guard mayReturn else { return }
+        writer.bool(mayReturn)
+        guard preferences != NodePreferences() else { return }
+        writer.bool(preferences.isLeaving)
+        writer.uint8(preferences.promotion.rawValue)
+        writer.value(preferences.voting)
+        writer.text(preferences.fixedZone)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -232,5 +238,11 @@ extension Tombstone: WireCodable {
         guard reader.remaining > 0 else { return }
         mayReturn = try reader.bool("may return")
         try reader.refuseDefaults("may return", !mayReturn)
+        guard mayReturn, reader.remaining > 0 else { return }
+        preferences.isLeaving = try reader.bool("is leaving")
+        preferences.promotion = try reader.choice("promotion rule")
+        preferences.voting = try reader.value()
+        preferences.fixedZone = try reader.zone()
+        try reader.refuseDefaults("preferences", preferences == NodePreferences())
     }
 }

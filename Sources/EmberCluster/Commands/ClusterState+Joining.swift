@@ -83,7 +83,10 @@ extension ClusterState {
             }
         }
         let admission = NodeAdmission(id: id, address: address, slots: SlotSet(), nonce: nonce)
-        return add(admission, as: ShardID(madeAt: index, in: self.id), index)
+        let preferences = tombstones[id]?.preferences
+        let outcome = add(admission, as: ShardID(madeAt: index, in: self.id), index)
+        if outcome == .changed { nodes.update(id) { preferences?.restore(to: &$0) } }
+        return outcome
     }
 
     /// Another member that is listed at the same address.

@@ -99,8 +99,10 @@ extension ClusterState {
         case .add: return replicate(change.node, change.shard, expecting: nil, index)
         case .release: return release(replica: change.node, index)
         case .remove:
+            let preferences = nodes[change.node].map(NodePreferences.init(of:))
             let outcome = remove(change.node, index)
-            if outcome == .changed { tombstones.update(change.node) { $0.mayReturn = true } }
+            guard outcome == .changed, let preferences else { return outcome }
+            tombstones.update(change.node) { ($0.mayReturn, $0.preferences) = (true, preferences) }
             return outcome
         }
     }

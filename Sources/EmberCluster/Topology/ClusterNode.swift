@@ -79,6 +79,28 @@ public struct ClusterNode: Identifiable, Hashable, Sendable {
     }
 }
 
+/// The fields of a ``ClusterNode`` that an operator has set. The node cannot report them again.
+package struct NodePreferences: Hashable, Sendable {
+    package var isLeaving = false
+    package var promotion = PromotionRule.neutral
+    package var voting = VotingPreference.auto
+    /// Empty if the node reports its zone.
+    package var fixedZone = ""
+
+    package init() {}
+
+    init(of node: ClusterNode) {
+        (isLeaving, promotion, voting) = (node.isLeaving, node.promotion, node.voting)
+        fixedZone = node.hasFixedZone ? node.zone : ""
+    }
+
+    /// Gives them to the new record of a node.
+    func restore(to node: inout ClusterNode) {
+        (node.isLeaving, node.promotion, node.voting) = (isLeaving, promotion, voting)
+        (node.zone, node.hasFixedZone) = (fixedZone, !fixedZone.isEmpty)
+    }
+}
+
 /// Whether a node should be one of the Raft group's voters (DESIGN D2).
 public enum VotingPreference: UInt8, Hashable, Sendable, CaseIterable {
     /// As the autopilot sees fit.

@@ -71,7 +71,7 @@ public struct ClusterState: Hashable, Sendable {
     /// Jobs under way at a time. One leader drives them all, a few joins at once; and what it may
     /// leave ended at a stroke must fit into a snapshot with the ended ones.
     public static let runningJobLimit = 1_000
-    /// Tombstones kept, oldest forgotten first: 4,096 of 40 bytes cost nothing, and a node that was
+    /// Tombstones kept, oldest forgotten first: 4,096 of 50 bytes cost nothing, and a node that was
     /// away while 4,096 others were removed is better met by hand.
     public static let tombstoneLimit = 4_096
 
@@ -176,6 +176,8 @@ public struct Tombstone: Identifiable, Hashable, Sendable {
     public let shard: ShardID?
     /// Whether the planner has removed it, and no operator. It then comes back as a spare.
     public var mayReturn = false
+    /// The node gets these back when it returns. Only the defaults unless ``mayReturn`` is set.
+    package var preferences = NodePreferences()
 
     /// Restores a tombstone. ``ClusterCommand/removeNode(_:)`` makes new ones.
     public init(id: NodeID, revision: Revision, shard: ShardID? = nil) {

@@ -99,6 +99,11 @@ import WireSpecimens
         #expect(tombstone == node.wireBytes + [9, 0])
         #expect(throws: WireError.self) { try Tombstone(wireBytes: tombstone + [0]) }
         #expect(try Tombstone(wireBytes: tombstone + [1]).mayReturn)
+        #expect(throws: WireError.self) { try Tombstone(wireBytes: tombstone + [1, 0, 0, 0, 0]) }
+        let marked = try Tombstone(wireBytes: tombstone + [1, 1, 1, 2, 1, 97])
+        #expect(marked.preferences.isLeaving && marked.preferences.promotion.rawValue == 1)
+        #expect(marked.preferences.voting == .never && marked.preferences.fixedZone == "a")
+        #expect(marked.wireBytes == tombstone + [1, 1, 1, 2, 1, 97])
 
         #expect(NodeDescription(zone: "a").wireBytes == [0, 1, 1, 97])
         #expect(throws: WireError.self) { try NodeDescription(wireBytes: [0, 0, 0, 0]) }
