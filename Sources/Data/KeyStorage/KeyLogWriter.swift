@@ -2,6 +2,7 @@
 // log is rewritten, and which writes of clients have room.
 //
 //     open → stalled        the kernel refuses a batch, or only the Raft log's reserve is left
+//     stalled → stalled     the batch fits, but would take room that a base needs once it is freed
 //     stalled → open        a later attempt has written that batch and all that followed it
 //     stalled → replacing   a base fits, and the batch does not, or would leave no room for one
 //     replacing → open      that base is whole. Until then the writer counts as stalled.
@@ -89,6 +90,8 @@ package struct KeyLogWriter<Storage: Disk> {
     private var budget = KeyDiskBudget()
     /// Estimates of a new base: the last one, and the largest since the last base began.
     private var estimates = (last: 0, largest: Int.max)
+    /// The most bytes that were ever measured for the log and the free space together.
+    private var largestRoom = 0
     private var replacement: Replacement?
     private var isFlushing = false
     private var isRemoving = false
@@ -160,12 +163,26 @@ package struct KeyLogWriter<Storage: Disk> {
     /// or would leave a log that can never be rewritten. A copy of another store is never dropped,
     /// because the store does not have all keys yet.
     private var prefersBase: Bool {
-        guard stall != nil, !log.isCopyUnderWay, !batch.contains(.restart), let space = disk.space()
-        else { return false }
+        guard isReplaceable, let space = disk.space() else { return false }
         let free = KeyDiskBudget.freeByteCount(of: space)
-        let slack = free - estimates.last - KeyDiskBudget.margin(for: estimates.last, in: space)
         return estimates.last <= free && free < batch.byteCount
-            || replacement == nil && (0..<batch.byteCount).contains(slack)
+            || takesRoomOfBase(from: free, in: space)
+    }
+
+    /// Whether the batch of a stall waits although it may fit. The disk is freed only in part, and
+    /// no base would fit behind this batch even when the rest is freed.
+    private func awaitsRoom(in space: DiskSpace) -> Bool {
+        isReplaceable && takesRoomOfBase(from: largestRoom - log.byteCount, in: space)
+    }
+
+    private var isReplaceable: Bool {
+        stall != nil && !log.isCopyUnderWay && !batch.contains(.restart)
+    }
+
+    /// Whether so many free bytes hold a base, but not the batch and a base.
+    private func takesRoomOfBase(from free: Int, in space: DiskSpace) -> Bool {
+        let slack = free - estimates.last - KeyDiskBudget.margin(for: estimates.last, in: space)
+        return replacement == nil && (0..<batch.byteCount).contains(slack)
     }
 
     private mutating func continueReplacement() {
@@ -183,6 +200,7 @@ package struct KeyLogWriter<Storage: Disk> {
         guard stall != nil || batch.byteCount > min(budget.freeByteCount, budget.checkByteCount),
             let space = disk.space(),
             batch.byteCount > KeyDiskBudget.freeByteCount(of: space) || prefersBase
+                || awaitsRoom(in: space)
         else { return }
         let file = log.segments.last?.name ?? KeySegment.name(log.nextNumber)
         throw .disk(.diskFull(DiskError(.write, file: file, reason: .full)))
@@ -198,8 +216,12 @@ package struct KeyLogWriter<Storage: Disk> {
         // The commands of a stream can take many times its memory. Without this factor, each new
         // base would look like one whose keys are mostly gone.
         let expansion = max(1, log.baseKeyByteCount / max(1, estimates.largest))
+        let space = disk.space()
+        if let space {
+            largestRoom = max(largestRoom, KeyDiskBudget.freeByteCount(of: space) + log.byteCount)
+        }
         budget = KeyDiskBudget(
-            disk.space(), for: log, keyByteCount: keyByteCount, expansion: expansion,
+            space, for: log, keyByteCount: keyByteCount, expansion: expansion,
             isFreeing: isRemoving, isRequested: isBaseRequested, settings)
         updateState()
     }

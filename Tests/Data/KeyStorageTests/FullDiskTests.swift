@@ -1,9 +1,9 @@
 import DurableLog
 import EmberCluster
-import KeyStorage
 import Keyspace
 import Testing
 
+@testable import KeyStorage
 @testable import ShardReplication
 @testable import Simulator
 
@@ -128,6 +128,51 @@ import Testing
         try kept.flush()
         #expect(try set(0, in: kept))
         #expect(try KeptStore(volume).digest == kept.digest)
+    }
+
+    /// The keys take 5 MB. The disk is full during these overwrites, and then has 4.5 MB free.
+    private func freedInPart(after count: Int) throws -> KeptStore {
+        let kept = try primary()
+        for number in 0..<100 { try #require(try set(number, in: kept)) }
+        try kept.flush()
+        volume.root.foreignByteCount = 16 << 20
+        try kept.flush()
+        for number in 0..<count {
+            kept.send("SET", "key\(number)", value)
+            #expect(!kept.writeJournal())
+        }
+        volume.root.foreignByteCount = 0
+        let free = KeyDiskBudget.freeByteCount(of: try #require(volume.root.space()))
+        volume.root.foreignByteCount = free - 4_500_000
+        return kept
+    }
+
+    @Test func `a disk that is freed in two steps keeps its room for a rewrite`() throws {
+        let kept = try freedInPart(after: 85)
+        try kept.flush()
+        #expect(kept.admission == .stalled && !kept.mayRewrite)
+        volume.root.foreignByteCount = 0
+        try kept.flush()
+        try #require(kept.mayRewrite && kept.store.beginBase())
+        while kept.store.copyNext(byteLimit: 10_000) {}
+        try kept.commit()
+        try kept.flush()
+        #expect(try set(0, in: kept))
+        #expect(try KeptStore(volume).store.offset == kept.store.offset)
+    }
+
+    @Test func `a stop between the two steps keeps that room too`() throws {
+        #expect(try freedInPart(after: 85).flushForStop() > 0)
+        volume.root.foreignByteCount = 0
+        let next = try primary(since: 2)
+        for round in 0..<200 { try #require(try set(round % 100, in: next), "write \(round)") }
+    }
+
+    @Test func `a batch that will leave room for a rewrite is written after the first step`() throws
+    {
+        let kept = try freedInPart(after: 10)
+        try kept.flush()
+        #expect(kept.writeJournal() && kept.admission.admitsDeletions)
     }
 
     @Test func `a stall that waits for a base ends when the store gives up its keys`() throws {
