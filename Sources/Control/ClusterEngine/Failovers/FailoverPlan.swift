@@ -11,9 +11,10 @@ import WireCodec
 ///
 /// A member that has come back with the data of its disk may lack what others have. It is chosen at
 /// once only if it certainly lacks nothing. Otherwise all nodes of the set are waited for: in
-/// `async` for a while, and in `sync` until an operator gives the missing ones up. If nobody who
-/// answers is fit, all replicas are waited for, for a while. A member with damaged files is
-/// chosen only by an operator, and nobody with less data is chosen in its place.
+/// `async` for a while, and in `sync` until an operator gives the missing ones up. The other
+/// replicas are waited for, too, for a while, and one that has more of the same history wins. A
+/// member with damaged files is chosen only by an operator, and nobody with less data is chosen in
+/// its place.
 struct FailoverPlan: Equatable, Sendable {
     /// The report of a member. Its data has not changed since.
     struct Answer: Equatable, Sendable {
@@ -81,7 +82,7 @@ struct FailoverPlan: Equatable, Sendable {
             isDamaged
             ? judged.filter { $0.answer == nil }.map(\.node)
             : first == nil ? [] : situation.awaited(by: judged)
-        let best = awaited.isEmpty && !isDamaged ? first : nil
+        let best = awaited.isEmpty && !isDamaged ? situation.unlisted(among: judged) ?? first : nil
         // The one that is chosen stands first, whatever spoke against it.
         let order = [best].compactMap(\.self) + judged.filter { $0.node != best?.node }
         candidates = order.map {
@@ -234,14 +235,26 @@ extension FailoverPlan.Situation {
         let isOnlyCopy = judged.first?.answer?.report.lacksFiles == true
         let isGivenUp = mustHaveAll || isOnlyCopy ? mode == .unsafe : isLate || isRequested
         // The best one has at least as much as any other.
-        guard !isGivenUp, !judged.contains(where: { $0.isFit && isEnough($0.answer) }) else {
-            return []
-        }
+        guard !isGivenUp, !hasEnough(judged) else { return [] }
         let promised = shard.inSync.map(\.node)
-        // If nobody is fit, a replica outside the set may have the most.
-        let isOpen = !isLate && !judged.contains(where: \.isFit)
+        // A replica outside the set may have the most. A primary that is away is waited for anyway.
+        let isOpen = !isLate && (hasReturned || !judged.contains(where: \.isFit))
         let others = isOpen ? shard.replicas.filter { !promised.contains($0) } : []
         return (promised + others).filter { answers[$0] == nil }
+    }
+
+    /// A replica outside the in-sync set that has more than the fit members, if all of these may
+    /// have lost their last writes. Its data contains theirs, and so the keys of every migration.
+    fileprivate func unlisted(among judged: [Judged]) -> Judged? {
+        guard let fit = judged.first, fit.isFit, !hasEnough(judged) else { return nil }
+        return judged.first {
+            $0.verdict == .notInSync && $0.history == shard.primarySince && $0.offset > fit.offset
+                && !forbids($0.node)
+        }
+    }
+
+    private func hasEnough(_ judged: [Judged]) -> Bool {
+        judged.contains { $0.isFit && isEnough($0.answer) }
     }
 
     /// Whether only an operator gives up a node that may have promised writes.

@@ -253,13 +253,14 @@ import WireCodec
         // The primary has lost its keys. The replicas that are not there may have more than this.
         let empty = answer(1, nil, boot: 2)
         #expect(plan([empty, recovered(2, 100)], hasReturned: true).successor == nil)
-        let all = plan([empty, recovered(2, 100), recovered(3, 110)], hasReturned: true)
+        let all = plan(
+            [empty, recovered(2, 100), recovered(3, 110), recovered(4, 50)], hasReturned: true)
         #expect(all.successor?.process.id == Self.node(3))
     }
 
     @Test func `a primary that may have lost its last writes waits for its replicas`() {
         let alone = plan([survivor(1, 120)], hasReturned: true)
-        #expect(alone.successor == nil && alone.awaited == [2, 3].map(Self.node))
+        #expect(alone.successor == nil && alone.awaited == [2, 3, 4].map(Self.node))
         let late = plan([survivor(1, 120)], hasReturned: true, isLate: true)
         #expect(late.successor?.process.id == Self.node(1))
         #expect(late.lostBytes == nil)
@@ -269,6 +270,40 @@ import WireCodec
         // The files are older than the process that the log names: they were copied back.
         let copied = answer(1, 90, boot: 2, isRecovered: true, keptBoot: Boot(rawValue: 1))
         #expect(plan([copied], hasReturned: true).successor == nil)
+    }
+
+    @Test(arguments: [false, true])
+    func `a primary that has lost its tail gives way to a replica outside the set with more`(
+        isSynchronous: Bool
+    ) {
+        func plan(_ more: [FailoverPlan.Answer], isLate: Bool = false) -> FailoverPlan {
+            self.plan(
+                [survivor(1, 120), survivor(2, 100), survivor(3, 100)] + more, hasReturned: true,
+                isLate: isLate, isSynchronous: isSynchronous)
+        }
+        #expect(plan([]).successor == nil && plan([]).awaited == [Self.node(4)])
+        #expect(plan([], isLate: true).successor == survivor(1, 120))
+        for ahead in [survivor(4, 130), answer(4, 130)] {
+            #expect(plan([ahead]).successor == ahead && plan([ahead]).lostBytes == nil)
+            #expect(plan([ahead]).inSync.map(\.node) == [1, 2, 3, 4].map(Self.node))
+        }
+        for other in [
+            survivor(4, 120), answer(4, 130, history: 10), answer(4, 130, isComplete: false),
+        ] {
+            #expect(plan([other]).successor == survivor(1, 120))
+        }
+    }
+
+    @Test func `a replica outside the set ends no wait, and keeps its promotion rule`() {
+        let answers = [survivor(1, 120), answer(4, 130)]
+        let promised = plan(answers, hasReturned: true, isLate: true, isSynchronous: true)
+        #expect(promised.successor == nil && promised.awaited == [2, 3].map(Self.node))
+        var node = ClusterNode(id: Self.node(4), address: .none, shard: shard.id)
+        node.promotion = .mustNot
+        let ruled = plan(answers, hasReturned: true, isLate: true, nodes: OrderedTable([node]))
+        #expect(ruled.successor == survivor(1, 120))
+        // A primary that has lost nothing waits for nobody.
+        #expect(plan([recovered(1, 120)], hasReturned: true).successor == recovered(1, 120))
     }
 
     @Test func `in sync a shard waits for everybody who may have what was promised`() {
@@ -286,7 +321,7 @@ import WireCodec
         #expect(unsafe.lostBytes == nil)
         // Nobody has all, so the most advanced wins, and the loss is not known.
         let everybody = plan(
-            [survivor(1, 120), survivor(2, 100), survivor(3, 130)], hasReturned: true,
+            [survivor(1, 120), survivor(2, 100), survivor(3, 130)], hasReturned: true, isLate: true,
             isSynchronous: true)
         #expect(everybody.successor?.process.id == Self.node(3))
         #expect(everybody.lostBytes == nil)
