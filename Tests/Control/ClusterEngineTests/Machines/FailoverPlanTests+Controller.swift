@@ -1,0 +1,146 @@
+@testable import ClusterEngine
+import EmberCluster
+import Testing
+import WireCodec
+
+/// The controller that collects the reports, and carries the plan out.
+extension FailoverPlanTests {
+    private func view(
+        _ shard: Shard, leaseEnd: Instant = .distantFuture, job: Job? = nil, ready: [NodeID] = []
+    ) -> FailoverController.View {
+        FailoverController.View(
+            shard: shard, leaseEnd: leaseEnd, hasEnded: false, job: job, ready: ready,
+            isAppended: false, fork: nil, wallClock: 0)
+    }
+
+    private func order(_ mode: FailoverAccount.Mode, to successor: NodeID? = nil) -> Job {
+        Job(
+            id: JobID(high: 1, low: 1),
+            kind: .failover(FailoverOrder(shard: shard.id, successor: successor, mode: mode)),
+            createdAt: 0, createdBy: "test")
+    }
+
+    @Test func `a primary serves on while nobody could take over`() {
+        var controller = FailoverController(restartWait: .seconds(10))
+        let job = order(.graceful, to: Self.node(3))
+        var now = Instant(nanoseconds: 1_000_000_000)
+        #expect(
+            controller.nextSteps(for: view(shard, job: job, ready: [Self.node(2)]), at: now) == [])
+        #expect(!controller.isDeciding(shard.id, since: 20))
+        now = now.advanced(by: FailoverController.readyWait)
+        let steps = controller.nextSteps(for: view(shard, job: job, ready: []), at: now)
+        guard case .end(job.id, .failed(.notReady(let reason)))? = steps.first else {
+            Issue.record("\(steps)")
+            return
+        }
+        #expect(reason.contains(Self.node(3).short))
+        #expect(!controller.isDeciding(shard.id, since: 20))
+    }
+
+    @Test func `an operation begins when its replica is ready, or does not need one`() {
+        let now = Instant(nanoseconds: 1_000_000_000)
+        for (mode, ready) in [(FailoverAccount.Mode.graceful, [Self.node(2)]), (.unsafe, [])] {
+            var controller = FailoverController(restartWait: .seconds(10))
+            let steps = controller.nextSteps(
+                for: view(shard, job: order(mode), ready: ready), at: now)
+            #expect(steps.count == 1)
+            #expect(controller.isDeciding(shard.id, since: 20))
+        }
+    }
+
+    @Test func `who came back to a shard that has another primary now decides nothing`() {
+        var controller = FailoverController(restartWait: .seconds(10))
+        controller.returned(to: shard, hasProof: true, at: .zero)
+        var next = shard
+        (next.primary, next.primarySince) = (Self.node(2), 30)
+        #expect(controller.nextSteps(for: view(next), at: .zero).isEmpty)
+        #expect(!controller.isDeciding(shard.id, since: 20))
+    }
+
+    @Test func `an answer to a request of an earlier attempt is worth nothing`() {
+        var controller = FailoverController(restartWait: .seconds(10))
+        controller.returned(to: shard, hasProof: true, at: .zero)
+        _ = controller.nextSteps(for: view(shard), at: .zero)
+        #expect(!controller.isAnswer(to: 8, in: shard.id))
+        for number in [8, 9] as [UInt64] { controller.asked(shard.id, under: number) }
+        #expect(
+            [7, 8, 9].map { controller.isAnswer(to: $0, in: shard.id) } == [false, true, true])
+    }
+
+    @Test func `an attempt ends when the log refuses its entry`() {
+        var controller = FailoverController(restartWait: .seconds(10))
+        let now = Instant(nanoseconds: 1_000_000_000)
+        controller.returned(to: shard, hasProof: true, at: now)
+        #expect(!controller.nextSteps(for: view(shard), at: now).isEmpty)
+        let request = QuiesceRequest(shard: shard.id, primarySince: 20, target: nil)
+        for answer in [answer(1, nil, boot: 2), answer(2, 5), answer(3, 4), answer(4, 3)] {
+            controller.quiesced(answer, of: request, at: now)
+        }
+        let steps = controller.nextSteps(for: view(shard), at: now)
+        #expect(steps.contains { if case .append = $0 { true } else { false } })
+        #expect(!controller.nextSteps(for: view(shard), at: now).isEmpty)
+        #expect(!controller.isDeciding(shard.id, since: 20))
+    }
+
+    /// - Parameter milliseconds: Until the leader goes on without the silent replica.
+    @Test(arguments: [(5, false, 1_000), (9, false, 100), (5, true, 100)] as [(UInt64, Bool, Int)])
+    func `a silent replica is waited for while it may have more`(
+        answered: UInt64, isSynchronous: Bool, milliseconds: Int
+    ) {
+        var controller = FailoverController(restartWait: .seconds(10))
+        let begin = Instant(nanoseconds: 50_000_000_000)
+        var view = view(shard, leaseEnd: .zero, ready: [2, 3].map(Self.node))
+        view.streamEnd = StreamPosition(history: 20, offset: 9)
+        view.isSynchronous = isSynchronous
+        let request = QuiesceRequest(shard: shard.id, primarySince: 20, target: nil)
+        var asked: Instant?
+        for step in 0..<200 {
+            let now = begin.advanced(by: .milliseconds(50 * step))
+            let steps = controller.nextSteps(for: view, at: now)
+            if let asked, steps.contains(where: { if case .append = $0 { true } else { false } }) {
+                #expect(asked.duration(to: now) == .milliseconds(milliseconds))
+                return
+            }
+            if !steps.isEmpty { asked = asked ?? now }
+            controller.quiesced(answer(2, answered), of: request, at: now)
+        }
+        Issue.record("no successor")
+    }
+
+    @Test func `restarted replicas wait ten seconds for the last primary`() {
+        var controller = FailoverController(restartWait: .seconds(10))
+        var now = Instant(nanoseconds: 50_000_000_000)
+        let begin = now
+        let request = QuiesceRequest(shard: shard.id, primarySince: 20, target: nil)
+        let answers = [2, 3].map { recovered($0, 100) }
+        while now < begin.advanced(by: .seconds(20)) {
+            let steps = controller.nextSteps(for: view(shard, leaseEnd: .zero), at: now)
+            if steps.contains(where: { if case .append = $0 { true } else { false } }) { break }
+            for answer in answers { controller.quiesced(answer, of: request, at: now) }
+            now = now.advanced(by: .milliseconds(50))
+        }
+        let time = begin.duration(to: now)
+        #expect(time >= .seconds(10) && time < .seconds(12), "\(time)")
+    }
+
+    @Test func `an old failure does not make an empty primary win`() {
+        var controller = FailoverController(restartWait: .seconds(10))
+        let later = Instant(nanoseconds: 100_000_000_000)
+        var steps: [FailoverStep] = []
+        func check(at now: Instant) {
+            steps = controller.nextSteps(for: view(shard), at: now)
+        }
+        controller.returned(to: shard, hasProof: true, at: later)
+        check(at: later)
+        let request = QuiesceRequest(shard: shard.id, primarySince: 20, target: nil)
+        controller.quiesced(answer(1, nil, boot: 2), of: request, at: later)
+        check(at: later.advanced(by: .seconds(1)))
+        #expect(!steps.contains { if case .append = $0 { true } else { false } })
+        // Everybody else has had ten seconds.
+        controller.returned(to: shard, hasProof: true, at: later.advanced(by: .seconds(11)))
+        check(at: later.advanced(by: .seconds(11)))
+        controller.quiesced(answer(1, nil, boot: 2), of: request, at: later)
+        check(at: later.advanced(by: .seconds(12)))
+        #expect(steps.contains { if case .append = $0 { true } else { false } })
+    }
+}
