@@ -31,6 +31,7 @@
 //   24 formation  missing unless nodes have formed or joined the cluster by themselves
 //   26 key jobs   list; missing when there are none
 //   27 spec       varint revision, optional spec; missing before the first spec
+//   28 maintenances list; missing when there are none
 
 private enum Section {
     static let topology: UInt8 = 1

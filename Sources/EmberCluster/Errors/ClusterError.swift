@@ -125,9 +125,11 @@ public struct Blocker: Hashable, Sendable {
         case losesKeys = "loses_keys"
         /// The spec has another count, which the autopilot would restore. It never enters the log.
         case contradictsSpec = "contradicts_spec"
+        /// While the nodes of a maintenance are down, slots would not be served at all.
+        case stopsServing = "stops_serving"
 
         /// The names that a client can give to make a change in spite of its harm.
-        public static let overrides: [Code] = [.stopsWrites, .losesKeys, .noMemory]
+        public static let overrides: [Code] = [.stopsWrites, .losesKeys, .noMemory, .stopsServing]
     }
 
     /// For programs; it does not change between releases.

@@ -38,7 +38,11 @@ extension FailoverOrder: JobOrder {
                 message: "the shard has no replica; give it one with PUT "
                     + "/v1/nodes/{id}/replication or CLUSTER REPLICATE")
         }
-        guard let successor, !shard.replicas.contains(successor) else { return nil }
+        guard let successor else { return nil }
+        if shard.replicas.contains(successor) {
+            // The other modes are for a primary that is down. Then nothing else may be able to serve.
+            return mode == .graceful ? state.conflict(withMaintenanceOf: [successor]) : nil
+        }
         return .invalidArgument(
             pointer: "/target_node_id", message: "node \(successor) is no replica of the shard")
     }

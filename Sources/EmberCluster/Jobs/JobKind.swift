@@ -20,6 +20,8 @@ extension Job {
         case membership(MemberChange)
         /// Take the steps that bring the cluster to its spec.
         case plan(PlanOrder)
+        /// Let a client stop some nodes, as soon as that does no harm.
+        case maintenance(MaintenanceOrder)
 
         /// The parameters, which know the rules of their kind.
         package var order: any JobOrder {
@@ -32,6 +34,7 @@ extension Job {
             case .keyJob(let order): order
             case .membership(let order): order
             case .plan(let order): order
+            case .maintenance(let order): order
             }
         }
     }
@@ -44,6 +47,8 @@ extension Job {
         case keyImport(ImportUpdate)
         /// Records progress of a key job, or changes its pace.
         case keyJob(KeyJobStep)
+        /// A maintenance is granted or renewed.
+        case maintenance(MaintenanceUpdate)
 
         /// The change, which knows the rules of its kind.
         package var content: any JobUpdate {
@@ -51,6 +56,7 @@ extension Job {
             case .migration(let content): content
             case .keyImport(let content): content
             case .keyJob(let content): content
+            case .maintenance(let content): content
             }
         }
     }
@@ -63,10 +69,13 @@ public struct JobRecords: Hashable, Sendable {
     public package(set) var migrations: OrderedTable<MigrationRecord> = OrderedTable()
     /// The progress and the result of each key job.
     package var keyJobs: OrderedTable<KeyJobRecord> = OrderedTable()
+    /// The place in the queue, the grant and the last renewal of each maintenance.
+    package var maintenances: OrderedTable<MaintenanceRecord> = OrderedTable()
 
     mutating func forget(_ id: JobID) {
         migrations[id] = nil
         keyJobs[id] = nil
+        maintenances[id] = nil
     }
 }
 

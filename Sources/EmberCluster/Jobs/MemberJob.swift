@@ -41,6 +41,9 @@ extension MemberChange: JobOrder {
         guard action == .add ? state.isSpare(node) : member.shard == shard.id,
             action != .release || shard.primary != node, state.arrivals[node] == nil
         else { return .notReady("node \(node.short) has another role by now") }
+        if let conflict = state.conflict(withMaintenanceOf: [node] + remaining.map(\.node)) {
+            return conflict
+        }
         var isSafe = action == .add || keepsCopies(of: shard, in: state)
         if Mutant.stepGuardIgnored.isPlanted { isSafe = true }
         guard isSafe else { return .notReady("shard \(shard.id.short) has fewer copies by now") }

@@ -161,7 +161,8 @@ extension MigrationPlan: JobOrder {
             }
             if let conflict = state.conflictWithOpenSlots(of: move) { return conflict }
         }
-        return nil
+        let targets = moves.compactMap { state.shards[$0.target] }
+        return state.conflict(withMaintenanceOf: targets.flatMap { [$0.primary] + $0.replicas })
     }
 
     package func isExcluded(by other: Job) -> Bool {

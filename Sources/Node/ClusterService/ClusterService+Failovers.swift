@@ -15,17 +15,22 @@ extension ClusterService {
 
     func startFailover(
         _ order: FailoverOrder, for purpose: Job.Purpose? = nil, in view: ClusterView,
-        createdBy: String, idempotencyKey: String?
+        isStopping: Bool = false, createdBy: String, idempotencyKey: String?
     ) async throws(ClusterError) -> Job {
-        let plan = try Self.planFailover(order, idempotencyKey: idempotencyKey, in: view)
+        let plan = try Self.planFailover(
+            order, idempotencyKey: idempotencyKey, isStopping: isStopping, in: view)
         if let refusal = plan.blockers.first { throw refusal }
         return try await start(
             .failover(order), for: purpose, createdBy: createdBy, idempotencyKey: idempotencyKey)
     }
 
     /// The plan of ``startFailover(_:createdBy:idempotencyKey:)``.
+    ///
+    /// - Parameter isStopping: Whether the primary stops in any case. Then a replica under
+    ///   maintenance is better than none.
     package static func planFailover(
-        _ order: FailoverOrder, idempotencyKey: String?, in view: ClusterView
+        _ order: FailoverOrder, idempotencyKey: String?, isStopping: Bool = false,
+        in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
         guard let shard = view.state.shards[order.shard] else { throw .unknownShard(order.shard) }
         if let node = order.successor, view.state.nodes[node] == nil { throw .unknownNode(node) }
@@ -47,6 +52,13 @@ extension ClusterService {
             shard, naming: order.successor, mode: order.mode, in: view)
         if let blocker = preview.blocker(of: order.mode) {
             plan.blockers.append(.blocked([blocker]))
+        }
+        if plan.blockers.isEmpty, order.mode == .graceful, !isStopping,
+            let conflict = preview.successor.flatMap({
+                view.state.conflict(withMaintenanceOf: [$0])
+            })
+        {
+            plan.blockers = [conflict]
         }
         plan.warnings = preview.warnings(of: order.mode)
         return plan
@@ -145,7 +157,8 @@ extension ClusterService {
         let order = FailoverOrder(shard: shard, successor: nil, mode: .graceful)
         // A node that stops may be unable to follow the log, so it does not wait for a newer view.
         let job = try await startFailover(
-            order, in: self.view, createdBy: "shutdown:\(self.view.selfID)", idempotencyKey: nil)
+            order, in: self.view, isStopping: true, createdBy: "shutdown:\(self.view.selfID)",
+            idempotencyKey: nil)
         let view = await control.published.view(by: deadline) { view in
             view.ownShard.map { !view.hasSuccessor(of: $0) } ?? true
                 || view.state.jobs[job.id]?.status.isEnded ?? true

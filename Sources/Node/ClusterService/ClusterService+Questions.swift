@@ -113,6 +113,7 @@ extension ClusterService {
         case .memory:
             guard let usage = keys.unlessStalled(source) else { throw .slowScript }
             return .memory(usage.memory)
+        case .boot: return .boot(localReading.view.boot)
         case .hotKeys(let window): return .hotKeys(try await measureHotKeys(for: window))
         case .keys(let filter, let cursor, let budget):
             return .keys(try await scanHere(filter, from: cursor, budget: budget))

@@ -98,7 +98,7 @@ extension ClusterService {
 }
 
 extension ChangeSummary {
-    fileprivate static func transfer(to node: NodeID) -> ChangeSummary {
+    static func transfer(to node: NodeID) -> ChangeSummary {
         ChangeSummary("transfer_leadership", of: "node:\(node)")
     }
 }

@@ -29,7 +29,7 @@ package struct FailoverPreview: Hashable, Sendable {
             of: shard, naming: named, mode: mode,
             among: Dictionary(
                 uniqueKeysWithValues: present.map { ($0, view.boot(of: $0, in: shard)) }),
-            in: view.state.nodes)
+            in: view.state)
     }
 
     /// Why the leader would not replace the primary by itself; nil if it would.

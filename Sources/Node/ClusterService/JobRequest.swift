@@ -16,6 +16,8 @@ package enum JobRequest: Sendable {
     case keyJob(KeyJobOrder)
     /// Takes the steps toward the spec, also those that the planner only advises.
     case plan(PlanOrder)
+    /// Asks for leave to stop nodes. Wait for it with ``ClusterService/waitForGrant(of:within:)``.
+    case maintenance(MaintenanceOrder)
 }
 
 /// What the service does differently for the jobs of one kind.
@@ -47,7 +49,7 @@ extension Job.Kind {
     /// Nil for the kinds that need nothing of the service once they have started.
     var served: (any ServedJob)? {
         switch self {
-        case .bootstrap, .join, .failover, .membership, .plan: nil
+        case .bootstrap, .join, .failover, .membership, .plan, .maintenance: nil
         case .migration(let plan): plan
         case .keyImport(let order): order
         case .keyJob(let order): order
@@ -128,6 +130,8 @@ extension ClusterService {
             }
         case .keyJob(let order): visitKeys(order, createdBy: author, idempotencyKey: key)
         case .plan(let order): applyPlan(order, createdBy: author, idempotencyKey: key)
+        case .maintenance(let order):
+            try requestMaintenance(order, createdBy: author, idempotencyKey: key)
         }
     }
 }

@@ -8,6 +8,8 @@ package import Keyspace
 package enum NodeQuestion: Hashable, Sendable {
     case usage
     case memory
+    /// Which process of the node runs.
+    case boot
     /// Sample the commands of the clients for so long.
     case hotKeys(window: Duration)
     /// Go on with a scan as far as the node can.
@@ -20,7 +22,7 @@ package enum NodeQuestion: Hashable, Sendable {
     /// How long another node may take.
     var timeout: Duration {
         switch self {
-        case .usage, .memory, .streamEnd: .seconds(1)
+        case .usage, .memory, .boot, .streamEnd: .seconds(1)
         case .hotKeys(let window): window + .seconds(3)
         case .keys: .seconds(2)
         case .importStatus: .milliseconds(500)
@@ -32,6 +34,7 @@ package enum NodeQuestion: Hashable, Sendable {
 package enum NodeAnswer: Sendable {
     case usage(NodeUsage)
     case memory(NodeMemory)
+    case boot(Boot)
     case hotKeys(KeyRates)
     case keys(KeyPage)
     case streamEnd(ReplicationPosition)

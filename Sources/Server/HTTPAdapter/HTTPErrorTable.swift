@@ -20,6 +20,7 @@ extension BlockerCode {
         case .roleTooHigh: self = .roleTooHigh
         case .locksOut: self = .locksOut
         case .stopsWrites: self = .stopsWrites
+        case .stopsServing: self = .stopsServing
         case .losesKeys: self = .losesKeys
         case .contradictsSpec: self = .contradictsSpec
         }

@@ -63,7 +63,7 @@ package enum RESPErrorTable {
             return "ERR CLUSTER RESET can't be called with master nodes containing keys"
         case .primaryUnreachable:
             return "ERR Master is down or failed, please use CLUSTER FAILOVER FORCE"
-        case .stopsWrites, .losesKeys:
+        case .stopsWrites, .stopsServing, .losesKeys:
             return "ERR \(first.message); to do it anyway, use emberctl with --override "
                 + first.code.rawValue
         case .servesSlots, .hasReplicas, .lastNode, .olderRelease, .noCandidate, .noMemory,

@@ -86,7 +86,10 @@ struct Node {
 
         let tokenWatch = Task { try? await tokens.watch() }
         defer { tokenWatch.cancel() }
-        let work = [Task { await service.resumeImports() }, Task { await service.runAutopilot() }]
+        let work = [
+            Task { await service.resumeImports() }, Task { await service.runAutopilot() },
+            Task { await service.runMaintenances() },
+        ]
         let audit = Task { await service.flushAudit() }
         defer { audit.cancel() }
         await waitForShutdown(of: service, reloading: runtime, certificates)

@@ -23,8 +23,14 @@ extension ClusterEngine {
     }
 
     private func makePlan(at now: Instant) -> VoterPlan {
-        VoterPlan(
-            current: raft.configuration, candidates: state.nodes.map { candidate($0, at: now) },
+        let maintenances = state.maintenanceStatuses
+        let candidates = state.nodes.map { node in
+            var candidate = candidate(node, at: now)
+            candidate.maintenance = maintenances[node.id]
+            return candidate
+        }
+        return VoterPlan(
+            current: raft.configuration, candidates: candidates,
             leader: local.raftID, settings: settings.autopilot)
     }
 

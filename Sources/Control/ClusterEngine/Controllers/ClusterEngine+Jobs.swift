@@ -18,7 +18,7 @@ extension ClusterEngine {
             switch job.kind {
             case .bootstrap, .join: gatherNodes(for: job, at: now)
             // These have controllers of their own.
-            case .failover, .migration, .plan: continue
+            case .failover, .migration, .plan, .maintenance: continue
             case .membership(let change): watchCopy(job, change, at: now)
             case .keyImport(let order): watchImport(job, order, at: now)
             case .keyJob: watchKeyJob(job, at: now)

@@ -33,6 +33,8 @@ package struct VoterPlan: Equatable, Sendable {
         var deadFor: Duration?
         /// Its removal is asked for.
         var isLeaving = false
+        /// Nil unless an open maintenance covers it.
+        var maintenance: Maintenance.Status?
     }
 
     enum Step: Equatable, Sendable {
@@ -150,7 +152,9 @@ private struct VoterChoice {
         guard current.learners.contains(candidate.id), candidate.isCaughtUp,
             let aliveFor = candidate.aliveFor
         else { return false }
-        return isShort || aliveFor >= settings.stabilizationTime
+        // A grant has counted the voters that stay. One that waits may need more of them.
+        guard candidate.maintenance != .granted else { return false }
+        return isShort || aliveFor >= settings.stabilizationTime && candidate.maintenance == nil
     }
 
     /// The member that can lead at once.
@@ -258,7 +262,7 @@ private struct VoterChoice {
             guard learner.isCaughtUp, let aliveFor = learner.aliveFor else {
                 return .catchUp(learner.id)
             }
-            if isReady(learner) { return nil }
+            if isReady(learner) || learner.maintenance != nil { return nil }
             return .stability(learner.id, settings.stabilizationTime - aliveFor)
         }
         return waits + failed.map { .replacement($0.id) }

@@ -58,7 +58,7 @@ extension ClusterEngine {
     ) {
         let shard = view.shard
         let forecast = FailoverForecast(
-            of: shard, among: presentReplicas(of: shard), in: view.nodes)
+            of: shard, among: presentReplicas(of: shard), in: state)
         let skipped = SkippedFailover(
             shard: shard.id, primary: shard.primary, primarySince: shard.primarySince,
             reason: skip.reason, cause: skip.cause,

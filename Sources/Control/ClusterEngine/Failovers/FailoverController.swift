@@ -360,7 +360,10 @@ struct FailoverController: Sendable {
                 hasReturned: hasReturned, isLate: isLate, isSynchronous: view.isSynchronous,
                 isSyncOrdered: view.isSyncOrdered,
                 isRequested: attempt.cause == .requested, hasHandedOver: fence == .released,
-                fork: view.fork, nodes: view.nodes, leastOffset: view.leastOffset,
+                fork: view.fork, nodes: view.nodes,
+                underMaintenance: Set(
+                    view.state.map { Array($0.nodesUnderMaintenance.keys) } ?? []),
+                leastOffset: view.leastOffset,
                 lastHeard: view.streamEnd ?? view.lastHeard, streamEnd: view.streamEnd,
                 catchUp: view.state.flatMap {
                     let noticed = min(attempt.start.at, view.missingSince ?? now)

@@ -19,7 +19,7 @@ package struct FailoverForecast: Hashable, Sendable {
     ///   - present: The processes of the replicas that answer.
     package init(
         of shard: Shard, naming named: NodeID? = nil, mode: FailoverAccount.Mode = .forced,
-        among present: [NodeID: Boot], in nodes: OrderedTable<ClusterNode>
+        among present: [NodeID: Boot], in state: ClusterState
     ) {
         func isInSync(_ replica: NodeID) -> Bool {
             shard.inSync.contains { $0.node == replica && $0.boot == present[replica] }
@@ -37,7 +37,8 @@ package struct FailoverForecast: Hashable, Sendable {
         let plan = FailoverPlan(
             FailoverPlan.Situation(
                 shard: shard, mode: mode, named: named, answers: answers, hasReturned: false,
-                isLate: false, isRequested: mode == .unsafe, nodes: nodes))
+                isLate: false, isRequested: mode == .unsafe, nodes: state.nodes,
+                underMaintenance: Set(state.nodesUnderMaintenance.keys)))
         successor = plan.successor?.process.id
         candidates = plan.candidates.map { candidate in
             let isDoubtful = candidate.verdict == .fit && !isInSync(candidate.node)

@@ -5,7 +5,7 @@ import WireCodec
 ///
 /// A successor must be in the in-sync set that the log lists, or meet the ``CatchUpRule``, and have
 /// whole data of the last primary's history. Of these the one with the most data wins; among equals
-/// the one that its operator prefers, then one in the zone of the last primary. After a restart of
+/// one under no maintenance, then the one that its operator prefers, then one in the zone of the last primary. After a restart of
 /// everything there may be none. Then all nodes of the set are waited for, and the one with the
 /// most data wins.
 ///
@@ -44,6 +44,8 @@ struct FailoverPlan: Equatable, Sendable {
         var fork: StreamPosition?
         /// With their promotion rules and zones.
         var nodes = OrderedTable<ClusterNode>()
+        /// Members that a client may stop at any moment.
+        var underMaintenance: Set<NodeID> = []
         /// Replicas with less data than this were too far behind when the primary was last heard.
         var leastOffset: UInt64 = 0
         /// The end of the primary's data when it was last heard.
@@ -148,9 +150,9 @@ private struct Judged {
     /// follows, also before it has reached the fork.
     private let reachedHistory: Revision
     private let isFormerPrimary: Bool
-    /// By the operator's rule, then whether it stands in the last primary's zone, where there is
+    /// By its maintenance and the operator's rule, then whether it stands in the last primary's zone, where there is
     /// room for a primary. The lowest comes first.
-    private let preference: (rule: Int, zone: Int)
+    private let preference: (maintenance: Int, rule: Int, zone: Int)
 
     init(_ node: NodeID, _ situation: FailoverPlan.Situation) {
         self.node = node
@@ -158,7 +160,10 @@ private struct Judged {
         reachedHistory = answer?.report.position.map(situation.history(reachedAt:)) ?? 0
         isFormerPrimary = node == situation.shard.primary
         let (own, former) = (situation.nodes[node], situation.nodes[situation.shard.primary])
-        preference = ((own?.promotion ?? .neutral).rank, own?.zone == former?.zone ? 0 : 1)
+        preference = (
+            situation.underMaintenance.contains(node) ? 1 : 0, (own?.promotion ?? .neutral).rank,
+            own?.zone == former?.zone ? 0 : 1
+        )
         verdict = Self.verdict(on: node, answer, situation)
     }
 

@@ -6,7 +6,7 @@ struct Layout {
     struct Member {
         enum Status {
             case up
-            /// Down, and may still come back within the wait.
+            /// Down, and may still come back within the wait; or under maintenance.
             case away
             /// Down for longer.
             case lost
@@ -23,6 +23,8 @@ struct Layout {
         /// How the log lists it in the shard that it has in the model; nil unless it is alive and
         /// has all data.
         var inSync: InSyncMember?
+        /// Nil unless an open maintenance covers it.
+        let maintenance: Maintenance.Status?
         /// Whether a step of the plan changes its role.
         var isTouched = false
 
@@ -53,6 +55,7 @@ struct Layout {
         var staying: [Member] { members.filter(\.isStaying) }
         var stayingCount: Int { members.count(where: \.isStaying) }
         var copies: [InSyncMember] { members.compactMap(\.inSync) }
+        var hasMaintenance: Bool { members.contains { $0.maintenance != nil } }
         var subject: String { "shard:\(id)" }
         var name: String { "shard \(id.short)" }
     }
@@ -99,7 +102,8 @@ struct Layout {
         }
         nameCount = census.nameCount
         zones = Set(state.nodes.map(\.zone)).subtracting([""]).sorted()
-        downCount = state.nodes.count { !view.health(of: $0.id).isPresent }
+        let granted = state.nodesUnderMaintenance
+        downCount = state.nodes.count { !view.health(of: $0.id).isPresent && granted[$0.id] == nil }
         isMoving = !moves.isEmpty
         for job in state.jobs where job.status == .running {
             follow(job, at: view.wallMilliseconds)
@@ -168,6 +172,7 @@ private struct Census {
     private var numbers: [String: Int] = [:]
     /// Lost members whose address a newcomer has taken over. That one replaces them.
     private let predecessors: Set<NodeID>
+    private let maintenances: [NodeID: Maintenance.Status]
 
     init(_ view: ClusterView, _ spec: ClusterSpec, at now: Instant) {
         self.view = view
@@ -177,6 +182,7 @@ private struct Census {
             view.state.nodes[$0.id] != nil && view.health(of: $0.id).isPresent
         }
         predecessors = Set(newcomers.flatMap(\.predecessors))
+        maintenances = view.state.maintenanceStatuses
     }
 
     var nameCount: Int { numbers.count }
@@ -199,10 +205,11 @@ private struct Census {
     private mutating func member(
         _ node: ClusterNode, of shard: Shard, wait: Duration
     ) -> Layout.Member {
-        let health = view.health(of: node.id)
+        let maintenance = maintenances[node.id]
+        let health = maintenance == .granted ? .left : view.health(of: node.id)
         // This node has no report of itself, and has been up for long enough to lead.
         let age = view.members[node.id]?.since.duration(to: time) ?? spec.repairWait
-        let isLost = age >= wait && !predecessors.contains(node.id)
+        let isLost = age >= wait && !predecessors.contains(node.id) && maintenance != .granted
         let (zone, host) = (number(of: node.zone), number(of: node.host))
         let isWhole = node.id == shard.primary ? hasKeys(shard) : view.isInSync(node.id, in: shard)
         var isCopy = health == .alive && isWhole
@@ -212,7 +219,8 @@ private struct Census {
             domain: spec.failureDomain == .zone && !node.zone.isEmpty ? zone : host,
             status: health.isPresent ? .up : isLost ? .lost : .away,
             aliveFor: health == .alive ? age : nil,
-            inSync: isCopy ? shard.inSync.first { $0.node == node.id } : nil)
+            inSync: isCopy ? shard.inSync.first { $0.node == node.id } : nil,
+            maintenance: maintenance)
     }
 
     /// A primary may have come back as another process, without its keys.

@@ -43,7 +43,9 @@ extension Planner {
                         "\(name) is still not in sync; read its log, or mark it as leaving"
                     obstruct(.stepFailed, .copies, subject, message)
                 } else {
-                    let state = member.aliveFor == nil ? "may come back" : "is not in sync yet"
+                    let absence =
+                        member.maintenance == .granted ? "is under maintenance" : "may come back"
+                    let state = member.aliveFor == nil ? absence : "is not in sync yet"
                     obstruct(.waiting, .copies, subject, "\(name) \(state)")
                 }
             }
@@ -80,7 +82,31 @@ extension Planner {
             trim(index)
             explainLack(of: layout.groups[index])
         }
+        reinforceForMaintenances()
         removeLostSpares()
+    }
+
+    /// Adds the replicas without which a waiting maintenance could not be granted (DESIGN D27).
+    private mutating func reinforceForMaintenances() {
+        for maintenance in view.state.openMaintenances where maintenance.status == .waiting {
+            let stopping = Set(maintenance.nodes)
+            func isNeedy(_ group: Layout.Group) -> Bool {
+                let others = group.staying.filter { !stopping.contains($0.id) }
+                    .map { $0.id == group.primary.id || $0.node.promotion != .mustNot }
+                return group.members.contains { stopping.contains($0.id) }
+                    && maintenance.order.harm(leaving: others, in: view.state) != nil
+            }
+            let useless = layout.spares.filter { $0.node.promotion == .mustNot }.map(\.id)
+            let excluded = stopping.union(useless)
+            for index in layout.serving where layout.groups[index].primary.status == .up {
+                while isNeedy(layout.groups[index]),
+                    let spare = bestSpare(for: layout.groups[index], except: excluded)
+                {
+                    let reason = "maintenance \(maintenance.id) needs another copy"
+                    add(spare: spare, to: index, for: .copies, because: reason)
+                }
+            }
+        }
     }
 
     /// Gives the group one more member: a spare, or else one of a shard that waits for slots.
@@ -112,7 +138,8 @@ extension Planner {
         handOver(index, to: successor, for: .copies, because: departure(of: group.primary))
     }
 
-    /// Drops the replicas that the group can do without. One that is away is waited for.
+    /// Drops the replicas that the group can do without. It waits for one that is away, and keeps a
+    /// surplus until its maintenances are over.
     mutating func trim(_ index: Int) {
         while true {
             let group = layout.groups[index]
@@ -121,7 +148,9 @@ extension Planner {
             let gone = group.replicas.first { !$0.isStaying && $0.status != .away }
             if let gone {
                 drop(gone.id, from: index, for: .copies, because: departure(of: gone))
-            } else if usableCount > copyCount, let surplus = surplus(of: group) {
+            } else if usableCount > copyCount, !group.hasMaintenance,
+                let surplus = surplus(of: group)
+            {
                 let reason = "\(group.name) has more than \(copyCount.of("copy", "copies"))"
                 drop(surplus.id, from: index, for: .copies, because: reason)
             } else {
@@ -180,7 +209,9 @@ extension Planner {
     ///
     /// - Parameter lacking: These groups want spares too. A failure domain that most of them have
     ///   already, or that has many spares, is taken first, so that the last group has a choice.
-    func bestSpare(for group: Layout.Group, among lacking: [Int] = []) -> Int? {
+    func bestSpare(
+        for group: Layout.Group, among lacking: [Int] = [], except excluded: Set<NodeID> = []
+    ) -> Int? {
         var plenty = [Int](repeating: 0, count: layout.nameCount)
         for spare in layout.spares where spare.isUsable { plenty[spare.domain] += 1 }
         for index in lacking where layout.groups[index].stayingCount < copyCount {
@@ -189,7 +220,8 @@ extension Planner {
         var members = group.staying
         if Mutant.spareIgnoresDomain.isPlanted { members = [] }
         var best: (position: Int, rank: (Int, Int, Int, Int, Int))?
-        for (position, spare) in layout.spares.enumerated() where spare.isUsable {
+        for (position, spare) in layout.spares.enumerated()
+        where spare.isUsable && !excluded.contains(spare.id) {
             let rank = (
                 members.count { $0.domain == spare.domain },
                 spare.node.promotion == .mustNot ? 1 : 0,
@@ -266,6 +298,7 @@ extension Planner {
 
     private func isWhole(_ group: Layout.Group) -> Bool {
         group.members.count == copyCount && group.members.allSatisfy(\.isUsable)
+            && !group.hasMaintenance
     }
 
     /// Whether the group has fewer failure domains than it has members, or should have.

@@ -12,7 +12,7 @@ extension Planner {
 
     mutating func spreadPrimaries() {
         // A node that is away would change the best spread when it comes back.
-        guard layout.awayCount == 0 else { return }
+        guard layout.awayCount == 0, !view.state.hasOpenMaintenance else { return }
         let running = view.state.jobs.filter { job in
             if job.status == .running, case .step(.primaries, _)? = job.purpose {
                 true

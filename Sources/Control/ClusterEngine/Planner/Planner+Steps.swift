@@ -75,7 +75,8 @@ extension Planner {
 
     /// Whether the member may be asked to lead its shard, as soon as it is in sync.
     func mayLead(_ member: Layout.Member, _ group: Layout.Group) -> Bool {
-        member.isUsable && member.node.promotion != .mustNot && fits(member, group)
+        member.isUsable && member.maintenance == nil && member.node.promotion != .mustNot
+            && fits(member, group)
     }
 
     /// Hands the group over to one of its replicas.
@@ -133,7 +134,7 @@ extension Planner {
         if Mutant.slotsGoToThinShard.isPlanted { return !target.isChanging }
         // The model may have dropped copies of the source that are still there.
         let sourceCount = view.state.shards[source.id]?.inSync.count ?? 0
-        return !source.isChanging && !target.isChanging
+        return !source.isChanging && !target.isChanging && !target.hasMaintenance
             && source.primary.aliveFor != nil && target.primary.aliveFor != nil
             && target.copies.count >= min(copyCount, sourceCount)
             && target.members.allSatisfy { !$0.isTouched && ($0.inSync == nil || hasReading($0)) }

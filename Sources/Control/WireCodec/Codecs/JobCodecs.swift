@@ -7,8 +7,10 @@ import EmberCluster
 //   45 count keys     job id, varint count
 //   50 steer import   job id, node, varint boot, import step
 //   70 steer key job  job id, step
+//   71 maintenance    job id, update
 // Records are sections of a snapshot, and share their tags with `ClusterState+Sections.swift`:
 //   26 key jobs       table of records
+//   28 maintenances   table of records
 
 extension JobID: WireCodable {
     package func encode(into writer: inout WireWriter) {
@@ -85,6 +87,7 @@ extension Job.Kind: WireCodable {
         case .keyJob(let order): writer.record(kind: 11) { $0.value(order) }
         case .membership(let order): writer.record(kind: 12) { $0.value(order) }
         case .plan(let order): writer.record(kind: 13) { $0.value(order) }
+        case .maintenance(let order): writer.record(kind: 14) { $0.value(order) }
         }
     }
 
@@ -115,6 +118,7 @@ extension Job.Kind: WireCodable {
         case 11: self = .keyJob(try reader.record("key job"))
         case 12: self = .membership(try reader.record("member change"))
         case 13: self = .plan(try reader.record("plan"))
+        case 14: self = .maintenance(try reader.record("maintenance"))
         case 63: self = .bootstrap(try reader.manifest(writesSpec: false))
         case 64: self = .bootstrap(try reader.manifest(writesSpec: true))
         case let kind: throw reader.error("job kind", .unknownKind(UInt64(kind)))
@@ -187,6 +191,7 @@ extension Job.Update {
                 writer.value(step)
             }
         case .keyJob(let step): command(70) { $0.value(step) }
+        case .maintenance(let update): command(71) { $0.value(update) }
         }
     }
 }
@@ -202,6 +207,7 @@ extension ClusterCommand {
                 try reader.value(), runner: try reader.value(),
                 Boot(rawValue: try reader.counter("boot")), try reader.value())
         case 70: self = .steerKeyJob(try reader.value(), try reader.value())
+        case 71: self = .updateJob(try reader.value(), .maintenance(try reader.value()))
         default: throw reader.error("command kind", .unknownKind(UInt64(kind)))
         }
     }
@@ -211,6 +217,7 @@ extension JobRecords {
     /// Adds a section for each table that has rows. Migrations share theirs with the paused slots.
     func addSections(to sections: inout OptionalSections) {
         sections.add(26, table: keyJobs)
+        sections.add(28, table: maintenances)
     }
 
     /// - Returns: False if no table has the tag.
@@ -219,6 +226,7 @@ extension JobRecords {
         let limit = ClusterState.endedJobLimit + ClusterState.runningJobLimit
         switch tag {
         case 26: keyJobs = try reader.tableSection("key jobs", limit: limit)
+        case 28: maintenances = try reader.tableSection("maintenances", limit: limit)
         default: return false
         }
         return true

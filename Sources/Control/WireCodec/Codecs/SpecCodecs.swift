@@ -71,7 +71,7 @@ extension PlanOrder: WireCodable {
 
 extension WireReader {
     /// - Parameter limit: In milliseconds.
-    fileprivate mutating func duration(
+    mutating func duration(
         _ field: StaticString, limit: Int64
     ) throws(WireError) -> Duration {
         .milliseconds(try number(field, limit: Int(limit)))

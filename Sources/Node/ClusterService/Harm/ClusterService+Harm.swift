@@ -91,7 +91,18 @@ extension ChangePlan {
         if let refusal = after.contradiction(of: step, since: before, in: view) {
             blockers.append(refusal)
         }
-        for harm in after.harms(since: before) { add(harm) }
+        let harms = after.harms(since: before)
+        for harm in harms { add(harm) }
+        // A grant has relied on the members and the settings that this step may change.
+        let granted = Set(view.state.nodesUnderMaintenance.keys)
+        guard !granted.isEmpty, harms.allSatisfy({ $0.code == nil }) else { return }
+        let stopped = Impact(of: step, stopping: granted, in: view, memory: memory)
+        for harm in stopped.harms(
+            since: Impact(of: baseline, stopping: granted, in: view, memory: memory))
+        where harm.code != nil {
+            let message = "with the nodes under maintenance stopped, \(harm.message)"
+            add(Harm(code: harm.code, subject: harm.subject, message: message))
+        }
     }
 
     /// Adds warnings only, because the node may never be stopped.

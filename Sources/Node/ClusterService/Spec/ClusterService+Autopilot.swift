@@ -124,11 +124,14 @@ extension ClusterService {
 }
 
 extension ClusterView {
-    /// Whether this node leads a cluster that has, or has had, a spec.
-    var isPiloting: Bool {
-        raft.role == .leader && raft.applied == raft.commit && state.automation.specRevision > 0
-            && state.seal == nil && remembered == nil
+    /// Whether this node leads, and has applied all that is committed.
+    var isLeading: Bool {
+        raft.role == .leader && raft.applied == raft.commit && state.seal == nil
+            && remembered == nil
     }
+
+    /// Whether this node leads a cluster that has, or has had, a spec.
+    var isPiloting: Bool { isLeading && state.automation.specRevision > 0 }
 }
 
 extension ClusterPlan {

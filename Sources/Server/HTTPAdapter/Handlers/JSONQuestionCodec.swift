@@ -11,7 +11,7 @@ import Keyspace
 
 struct JSONQuestionCodec: QuestionCodec {
     private enum Name: String {
-        case reportUsage, reportMemory, reportHotKeys, reportKeys, reportImport
+        case reportUsage, reportMemory, reportHotKeys, reportKeys, reportImport, reportBoot
         case reportStreamEnd = "reportPlace"
     }
 
@@ -25,6 +25,11 @@ struct JSONQuestionCodec: QuestionCodec {
     private struct PositionReport: Codable {
         let history_id: String
         let offset: UInt64
+    }
+
+    private struct BootReport: Codable {
+        /// In decimal. JSON has no numbers of 64 bits.
+        let boot: String
     }
 
     private struct ImportReport: Codable {
@@ -53,6 +58,7 @@ struct JSONQuestionCodec: QuestionCodec {
             switch question {
             case .usage: (.reportUsage, [])
             case .memory: (.reportMemory, [])
+            case .boot: (.reportBoot, [])
             case .hotKeys: (.reportHotKeys, [])
             case .keys: (.reportKeys, [])
             case .streamEnd(let shard): (.reportStreamEnd, [field("id", shard.description)])
@@ -69,6 +75,7 @@ struct JSONQuestionCodec: QuestionCodec {
         return switch name {
         case .reportUsage: .usage
         case .reportMemory: .memory
+        case .reportBoot: .boot
         case .reportHotKeys: try? .hotKeys(window: QueryParameters(request.queryItems).window)
         case .reportKeys: try? scan(in: request)
         case .reportStreamEnd: ShardID(request.parameter("id")).map { .streamEnd($0) }
@@ -109,6 +116,7 @@ struct JSONQuestionCodec: QuestionCodec {
         switch answer {
         case .usage(let usage): return NodeUsageDocument(usage)
         case .memory(let memory): return memory
+        case .boot(let boot): return BootReport(boot: "\(boot.rawValue)")
         case .hotKeys(let rates):
             guard case .hotKeys(let window) = question else { return nil }
             return HotKeysDocument(rates, window: window, unreported: [])
@@ -139,6 +147,10 @@ struct JSONQuestionCodec: QuestionCodec {
         switch question {
         case .usage: return read(NodeUsageDocument.self).map { .usage(NodeUsage($0)) }
         case .memory: return read(NodeMemory.self).map { .memory($0) }
+        case .boot:
+            return read(BootReport.self).flatMap { UInt64($0.boot) }.map {
+                .boot(Boot(rawValue: $0))
+            }
         case .hotKeys: return read(HotKeysDocument.self).map { .hotKeys(KeyRates($0)) }
         case .keys(_, _, let budget):
             // This node has checked all other parameters.

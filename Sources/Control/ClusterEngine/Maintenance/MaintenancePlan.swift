@@ -1,0 +1,278 @@
+// The one function that says whether some nodes may stop (DESIGN D27). It is pure. Dry runs and the
+// leader's grants both call it.
+//
+// It counts as gone: the nodes themselves, those that are down or have not answered, and those of
+// all maintenances ahead. So a later maintenance passes an earlier one only if it cannot delay it.
+
+@_spi(Mutants) package import EmberCluster
+import GossipProtocol
+import RaftConsensus
+
+/// The steps and the obstacles between a maintenance and its grant.
+package struct MaintenancePlan: Hashable, Sendable {
+    /// Takes a duty from one of the nodes.
+    package enum Step: Hashable, Sendable {
+        case handOver(FailoverOrder)
+        case transferLeadership(to: NodeID)
+    }
+
+    /// A reason why the nodes must not stop now.
+    package struct Obstacle: Hashable, Sendable {
+        /// The node of the maintenance that is still needed.
+        package let node: NodeID
+        package let error: ClusterError
+    }
+
+    /// The nodes to stop, ascending.
+    package let nodes: [NodeID]
+    /// Empty while there are obstacles, so that no client is redirected in vain.
+    package fileprivate(set) var steps: [Step] = []
+    package fileprivate(set) var obstacles: [Obstacle] = []
+    /// The harm that the client has accepted, each as a clause.
+    package fileprivate(set) var acceptedHarms: [String] = []
+    /// The nodes that stop, and those that must go on running. All are asked before a grant.
+    package fileprivate(set) var participants: [NodeID] = []
+
+    package var isGrantable: Bool { steps.isEmpty && obstacles.isEmpty }
+
+    /// The plan of an open maintenance.
+    package init(
+        for maintenance: Maintenance, in view: ClusterView,
+        readings: MaintenanceReadings = MaintenanceReadings()
+    ) {
+        self.init(maintenance.order, maintenance.id, view, readings)
+    }
+
+    /// The plan of a request. It is the last in order, unless it repeats an open maintenance.
+    package init(
+        for order: MaintenanceOrder, in view: ClusterView,
+        readings: MaintenanceReadings = MaintenanceReadings()
+    ) {
+        self.init(order, view.state.openMaintenance(of: order)?.id, view, readings)
+    }
+
+    private init(
+        _ order: MaintenanceOrder, _ id: JobID?, _ view: ClusterView,
+        _ readings: MaintenanceReadings
+    ) {
+        let grant = id.flatMap { view.state.jobRecords.maintenances[$0]?.grant }
+        nodes = grant?.processes.map(\.node) ?? view.state.members(in: order.scope)
+        var assessment = Assessment(self, order, id, view, readings)
+        assessment.run()
+        self = assessment.plan
+    }
+}
+
+/// The answers of a plan's participants.
+package struct MaintenanceReadings: Sendable {
+    /// The process that has answered for each node. A node that is missing counts as down, because
+    /// gossip notices a death late. Nil if nobody was asked.
+    package var boots: [NodeID: Boot]?
+    /// Any node may be missing.
+    package var memory: [NodeID: NodeMemory] = [:]
+
+    package init() {}
+}
+
+private struct Assessment {
+    var plan: MaintenancePlan
+    private let tolerance: MaintenanceOrder.Tolerance
+    private let view: ClusterView
+    private let readings: MaintenanceReadings
+    /// The granted maintenances, and those that have waited longer.
+    private let ahead: [Maintenance]
+    /// Nodes that are down, have not answered, or may be stopped already.
+    private let absent: Set<NodeID>
+    /// These, the nodes of the maintenances ahead, and the plan's own.
+    private let gone: Set<NodeID>
+    private let due: Set<NodeID>
+    /// The index of each node's latest grant.
+    private var lastGrants: [NodeID: Revision] = [:]
+
+    private var state: ClusterState { view.state }
+
+    init(
+        _ plan: MaintenancePlan, _ order: MaintenanceOrder, _ id: JobID?, _ view: ClusterView,
+        _ readings: MaintenanceReadings
+    ) {
+        self.plan = plan
+        tolerance = order.tolerance
+        self.view = view
+        self.readings = readings
+        let open = view.state.openMaintenances
+        let position = open.firstIndex { $0.id == id } ?? open.count
+        ahead =
+            open[..<position] + open[position...].filter { $0.status == .granted && $0.id != id }
+        due = Set(open.flatMap(\.nodes))
+        let silent = view.state.nodes.map(\.id).filter { node in
+            view.health(of: node) != .alive
+                || readings.boots.map { $0[node] != view.boot(of: node) } ?? false
+        }
+        absent = Set(silent + ahead.filter { $0.status == .granted }.flatMap(\.nodes))
+        gone = absent.union(ahead.flatMap(\.nodes) + plan.nodes)
+        for grant in view.state.jobRecords.maintenances.compactMap(\.grant) {
+            for node in grant.processes.map(\.node) {
+                lastGrants[node] = max(lastGrants[node] ?? 0, grant.revision)
+            }
+        }
+    }
+
+    mutating func run() {
+        // One script could end its maintenance while the other one stops the node.
+        let own = Set(plan.nodes)
+        for other in ahead {
+            guard let shared = other.nodes.first(where: own.contains) else { continue }
+            return obstruct(shared, .conflictingJob(other.id))
+        }
+        let impact = Impact(stopping: gone, in: view)
+        // A shard that is getting its first slots shows only when the moves are through.
+        let later =
+            state.movesUnderWay.isEmpty
+            ? nil : Impact(of: .move(MigrationPlan([])), stopping: gone, in: view)
+        var participants = own
+        var seen: Set<ShardID> = []
+        for node in plan.nodes {
+            guard let shard = state.nodes[node].flatMap({ state.shards[$0.shard] }),
+                let outcome = impact.shards[shard.id] ?? later?.shards[shard.id],
+                seen.insert(shard.id).inserted
+            else { continue }
+            participants.formUnion(outcome.members)
+            judge(shard, outcome, stopping: node)
+        }
+        let voters = view.voters
+        if let voter = voters.first(where: plan.nodes.contains) {
+            participants.formUnion(voters)
+            judgeQuorum(of: voters, impact, stopping: voter)
+        }
+        plan.participants = participants.sorted()
+        if !plan.obstacles.isEmpty { plan.steps = [] }
+    }
+
+    // MARK: Shards
+
+    private mutating func judge(
+        _ shard: Shard, _ outcome: Impact.ShardState, stopping node: NodeID
+    ) {
+        let (name, subject) = ("shard \(shard.id.short)", "shard:\(shard.id)")
+        if let failover = state.runningFailover(of: shard.id) {
+            return obstruct(node, .conflictingJob(failover.id))
+        }
+        guard !absent.contains(shard.primary), state.outage(of: shard)?.kind != .unserved else {
+            let cause = cause(among: [shard.primary])
+            return risk(.outage, node, subject, "\(name) has no primary that serves\(cause)")
+        }
+        let heirs = [outcome.primary].compactMap(\.self) + outcome.successors
+        let cause = cause(among: outcome.members.filter { !outcome.copies.contains($0) }, in: shard)
+        guard let heir = best(of: heirs) else {
+            return risk(.outage, node, subject, "\(name) would not be served\(cause)")
+        }
+        if state.settings.requiresReplicas, outcome.copies.count < 2 {
+            let harm = "\(name) would refuse writes without a replica in sync\(cause)"
+            risk(.refusedWrites, node, subject, harm)
+        }
+        guard plan.nodes.contains(shard.primary) else { return }
+        let fitting = heirs.filter { !isFull($0) || isFull(shard.primary) }
+        if fitting.isEmpty {
+            let harm = "\(name) would refuse writes, because the memory of its replicas is full"
+            risk(.refusedWrites, node, subject, harm)
+        }
+        var order = FailoverOrder(
+            shard: shard.id, successor: best(of: fitting) ?? heir, mode: .graceful)
+        order.expectedPrimary = shard.primary
+        plan.steps.append(.handOver(order))
+    }
+
+    private func isFull(_ node: NodeID) -> Bool { readings.memory[node]?.isFull == true }
+
+    /// The node that will keep a duty for longest. In a rolling restart, that is one which has had
+    /// its turn.
+    private func best(of candidates: [NodeID]) -> NodeID? {
+        let zones = state.automation.spec?.preferredZones ?? []
+        func rank(_ node: ClusterNode) -> (Int, Int, Int, Revision, NodeID) {
+            (
+                due.contains(node.id) || node.isLeaving ? 1 : 0, node.promotion.rank,
+                zones.contains(node.zone) ? 0 : 1, .max - (lastGrants[node.id] ?? 0), node.id
+            )
+        }
+        return candidates.compactMap { state.nodes[$0] }.min { rank($0) < rank($1) }?.id
+    }
+
+    // MARK: Voters
+
+    private mutating func judgeQuorum(of voters: [NodeID], _ impact: Impact, stopping node: NodeID)
+    {
+        if view.raft.isJoint, tolerance < .outage {
+            return obstruct(node, .notReady("the voters are being changed"))
+        }
+        if !impact.hasQuorum {
+            let harm = "only \(impact.liveVoterCount) of \(impact.voterCount) voters would be left"
+            risk(.outage, node, "cluster:\(state.id)", harm + cause(among: voters))
+        }
+        guard let leader = view.leader, plan.nodes.contains(leader.id),
+            let heir = best(of: voters.filter { !gone.contains($0) })
+        else { return }
+        plan.steps.append(.transferLeadership(to: heir))
+    }
+
+    // MARK: Obstacles
+
+    /// Why the first of the other nodes cannot stand in, as the end of a clause.
+    private func cause(among members: [NodeID], in shard: Shard? = nil) -> String {
+        for node in members {
+            if let other = ahead.first(where: { $0.nodes.contains(node) }) {
+                let verb = other.status == .granted ? "is under" : "waits for"
+                return ": node \(node.short) \(verb) maintenance \(other.id)"
+            } else if absent.contains(node) {
+                return ": node \(node.short) does not answer"
+            } else if shard != nil, !plan.nodes.contains(node) {
+                return ": node \(node.short) is not in sync"
+            }
+        }
+        return ""
+    }
+
+    private mutating func risk(
+        _ harm: MaintenanceOrder.Tolerance, _ node: NodeID, _ subject: String, _ message: String
+    ) {
+        guard harm > tolerance else { return plan.acceptedHarms.append(message) }
+        obstruct(node, .blocked([harm.blocker(of: subject, message)]))
+    }
+
+    private mutating func obstruct(_ node: NodeID, _ error: ClusterError) {
+        plan.obstacles.append(.init(node: node, error: error))
+    }
+}
+
+extension MaintenanceOrder.Tolerance {
+    /// The blocker that its override lifts.
+    func blocker(of subject: String, _ message: String) -> Blocker {
+        guard let override else { preconditionFailure("no harm has no blocker") }
+        return Blocker(code: override, subject: subject, message: message, isOverridable: true)
+    }
+}
+
+extension ClusterView {
+    /// The members that vote, ascending.
+    var voters: [NodeID] {
+        let ids = raft.members.filter(\.isVoter).map(\.id.rawValue)
+        return state.nodes.filter { ids.contains($0.raftID) }.map(\.id)
+    }
+
+    /// Whether each node of a grant has left the cluster, or runs as a later process that has all
+    /// data of its shard.
+    package func hasRestarted(_ grant: MaintenanceRecord.Grant) -> Bool {
+        grant.processes.allSatisfy { former in
+            guard let node = state.nodes[former.node], let shard = state.shards[node.shard] else {
+                return true
+            }
+            guard health(of: node.id) == .alive, boot(of: node.id) > former.boot else {
+                return false
+            }
+            // A primary without replicas has no set to be listed in.
+            let isWhole =
+                shard.replicas.isEmpty
+                ? state.outage(of: shard)?.kind != .unserved : isInSync(node.id, in: shard)
+            return isWhole || !state.holdsKeys(shard.id)
+        }
+    }
+}

@@ -1,0 +1,133 @@
+/// The log's record of a maintenance, beside its job.
+package struct MaintenanceRecord: Identifiable, Hashable, Sendable {
+    /// The leave to stop.
+    package struct Grant: Hashable, Sendable {
+        /// The nodes, ascending, each with the process that it ran at the grant.
+        package let processes: [InSyncMember]
+        /// Wall-clock milliseconds since 1970.
+        package let time: Int64
+        /// Index of its entry.
+        package let revision: Revision
+
+        package init(processes: [InSyncMember], time: Int64, revision: Revision) {
+            self.processes = processes
+            self.time = time
+            self.revision = revision
+        }
+    }
+
+    /// That of the job.
+    package let id: JobID
+    /// Index of the request. It orders the queue, because the ids of jobs come from many clocks.
+    package let requestRevision: Revision
+    /// Index of the entry at which the time to live began last.
+    package var renewalRevision: Revision
+    /// The time of that entry, in wall-clock milliseconds since 1970. It is only shown.
+    package var renewedAt: Int64
+    /// Nil while it waits.
+    package var grant: Grant?
+
+    package init(id: JobID, requestRevision: Revision, renewalRevision: Revision, renewedAt: Int64)
+    {
+        self.id = id
+        self.requestRevision = requestRevision
+        self.renewalRevision = renewalRevision
+        self.renewedAt = renewedAt
+    }
+}
+
+/// One maintenance, as a state shows it (DESIGN D27).
+package struct Maintenance: Identifiable, Hashable, Sendable {
+    /// The raw value is its name in the REST API.
+    package enum Status: String, Hashable, Sendable, CaseIterable {
+        case waiting, granted, ended, expired, cancelled
+    }
+
+    package let job: Job
+    package let order: MaintenanceOrder
+    package let record: MaintenanceRecord
+    /// The nodes of its grant, or else those that its scope has now. Ascending.
+    package let nodes: [NodeID]
+
+    package var id: JobID { job.id }
+    package var isOpen: Bool { job.status == .running }
+
+    package var status: Status {
+        switch job.status {
+        case .running: record.grant == nil ? .waiting : .granted
+        case .succeeded: .ended
+        case .failed: .expired
+        case .cancelled: .cancelled
+        }
+    }
+
+    /// In wall-clock milliseconds since 1970. The leader measures the time on its own clock, so
+    /// this is exact only if the clocks of the nodes are.
+    package var expiresAt: Int64 {
+        let sum = record.renewedAt.addingReportingOverflow(order.timeToLive.wholeMilliseconds)
+        return sum.overflow ? .max : sum.partialValue
+    }
+}
+
+extension ClusterState {
+    /// Nil unless the job is a maintenance.
+    package func maintenance(_ id: JobID) -> Maintenance? {
+        guard let record = jobRecords.maintenances[id], let job = jobs[id],
+            case .maintenance(let order) = job.kind
+        else { return nil }
+        let ids = record.grant?.processes.map(\.node) ?? members(in: order.scope)
+        return Maintenance(job: job, order: order, record: record, nodes: ids)
+    }
+
+    /// Ascending.
+    package func members(in scope: MaintenanceOrder.Scope) -> [NodeID] {
+        if case .nodes(let ids) = scope { return ids.filter { nodes[$0] != nil } }
+        return nodes.filter(scope.contains).map(\.id)
+    }
+
+    /// Whether a maintenance waits or is granted.
+    package var hasOpenMaintenance: Bool {
+        jobRecords.maintenances.contains { jobs[$0.id]?.status == .running }
+    }
+
+    /// The maintenances that wait or are granted, in the order of their requests.
+    package var openMaintenances: [Maintenance] {
+        jobRecords.maintenances.filter { jobs[$0.id]?.status == .running }
+            .sorted { $0.requestRevision < $1.requestRevision }.compactMap { maintenance($0.id) }
+    }
+
+    /// The open maintenance that a request with this order repeats.
+    package func openMaintenance(of order: MaintenanceOrder) -> Maintenance? {
+        openMaintenances.first { order.isExcluded(by: $0.job) }
+    }
+
+    /// The nodes that may be stopped now, each with its granted maintenance.
+    package var nodesUnderMaintenance: [NodeID: JobID] {
+        var found: [NodeID: JobID] = [:]
+        for record in jobRecords.maintenances where jobs[record.id]?.status == .running {
+            for process in record.grant?.processes ?? [] { found[process.node] = record.id }
+        }
+        return found
+    }
+
+    /// The nodes of all open maintenances: granted for those that may be stopped now, or else
+    /// waiting.
+    package var maintenanceStatuses: [NodeID: Maintenance.Status] {
+        let pairs = openMaintenances.flatMap { open in open.nodes.map { ($0, open.status) } }
+        return Dictionary(pairs) { $0 == .granted ? $0 : $1 }
+    }
+
+    /// The conflict with the granted maintenance of one of these nodes; nil if they have none.
+    package func conflict(withMaintenanceOf ids: [NodeID]) -> ClusterError? {
+        let granted = nodesUnderMaintenance
+        return ids.lazy.compactMap { granted[$0] }.first.map { .conflictingJob($0) }
+    }
+
+    /// The job that is giving the shard another primary.
+    package func runningFailover(of shard: ShardID) -> Job? {
+        jobs.first { job in
+            guard job.status == .running, case .failover(let order) = job.kind else { return false }
+            return order.shard == shard
+        }
+    }
+}

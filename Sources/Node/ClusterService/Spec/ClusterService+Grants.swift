@@ -1,0 +1,175 @@
+// The leader's loop over the open maintenances (DESIGN D27): it ends those that are over, takes
+// duties from the nodes of those that wait, and grants them. `MaintenancePlan` has the rules.
+
+import ClusterEngine
+@_spi(Mutants) import EmberCluster
+import RaftConsensus
+
+extension ClusterService {
+    /// Health and time change without an entry of the log, so the loop looks at least this often.
+    private static let grantInterval = Duration.milliseconds(200)
+    /// The pause between two rounds in a cluster that keeps changing.
+    private static let grantPause = Duration.milliseconds(10)
+    /// Handovers at a time. Each pauses the clients of one shard for some milliseconds.
+    private static let handoverLimit = 4
+    /// A handover that has failed is tried again after so many milliseconds.
+    private static let handoverBackoff: UInt64 = 2_000
+
+    /// Serves the maintenances while this node leads, until the task is cancelled or the node
+    /// stops.
+    package func runMaintenances() async {
+        var timers = MaintenanceTimers()
+        while !Task.isCancelled, !published.isClosed {
+            let view = await published.view(
+                by: deadline(.seconds(60)), satisfying: \.state.hasOpenMaintenance)
+            let expired = timers.expired(among: view.state.openMaintenances, at: now())
+            guard view.state.hasOpenMaintenance, !published.isClosed else { continue }
+            var pause = Self.grantPause
+            do {
+                if view.isLeading, try await serveMaintenances(in: view, expired) { continue }
+            } catch {
+                // A refused step is an entry too. Only a race is worth another one at once.
+                if case .preconditionFailed = error {} else { pause = Self.grantInterval }
+            }
+            await control.sleep(for: pause)
+            let index = view.raft.applied
+            _ = await published.view(by: deadline(Self.grantInterval)) { $0.raft.applied != index }
+        }
+    }
+
+    /// The audit shows the leader's steps under this name.
+    private var steward: ClusterService {
+        acting(
+            for: Caller(
+                principal: Principal(name: Job.autopilot, role: .operator),
+                address: view.selfAddress.resp, action: "maintenance"))
+    }
+
+    /// Makes at most one change.
+    ///
+    /// - Returns: Whether it has made one.
+    private func serveMaintenances(
+        in view: ClusterView, _ expired: [Maintenance]
+    ) async throws(ClusterError) -> Bool {
+        let open = view.state.openMaintenances
+        if let done = open.first(where: view.isOver) {
+            try await end(done, .succeeded, in: view)
+            return true
+        }
+        if let late = expired.first {
+            try await end(late, .failed(.notReady("it was not renewed in time")), in: view)
+            return true
+        }
+        // A granted one has steps if a failover or an election has given its nodes a duty again.
+        let drafts = open.map { (maintenance: $0, plan: MaintenancePlan(for: $0, in: view)) }
+            .filter { $0.maintenance.status == .waiting || !$0.plan.steps.isEmpty }
+        let readings = await readings(for: drafts.map(\.plan).filter(\.obstacles.isEmpty), in: view)
+        // The answers took a while, so the steps follow from the latest view.
+        let latest = self.view
+        // A client may have stopped its node after that node's answer, and ended its maintenance.
+        guard latest.isLeading,
+            open.allSatisfy({ latest.state.maintenance($0.id)?.status == $0.status })
+        else { return false }
+        var reports: [(id: JobID, obstacles: [JobObstacle])] = []
+        for (maintenance, draft) in drafts {
+            var plan = draft
+            if draft.obstacles.isEmpty {
+                plan = MaintenancePlan(for: maintenance, in: latest, readings: readings)
+                if try await advance(maintenance, by: plan, in: latest) { return true }
+            }
+            let obstacles = latest.obstacles(of: plan)
+            if maintenance.status == .waiting, obstacles != maintenance.job.obstacles {
+                reports.append((maintenance.id, obstacles))
+            }
+        }
+        guard let report = reports.first else { return false }
+        try await acting(for: .node).commit(.obstructJob(report.id, report.obstacles))
+        return true
+    }
+
+    /// Grants the maintenance, or takes the first of its steps that is due.
+    private func advance(
+        _ maintenance: Maintenance, by plan: MaintenancePlan, in view: ClusterView
+    ) async throws(ClusterError) -> Bool {
+        let condition = Precondition(
+            cluster: view.state.id, subject: .topology, revisions: [view.state.revision])
+        if plan.isGrantable, maintenance.status == .waiting {
+            let processes = plan.nodes.map { InSyncMember(node: $0, boot: view.boot(of: $0)) }
+            let grant = MaintenanceUpdate.grant(processes, at: wallMilliseconds())
+            try await steward.commit(
+                .updateJob(maintenance.id, .maintenance(grant)).expecting(condition))
+            return true
+        }
+        for step in plan.steps {
+            switch step {
+            case .handOver(let order):
+                guard view.failedHandover(of: order.shard, within: Self.handoverBackoff) == nil,
+                    view.state.runningHandoverCount < Self.handoverLimit
+                else { continue }
+                _ = try await steward.start(
+                    .failover(order), createdBy: "maintenance:\(maintenance.id)",
+                    idempotencyKey: nil, expecting: condition)
+            case .transferLeadership(let node):
+                // A new leader would have to begin the handovers again.
+                guard plan.steps.count == 1, view.state.runningHandoverCount == 0 else { continue }
+                try await steward.transferLeadership(to: node).commit()
+            }
+            return true
+        }
+        return false
+    }
+
+    /// A renewal that comes first in the log wins.
+    private func end(
+        _ maintenance: Maintenance, _ status: Job.Status, in view: ClusterView
+    ) async throws(ClusterError) {
+        let condition = Precondition(
+            cluster: view.state.id, subject: .job(maintenance.id),
+            revisions: [maintenance.job.revision])
+        let name = status == .succeeded ? "end_maintenance" : "expire_maintenance"
+        try await steward.commit(
+            .endJob(maintenance.id, status, at: wallMilliseconds()).expecting(condition),
+            as: ChangeSummary(name, of: "operation:\(maintenance.id)"))
+    }
+}
+
+extension ClusterView {
+    /// Whether a maintenance has ended by itself, or has no nodes any more.
+    fileprivate func isOver(_ maintenance: Maintenance) -> Bool {
+        guard let grant = maintenance.record.grant else { return maintenance.nodes.isEmpty }
+        return maintenance.order.endsOnRestart && hasRestarted(grant)
+    }
+
+    /// The last handover of the shard, if it has failed so few milliseconds ago.
+    fileprivate func failedHandover(of shard: ShardID, within limit: UInt64) -> Job? {
+        let last = state.jobs.reversed().first { job in
+            if case .failover(let order) = job.kind { order.shard == shard } else { false }
+        }
+        guard case .failed? = last?.status, let end = last?.endedAt else { return nil }
+        let age = wallMilliseconds.subtractingReportingOverflow(end).partialValue.magnitude
+        return age < limit ? last : nil
+    }
+
+    /// Why a maintenance waits, for its record.
+    fileprivate func obstacles(of plan: MaintenancePlan) -> [JobObstacle] {
+        var found = plan.obstacles.map { (node: $0.node, error: $0.error) }
+        for case .handOver(let order) in plan.steps {
+            guard case .failed(let error)? = failedHandover(of: order.shard, within: .max)?.status,
+                let primary = order.expectedPrimary
+            else { continue }
+            found.append((primary, .notReady("the handover has failed: \(error)")))
+        }
+        // The bus leaves out whether a blocker can be overridden, so the record has only its text.
+        return found.prefix(JobObstacle.countLimit).map { node, error in
+            var reason = error
+            if case .blocked(let blockers) = error { reason = .notReady(blockers[0].message) }
+            return JobObstacle(address: state.address(of: node) ?? node.short, reason: reason)
+        }
+    }
+}
+
+extension ClusterState {
+    fileprivate var runningHandoverCount: Int {
+        jobs.count { if case .failover = $0.kind { $0.status == .running } else { false } }
+    }
+}

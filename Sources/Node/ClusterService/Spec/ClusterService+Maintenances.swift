@@ -1,0 +1,123 @@
+// The use cases of maintenances (DESIGN D27): ask for one, renew it, and end it.
+
+import ClusterEngine
+package import EmberCluster
+
+extension ClusterService {
+    /// The job of a maintenance. The caller's overrides add to the order's tolerance.
+    ///
+    /// A dry run says whether the nodes could stop now. The real request is refused only for harm
+    /// that no waiting avoids.
+    func requestMaintenance(
+        _ order: MaintenanceOrder, createdBy author: String, idempotencyKey key: String?
+    ) throws(ClusterError) -> PlannedChange<Job> {
+        if let flaw = order.flaw { throw flaw }
+        var order = order
+        order.tolerance = max(order.tolerance, .init(overriding: context?.overrides ?? []))
+        return PlannedChange { [order] view throws(ClusterError) in
+            try await planMaintenance(order, idempotencyKey: key, in: view)
+        } commit: { [order] () throws(ClusterError) in
+            let view = try await planningView()
+            let blockers = MaintenanceProspect(of: order, in: view).blockers
+            guard blockers.isEmpty || view.state.openMaintenance(of: order) != nil else {
+                throw .blocked(blockers)
+            }
+            return try await start(.maintenance(order), createdBy: author, idempotencyKey: key)
+        }
+    }
+
+    private func planMaintenance(
+        _ order: MaintenanceOrder, idempotencyKey key: String?, in view: ClusterView
+    ) async throws(ClusterError) -> ChangePlan {
+        var change = try Self.plan(.maintenance(order), key, in: view)
+        let same = view.state.openMaintenance(of: order)
+        guard change.blockers.isEmpty, same?.status != .granted else { return change }
+        let prospect = MaintenanceProspect(of: order, in: view)
+        guard prospect.blockers.isEmpty else {
+            change.blockers = prospect.blockers.map { .blocked([$0]) }
+            return change
+        }
+        let draft = MaintenancePlan(for: order, in: view)
+        let readings = await readings(for: [draft], in: view)
+        let plan = MaintenancePlan(for: order, in: view, readings: readings)
+        change.steps = prospect.reinforced.map {
+            .change(ChangeSummary("add_replica", of: "shard:\($0)"))
+        }
+        change.steps += plan.steps.map { step in
+            switch step {
+            case .handOver(let order): .failOver(order.shard)
+            case .transferLeadership(let node): .change(.transfer(to: node))
+            }
+        }
+        change.blockers = plan.obstacles.map(\.error)
+        change.warnings = plan.acceptedHarms.map { .harm($0) }
+        return change
+    }
+
+    /// Asks the participants of the plans for their processes, and before a handover for their
+    /// memory.
+    func readings(for plans: [MaintenancePlan], in view: ClusterView) async -> MaintenanceReadings {
+        let nodes = Set(plans.flatMap(\.participants)).sorted()
+        var readings = MaintenanceReadings()
+        if plans.contains(where: { !$0.steps.isEmpty }) {
+            readings.memory = await memory(of: nodes, in: view)
+        }
+        readings.boots = await survey(.boot, of: nodes, in: view).compactMapValues {
+            if case .boot(let boot) = $0 { boot } else { nil }
+        }
+        return readings
+    }
+
+    /// - Throws: ``ClusterError/unknownJob(_:)``, also for a job of another kind.
+    package func maintenance(_ text: String) async throws(ClusterError) -> Maintenance {
+        guard let id = JobID(text) else { throw .unknownJob(text) }
+        if let known = view.state.maintenance(id) { return known }
+        // It may have been asked for through another node a moment ago.
+        guard let found = try await planningView().state.maintenance(id) else {
+            throw .unknownJob(text)
+        }
+        return found
+    }
+
+    /// The maintenance when it no longer waits, or as it stands when the time is over.
+    ///
+    /// - Throws: ``ClusterError/unknownJob(_:)``.
+    package func waitForGrant(
+        of id: JobID, within timeout: Duration
+    ) async throws(ClusterError) -> Maintenance {
+        _ = try await maintenance(id.description)
+        if timeout > .zero {
+            _ = await published.view(by: deadline(timeout)) {
+                $0.state.maintenance(id)?.status != .waiting
+            }
+        }
+        return try await maintenance(id.description)
+    }
+
+    /// Lets the time to live begin again.
+    ///
+    /// - Throws: ``ClusterError/jobEnded(_:)``; the client must not stop its nodes then.
+    package func renewMaintenance(
+        _ text: String
+    ) async throws(ClusterError) -> PlannedChange<Maintenance> {
+        let id = try await maintenance(text).id
+        return entry(.updateJob(id, .maintenance(.renew(at: wallMilliseconds()))))
+            .then { _ throws(ClusterError) in try await maintenance(text) }
+    }
+
+    /// Ends a granted maintenance, and cancels one that waits. One that has ended stays as it is.
+    package func endMaintenance(
+        _ text: String
+    ) async throws(ClusterError) -> PlannedChange<Maintenance> {
+        var found = try await maintenance(text)
+        // The client may have heard of the grant from another node.
+        if found.status == .waiting {
+            found = try await planningView().state.maintenance(found.id) ?? found
+        }
+        guard found.isOpen else { return .unchanged(found) }
+        let status: Job.Status = found.status == .granted ? .succeeded : .cancelled
+        let summary = ChangeSummary("end_maintenance", of: "operation:\(found.id)")
+        return entry(.endJob(found.id, status, at: wallMilliseconds()), as: summary)
+            .then { _ throws(ClusterError) in try await maintenance(text) }
+    }
+}
