@@ -73,6 +73,14 @@ extension GossipCore {
         if rumor.standing == believed {
             confirmSuspicion(rumor, by: accuser, now)
         } else if rumor.standing > believed {
+            if believed.health == .dead, believed.boot == 0 || believed.boot == rumor.boot {
+                // An accusation is no sign of life. The death is not passed on, because others may
+                // still wait for the member to refute in this incarnation.
+                let death = GossipRumor(
+                    subject: rumor.subject, boot: rumor.boot, incarnation: rumor.incarnation,
+                    claim: .dead(accuser: accuser))
+                return adopt(death, at: position, now)
+            }
             adopt(rumor, at: position, now)
             suspicions[rumor.subject] = newSuspicion(of: rumor.subject, by: accuser, at: now)
             enqueue(rumor, at: now)

@@ -41,6 +41,28 @@ import Testing
         #expect(conversation.core.counters.recoveries == 1)
     }
 
+    @Test func `a later accusation does not bring the dead back, but a later process does`() {
+        var conversation = Conversation.quiet(members: 5)
+        conversation.hear(from: 3, [dead(2, by: 3)])
+        _ = conversation.take()
+        conversation.hear(from: 3, [suspect(2, by: 4, 5)])
+        conversation.run(for: .milliseconds(300), answering: [3, 4, 5])
+        #expect(conversation.core.report(of: node(2))?.incarnation == Incarnation(5))
+        #expect(conversation.core.health(of: node(2)) == .dead)
+        let told = conversation.takePackets().filter { $0.to != 2 }.flatMap(\.packet.rumors)
+        #expect(!told.contains { $0.subject == node(2) && $0.incarnation == Incarnation(5) })
+        conversation.hear(from: 3, [suspect(2, by: 4, boot: 2)])
+        #expect(conversation.core.health(of: node(2)) == .suspect)
+    }
+
+    @Test func `a member that was never heard stays dead when an accusation names its boot`() {
+        var conversation = Conversation(members: 3)
+        conversation.hear(from: 3, [dead(2, by: 3, boot: 0)])
+        conversation.hear(from: 3, [suspect(2, by: 3)])
+        #expect(conversation.core.report(of: node(2))?.boot == 1)
+        #expect(conversation.take().events.map(\.new) == [.dead])
+    }
+
     @Test func `a restart supersedes death at once`() {
         var conversation = Conversation.quiet(members: 5)
         conversation.hear(from: 3, [dead(2, by: 3, boot: 1, 40)])
