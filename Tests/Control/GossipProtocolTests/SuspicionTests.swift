@@ -56,10 +56,12 @@ import Testing
     }
 
     @Test func `a member that was never heard stays dead when an accusation names its boot`() {
-        var conversation = Conversation(members: 3)
-        conversation.hear(from: 3, [dead(2, by: 3, boot: 0)])
-        conversation.hear(from: 3, [suspect(2, by: 3)])
-        #expect(conversation.core.report(of: node(2))?.boot == 1)
+        var conversation = Conversation.quiet(members: 3)
+        let listed = (1...4 as ClosedRange<UInt32>).map { (node($0), address($0)) }
+        conversation.core.setMembers(listed, at: conversation.now)
+        conversation.hear(from: 3, [dead(4, by: 3, boot: 0)])
+        conversation.hear(from: 3, [suspect(4, by: 3)])
+        #expect(conversation.core.report(of: node(4))?.boot == 1)
         #expect(conversation.take().events.map(\.new) == [.dead])
     }
 
