@@ -40,7 +40,7 @@ extension FailoverOrder: JobOrder {
         }
         guard let successor else { return nil }
         if shard.replicas.contains(successor) {
-            // The other modes are for a primary that is down. Then nothing else may be able to serve.
+            // The other modes are for a primary that is down, when this node may be the only one.
             return mode == .graceful ? state.conflict(withMaintenanceOf: [successor]) : nil
         }
         return .invalidArgument(

@@ -81,6 +81,18 @@ import Testing
         #expect(plan(current, seven).step == .configure(configuration([1, 2, 4, 5, 6], [7])))
     }
 
+    @Test func `a node under maintenance gets no vote, and one that waits only if voters lack`() {
+        var (three, four) = (nodes(3), nodes(4))
+        three[2].maintenance = .waiting
+        #expect(converged(configuration([1]), three) == configuration([1, 2, 3]))
+        three[2].maintenance = .granted
+        #expect(converged(configuration([1]), three) == configuration([1], [2, 3]))
+        four[2].aliveFor = nil
+        four[2].deadFor = .seconds(60)
+        four[3].maintenance = .waiting
+        #expect(plan(configuration([1, 2, 3], [4]), four).step == nil)
+    }
+
     @Test func `without anybody to replace it a dead voter stays`() {
         var three = nodes(3)
         three[2].aliveFor = nil

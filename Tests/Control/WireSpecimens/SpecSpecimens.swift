@@ -29,10 +29,13 @@ extension Draw {
             .automate(.specify(spec())), .automate(.specify(nil)),
             .automate(.pause(pause(of: .autopilot))), .automate(.resume(.autopilot)),
             .describeNode(node(), labelled), .describeNode(node(), marked),
+            .updateJob(jobID(), .maintenance(.grant(inSyncMembers(), at: time()))),
+            .updateJob(jobID(), .maintenance(.renew(at: time()))),
         ]
         let manifest = BootstrapManifest(
             nodes: [joinTarget(), joinTarget()], replicasPerShard: int(0...1), writesSpec: true)
-        let jobs = plannerJobs() + [job(of: .bootstrap(manifest))]
+        let jobs =
+            plannerJobs() + [job(of: .bootstrap(manifest)), job(of: .maintenance(maintenance()))]
         return commands + jobs.map { .createJob($0) }
     }
 
@@ -40,6 +43,29 @@ extension Draw {
         state.automation.specRevision = max(1, counter())
         state.automation.spec = optional { $0.spec() }
         if bool() { state.automation.pauses[.autopilot] = pause(of: .autopilot) }
+        if bool() { state.jobRecords.maintenances = OrderedTable([maintenanceRecord()]) }
+    }
+
+    private mutating func maintenance() -> MaintenanceOrder {
+        let scopes: [MaintenanceOrder.Scope] = [
+            .nodes([node(), node()]), .host("h"), .zone("zône"),
+        ]
+        var order = MaintenanceOrder(scopes[int(0...2)])
+        order.owner = bool() ? "" : "ansible"
+        order.timeToLive = .milliseconds(number(in: MaintenanceOrder.timeToLiveRange))
+        order.endsOnRestart = bool()
+        order.tolerance = anyCase()
+        return order
+    }
+
+    private mutating func maintenanceRecord() -> MaintenanceRecord {
+        var record = MaintenanceRecord(
+            id: jobID(), requestRevision: counter(), renewalRevision: counter(), renewedAt: time())
+        record.grant = optional {
+            MaintenanceRecord.Grant(
+                processes: $0.inSyncMembers(), time: $0.time(), revision: $0.counter())
+        }
+        return record
     }
 
     mutating func tombstone() -> Tombstone {

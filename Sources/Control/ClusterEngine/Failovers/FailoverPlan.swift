@@ -5,9 +5,9 @@ import WireCodec
 ///
 /// A successor must be in the in-sync set that the log lists, or meet the ``CatchUpRule``, and have
 /// whole data of the last primary's history. Of these the one with the most data wins; among equals
-/// one under no maintenance, then the one that its operator prefers, then one in the zone of the last primary. After a restart of
-/// everything there may be none. Then all nodes of the set are waited for, and the one with the
-/// most data wins.
+/// one under no maintenance, then the one that its operator prefers, then one in the zone of the
+/// last primary. After a restart of everything there may be none. Then all nodes of the set are
+/// waited for, and the one with the most data wins.
 ///
 /// A member that has come back with the data of its disk may lack what others have. It is chosen at
 /// once only if it certainly lacks nothing. Otherwise all nodes of the set are waited for: in
@@ -150,8 +150,8 @@ private struct Judged {
     /// follows, also before it has reached the fork.
     private let reachedHistory: Revision
     private let isFormerPrimary: Bool
-    /// By its maintenance and the operator's rule, then whether it stands in the last primary's zone, where there is
-    /// room for a primary. The lowest comes first.
+    /// By its maintenance and the operator's rule, then whether it stands in the last primary's
+    /// zone, where there is room for a primary. The lowest comes first.
     private let preference: (maintenance: Int, rule: Int, zone: Int)
 
     init(_ node: NodeID, _ situation: FailoverPlan.Situation) {

@@ -10,7 +10,7 @@ import RaftConsensus
 
 /// The steps and the obstacles between a maintenance and its grant.
 package struct MaintenancePlan: Hashable, Sendable {
-    /// Takes a duty from one of the nodes.
+    /// Moves a shard or the leadership away from one of the nodes.
     package enum Step: Hashable, Sendable {
         case handOver(FailoverOrder)
         case transferLeadership(to: NodeID)
@@ -184,8 +184,8 @@ private struct Assessment {
 
     private func isFull(_ node: NodeID) -> Bool { readings.memory[node]?.isFull == true }
 
-    /// The node that will keep a duty for longest. In a rolling restart, that is one which has had
-    /// its turn.
+    /// The successor that will run for longest. In a rolling restart, that is one which has had its
+    /// turn.
     private func best(of candidates: [NodeID]) -> NodeID? {
         let zones = state.automation.spec?.preferredZones ?? []
         func rank(_ node: ClusterNode) -> (Int, Int, Int, Revision, NodeID) {

@@ -1,12 +1,12 @@
-// The leader's loop over the open maintenances (DESIGN D27): it ends those that are over, takes
-// duties from the nodes of those that wait, and grants them. `MaintenancePlan` has the rules.
+// The leader's loop over the open maintenances (DESIGN D27): it ends those that are over, hands
+// over for those that wait, and grants them. `MaintenancePlan` has the rules.
 
 import ClusterEngine
 @_spi(Mutants) import EmberCluster
 import RaftConsensus
 
 extension ClusterService {
-    /// Health and time change without an entry of the log, so the loop looks at least this often.
+    /// Health and time change without an entry of the log, so the loop runs at least this often.
     private static let grantInterval = Duration.milliseconds(200)
     /// The pause between two rounds in a cluster that keeps changing.
     private static let grantPause = Duration.milliseconds(10)
@@ -38,7 +38,7 @@ extension ClusterService {
     }
 
     /// The audit shows the leader's steps under this name.
-    private var steward: ClusterService {
+    private var asAutopilot: ClusterService {
         acting(
             for: Caller(
                 principal: Principal(name: Job.autopilot, role: .operator),
@@ -60,7 +60,7 @@ extension ClusterService {
             try await end(late, .failed(.notReady("it was not renewed in time")), in: view)
             return true
         }
-        // A granted one has steps if a failover or an election has given its nodes a duty again.
+        // A granted one has steps if a failover or an election has chosen one of its nodes.
         let drafts = open.map { (maintenance: $0, plan: MaintenancePlan(for: $0, in: view)) }
             .filter { $0.maintenance.status == .waiting || !$0.plan.steps.isEmpty }
         let readings = await readings(for: drafts.map(\.plan).filter(\.obstacles.isEmpty), in: view)
@@ -96,7 +96,7 @@ extension ClusterService {
         if plan.isGrantable, maintenance.status == .waiting {
             let processes = plan.nodes.map { InSyncMember(node: $0, boot: view.boot(of: $0)) }
             let grant = MaintenanceUpdate.grant(processes, at: wallMilliseconds())
-            try await steward.commit(
+            try await asAutopilot.commit(
                 .updateJob(maintenance.id, .maintenance(grant)).expecting(condition))
             return true
         }
@@ -106,13 +106,13 @@ extension ClusterService {
                 guard view.failedHandover(of: order.shard, within: Self.handoverBackoff) == nil,
                     view.state.runningHandoverCount < Self.handoverLimit
                 else { continue }
-                _ = try await steward.start(
+                _ = try await asAutopilot.start(
                     .failover(order), createdBy: "maintenance:\(maintenance.id)",
                     idempotencyKey: nil, expecting: condition)
             case .transferLeadership(let node):
                 // A new leader would have to begin the handovers again.
                 guard plan.steps.count == 1, view.state.runningHandoverCount == 0 else { continue }
-                try await steward.transferLeadership(to: node).commit()
+                try await asAutopilot.transferLeadership(to: node).commit()
             }
             return true
         }
@@ -127,7 +127,7 @@ extension ClusterService {
             cluster: view.state.id, subject: .job(maintenance.id),
             revisions: [maintenance.job.revision])
         let name = status == .succeeded ? "end_maintenance" : "expire_maintenance"
-        try await steward.commit(
+        try await asAutopilot.commit(
             .endJob(maintenance.id, status, at: wallMilliseconds()).expecting(condition),
             as: ChangeSummary(name, of: "operation:\(maintenance.id)"))
     }

@@ -9,6 +9,8 @@ import Testing
 struct PlannedCluster {
     var state = ClusterState(id: ClusterID(high: 1, middle: 2, low: 3))
     var readings = PlannerReadings()
+    /// The first one leads.
+    var voters: [Int] = []
     private(set) var now = Instant.zero.advanced(by: .seconds(100_000))
     /// The steps that were taken, oldest first.
     private(set) var taken: [ClusterPlan.Step] = []
@@ -51,10 +53,13 @@ struct PlannedCluster {
 
     /// That of a leader which is no member, so that any member can be down.
     var view: ClusterView {
+        let members = voters.compactMap { state.nodes[Self.id($0)] }.map {
+            RaftView.Member(id: RaftID($0.raftID), isVoter: true, match: nil, lastContact: nil)
+        }
         let raft = RaftView(
-            selfID: RaftID(1), role: .leader, term: Term(1), leader: RaftID(1),
+            selfID: RaftID(1), role: .leader, term: Term(1), leader: members.first?.id,
             commit: LogIndex(index), applied: LogIndex(index), lastIndex: LogIndex(index),
-            snapshotIndex: .zero, isJoint: false, members: [])
+            snapshotIndex: .zero, isJoint: false, members: members)
         var view = ClusterView(
             selfID: Self.id(1 << 20), selfAddress: .none, boot: .none, state: state,
             members: reports, raft: raft, gossip: GossipCounters(), localHealthScore: 0)
@@ -174,13 +179,12 @@ struct PlannedCluster {
         return true
     }
 
-    /// Ends the operations under way but those of the kind `plan`. All replicas that are up catch
-    /// up.
+    /// Ends the operations under way but plans and maintenances. All replicas that are up catch up.
     mutating func finish(as status: Job.Status = .succeeded) {
         for shard in state.shards where !shard.replicas.isEmpty { synchronize(shard.id) }
         for job in state.jobs where job.status == .running {
             switch job.kind {
-            case .plan: continue
+            case .plan, .maintenance: continue
             case .failover(let order) where status == .succeeded:
                 if let successor = order.successor { failOver(order.shard, to: successor) }
             case .migration(let plan) where status == .succeeded:

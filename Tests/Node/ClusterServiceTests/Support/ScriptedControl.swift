@@ -153,7 +153,7 @@ extension ClusterService {
     }
 }
 
-/// A reply has only the id of its node, and stands for that node's memory.
+/// A reply has only the id of its node, and stands for that node's memory or its first boot.
 private struct StubCodec: QuestionCodec {
     let memory: [NodeID: NodeMemory]
 
@@ -168,7 +168,8 @@ private struct StubCodec: QuestionCodec {
     ) -> ForwardedReply { ForwardedReply(status: 500) }
 
     func answer(in reply: ForwardedReply, to question: NodeQuestion) -> NodeAnswer? {
-        NodeID(hexDigits: reply.body).flatMap { memory[$0] }.map { .memory($0) }
+        NodeID(hexDigits: reply.body).flatMap { memory[$0] }
+            .map { question == .boot ? .boot(1) : .memory($0) }
     }
 }
 

@@ -1,0 +1,325 @@
+@testable import ClusterEngine
+@testable import EmberCluster
+import Testing
+
+/// The rules of maintenances, through the real log (DESIGN D27).
+@Suite struct MaintenanceTests {
+    private func cluster(
+        _ shards: String, spares: String = "", isSync: Bool = false
+    ) -> PlannedCluster {
+        let replicas = shards.prefix { $0 != " " }.count - 1
+        var cluster = PlannedCluster(
+            shards, spares: spares, ClusterSpec(replicasPerShard: replicas))
+        if isSync { cluster.useSync() }
+        return cluster
+    }
+
+    // MARK: Grants
+
+    @Test func `a replica may stop at once, and a primary after its handover`() {
+        var cluster = cluster("ab ab")
+        let (replica, primary) = (cluster.ask(.of(1)), cluster.ask(.of(2)))
+        #expect(cluster.plan(of: replica).isGrantable)
+        #expect(!cluster.plan(of: primary).isGrantable)
+        cluster.serve()
+        #expect(cluster.statuses == [.granted, .granted])
+        #expect(cluster.shard(of: 2).primary == PlannedCluster.id(3))
+    }
+
+    @Test func `a zone is one maintenance, and the next zone waits for it`() {
+        var cluster = cluster("abc bca cab", isSync: true)
+        let first = cluster.ask(MaintenanceOrder(.zone("a")))
+        let second = cluster.ask(MaintenanceOrder(.zone("b")))
+        cluster.serve()
+        #expect(cluster.statuses == [.granted, .waiting])
+        #expect(!cluster.primaryZones.contains("a"))
+        #expect(cluster.reasons(of: second).count == 3)
+        #expect(
+            cluster.reasons(of: second).allSatisfy { $0.contains("under maintenance \(first)") })
+        cluster.end(first)
+        cluster.serve()
+        #expect(cluster.statuses == [.granted])
+    }
+
+    @Test func `a rolling restart hands a shard to a node that has had its turn`() {
+        var cluster = cluster("abc")
+        let first = cluster.ask(.of(2))
+        cluster.serve()
+        cluster.end(first)
+        cluster.ask(.of(0))
+        cluster.serve()
+        #expect(cluster.shard(of: 0).primary == PlannedCluster.id(2))
+    }
+
+    @Test func `a later maintenance passes only if it cannot delay an earlier one`() {
+        var cluster = cluster("abc abc", isSync: true)
+        let first = cluster.ask(.of(1))
+        cluster.serve()
+        for number in [2, 0, 4] { cluster.ask(.of(number)) }
+        cluster.serve()
+        #expect(cluster.statuses == [.granted, .waiting, .waiting, .granted])
+        cluster.end(first)
+        cluster.serve()
+        #expect(cluster.statuses == [.granted, .waiting, .granted])
+    }
+
+    @Test func `two maintenances never share a node, whatever they accept`() {
+        var cluster = cluster("abc")
+        let first = cluster.ask(.of(1))
+        let second = cluster.ask(.of(1, accepting: .outage))
+        cluster.serve()
+        #expect(cluster.plan(of: second).obstacles.map(\.error) == [.conflictingJob(first)])
+    }
+
+    @Test func `an owner who asks again gets the same maintenance`() {
+        var cluster = cluster("abc")
+        var order = MaintenanceOrder.of(1)
+        order.owner = "ansible"
+        let first = cluster.ask(order)
+        #expect(cluster.ask(order) == first)
+        cluster.end(first)
+        #expect(cluster.ask(order) != first)
+    }
+
+    @Test func `a node counts as gone if it is down, silent or another process`() {
+        var cluster = cluster("ab")
+        let (id, primary) = (cluster.ask(.of(1)), PlannedCluster.id(0))
+        var readings = MaintenanceReadings()
+        for (boot, isGrantable) in [(Boot?.some(.none), true), (nil, false), (7, false)] {
+            readings.boots = boot.map { [primary: $0] } ?? [:]
+            #expect(cluster.plan(of: id, readings).isGrantable == isGrantable)
+        }
+        cluster.end(id)
+        cluster.kill(1)
+        let next = cluster.ask(.of(0))
+        #expect(cluster.reasons(of: next).first?.hasSuffix("does not answer") == true)
+    }
+
+    @Test func `a restarted replica is no copy until it is in sync`() {
+        var cluster = cluster("ab")
+        cluster.revive(1, boot: 7)
+        let id = cluster.ask(.of(0))
+        #expect(cluster.reasons(of: id).first?.hasSuffix("is not in sync") == true)
+    }
+
+    @Test func `a shard is not handed to a replica whose memory is full`() {
+        var cluster = cluster("abc")
+        let id = cluster.ask(.of(0))
+        let full = NodeMemory(byteCount: 200, limit: NodeMemory.Limit(byteCount: 100))
+        var readings = MaintenanceReadings()
+        readings.memory[PlannedCluster.id(1)] = full
+        var order = FailoverOrder(
+            shard: cluster.shard(of: 0).id, successor: PlannedCluster.id(2), mode: .graceful)
+        order.expectedPrimary = PlannedCluster.id(0)
+        #expect(cluster.plan(of: id, readings).steps == [.handOver(order)])
+        readings.memory[PlannedCluster.id(2)] = full
+        #expect(cluster.plan(of: id, readings).obstacles.count == 1)
+    }
+
+    // MARK: Voters
+
+    @Test func `the quorum counts the voters of other maintenances as gone`() {
+        var cluster = cluster("ab ab ab")
+        cluster.voters = [0, 3, 5]
+        cluster.ask(.of(3))
+        let second = cluster.ask(.of(5))
+        cluster.ask(.of(1))
+        cluster.serve()
+        #expect(cluster.statuses == [.granted, .waiting, .granted])
+        #expect(cluster.reasons(of: second).first?.contains("only 1 of 3 voters") == true)
+    }
+
+    @Test func `the leader leaves before its grant`() {
+        var cluster = cluster("ab ab ab")
+        cluster.voters = [1, 2, 4]
+        let id = cluster.ask(.of(1))
+        #expect(cluster.plan(of: id).steps == [.transferLeadership(to: PlannedCluster.id(2))])
+    }
+
+    // MARK: What waiting cannot help
+
+    @Test func `harm that no waiting avoids needs its override`() {
+        var cluster = cluster("ab ab", isSync: true)
+        cluster.voters = [0, 1, 2]
+        #expect(cluster.refusals(of: .of(3)) == [.stopsWrites])
+        #expect(cluster.refusals(of: .of(3, accepting: .refusedWrites)) == [])
+        #expect(cluster.refusals(of: .of(2, 3, accepting: .refusedWrites)) == [.stopsServing])
+        #expect(cluster.refusals(of: .of(0, 2, accepting: .refusedWrites)) == [.stopsServing])
+        #expect(cluster.refusals(of: .of(0, 1, 2, accepting: .outage)) == [])
+        cluster.ask(.of(3, accepting: .refusedWrites))
+        cluster.serve()
+        #expect(cluster.statuses == [.granted])
+    }
+
+    @Test(arguments: [("ab", true), ("a", false)])
+    func `a spare becomes a replica first, and is released afterwards`(
+        shard: String, isSync: Bool
+    ) {
+        var cluster = cluster(shard, spares: "c", isSync: isSync)
+        #expect(cluster.refusals(of: .of(0)) == [])
+        let id = cluster.ask(.of(0))
+        cluster.serve()
+        #expect(cluster.statuses == [.waiting])
+        cluster.run()
+        cluster.serve()
+        cluster.run()
+        #expect(cluster.statuses == [.granted] && cluster.shape == shard + "c")
+        cluster.end(id)
+        cluster.run()
+        #expect(cluster.shape.count == shard.count && cluster.plan.isInShape)
+    }
+
+    @Test func `a spare does not help without a spec in auto`() {
+        var cluster = cluster("ab", spares: "c", isSync: true)
+        cluster.spec.shapeMode = .advise
+        #expect(cluster.refusals(of: .of(0)) == [.stopsWrites])
+    }
+
+    // MARK: While it holds
+
+    @Test func `its node is replaced only when the maintenance is over`() {
+        var cluster = cluster("ab ab", spares: "b")
+        let id = cluster.ask(.of(1))
+        cluster.serve()
+        cluster.kill(1)
+        cluster.wait(seconds: 3_600)
+        cluster.run()
+        #expect(cluster.history == [])
+        cluster.end(id)
+        cluster.run()
+        #expect(cluster.history.prefix(2) == ["add 4", "remove 1"])
+    }
+
+    @Test func `the log gives its nodes no slots, no shard and no handover`() {
+        var cluster = cluster("ab ab", spares: "c")
+        let id = cluster.ask(.of(1, 4))
+        cluster.serve()
+        let (own, other) = (cluster.shard(of: 0).id, cluster.shard(of: 2).id)
+        let slots = cluster.state.slots.slots(of: other)
+        let kinds: [Job.Kind] = [
+            .migration(MigrationPlan([SlotMove(slots, from: other, to: cluster.shard(of: 4).id)])),
+            .membership(MemberChange(.add, PlannedCluster.id(4), shard: other)),
+            .failover(FailoverOrder(shard: own, successor: PlannedCluster.id(1), mode: .graceful)),
+        ]
+        for kind in kinds { #expect(cluster.start(kind) == .refused(.conflictingJob(id))) }
+    }
+
+    @Test func `a failover prefers another replica, and its choice is handed over again`() {
+        var cluster = cluster("abc")
+        let id = cluster.ask(.of(1))
+        cluster.serve()
+        let present = [PlannedCluster.id(1): Boot.none, PlannedCluster.id(2): .none]
+        let forecast = FailoverForecast(of: cluster.shard(of: 0), among: present, in: cluster.state)
+        #expect(forecast.successor == PlannedCluster.id(2))
+        cluster.kill(0)
+        #expect(cluster.shard(of: 0).primary == PlannedCluster.id(1))
+        #expect(cluster.plan(of: id).steps.count == 1)
+    }
+
+    @Test func `the log refuses a grant that has missed another one, or a handover`() {
+        var cluster = cluster("abc")
+        let (first, second) = (cluster.ask(.of(1)), cluster.ask(.of(2)))
+        let seen = cluster.state.revision
+        #expect(cluster.grant(first, at: seen) == .changed)
+        let failure = ClusterError.preconditionFailed(
+            expected: seen, actual: cluster.state.revision)
+        #expect(cluster.grant(second, at: seen) == .refused(failure))
+        let order = FailoverOrder(shard: cluster.shard(of: 0).id, mode: .graceful)
+        guard case .job(let job) = cluster.start(.failover(order)) else {
+            Issue.record("no handover has begun")
+            return
+        }
+        #expect(cluster.grant(second, at: cluster.state.revision) == .refused(.conflictingJob(job)))
+    }
+
+    // MARK: Its end
+
+    @Test func `it is over when a later process of each node is in sync`() throws {
+        var cluster = cluster("ab")
+        let id = cluster.ask(.of(1))
+        cluster.serve()
+        let grant = try #require(cluster.state.maintenance(id)?.record.grant)
+        #expect(!cluster.view.hasRestarted(grant))
+        cluster.revive(1, boot: 7)
+        #expect(!cluster.view.hasRestarted(grant))
+        let shard = cluster.shard(of: 1)
+        let members = [shard.inSync[0], InSyncMember(node: PlannedCluster.id(1), boot: 7)]
+        cluster.apply(.setInSync(shard.id, primarySince: shard.primarySince, members))
+        #expect(cluster.view.hasRestarted(grant))
+    }
+
+    @Test func `the time to live begins again with the grant and with each renewal`() {
+        var (cluster, timers) = (cluster("ab"), MaintenanceTimers())
+        let id = cluster.ask(.of(1))
+        func hasExpired(after seconds: Int) -> Bool {
+            _ = timers.expired(among: cluster.state.openMaintenances, at: cluster.now)
+            cluster.wait(seconds: seconds)
+            return !timers.expired(among: cluster.state.openMaintenances, at: cluster.now).isEmpty
+        }
+        #expect(!hasExpired(after: 899))
+        cluster.serve()
+        #expect(!hasExpired(after: 899))
+        // The wall clock of the node that renews is far behind.
+        cluster.apply(.updateJob(id, .maintenance(.renew(at: 0))))
+        #expect(!hasExpired(after: 899))
+        #expect(hasExpired(after: 1))
+    }
+}
+
+extension MaintenanceOrder {
+    fileprivate static func of(_ numbers: Int..., accepting tolerance: Tolerance = .none) -> Self {
+        var order = Self(.nodes(numbers.map(PlannedCluster.id)))
+        order.tolerance = tolerance
+        return order
+    }
+}
+
+extension PlannedCluster {
+    /// Of the open maintenances, in order.
+    fileprivate var statuses: [Maintenance.Status] { state.openMaintenances.map(\.status) }
+
+    fileprivate func plan(
+        of id: JobID, _ readings: MaintenanceReadings = MaintenanceReadings()
+    ) -> MaintenancePlan {
+        MaintenancePlan(for: state.maintenance(id)!, in: view, readings: readings)
+    }
+
+    fileprivate func reasons(of id: JobID) -> [String] {
+        plan(of: id).obstacles.map { "\($0.error)" }
+    }
+
+    fileprivate func refusals(of order: MaintenanceOrder) -> [Blocker.Code] {
+        MaintenanceProspect(of: order, in: view).blockers.map(\.code)
+    }
+
+    fileprivate mutating func useSync() {
+        #expect(apply(.configure(SettingsChange(\.durability, .sync))) == .changed)
+    }
+
+    @discardableResult
+    fileprivate mutating func ask(_ order: MaintenanceOrder) -> JobID {
+        let outcome = start(.maintenance(order))
+        guard case .job(let id) = outcome else { preconditionFailure("the log answers \(outcome)") }
+        return id
+    }
+
+    fileprivate mutating func end(_ id: JobID) { apply(.endJob(id, .succeeded, at: wallTime)) }
+
+    fileprivate mutating func grant(_ id: JobID, at revision: Revision) -> ApplyOutcome {
+        let processes = plan(of: id).nodes.map { InSyncMember(node: $0, boot: .none) }
+        let condition = Precondition(cluster: state.id, subject: .topology, revisions: [revision])
+        let update = MaintenanceUpdate.grant(processes, at: wallTime)
+        return apply(.updateJob(id, .maintenance(update)).expecting(condition))
+    }
+
+    /// Makes the handovers of each maintenance that waits, and grants it if it may be.
+    fileprivate mutating func serve() {
+        for id in state.openMaintenances.filter({ $0.status == .waiting }).map(\.id) {
+            for case .handOver(let order) in plan(of: id).steps {
+                start(.failover(order), by: "maintenance")
+                finish()
+            }
+            if plan(of: id).isGrantable { #expect(grant(id, at: state.revision) == .changed) }
+        }
+    }
+}

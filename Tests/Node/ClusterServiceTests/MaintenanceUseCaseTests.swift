@@ -1,0 +1,103 @@
+import ClusterEngine
+import EmberCluster
+import GossipProtocol
+import Testing
+
+@testable import ClusterService
+
+/// Requests for maintenances, and the changes that a granted one refuses.
+@Suite struct MaintenanceUseCaseTests {
+    /// Nodes 4, 5 and 6 replicate nodes 1, 2 and 3. Node 1 leads.
+    private static let six = ViewDraft(replicas: [1, 1, 1])
+
+    /// - Parameter silent: This node answers no question.
+    private func service(_ draft: ViewDraft = six, silent: Int = 0) -> ClusterService {
+        let idle = NodeMemory(byteCount: 0, limit: NodeMemory.Limit())
+        let memory = (1...9).filter { $0 != silent }.map { ($0, idle) }
+        return ClusterService(
+            ScriptedControl(draft), memory: Dictionary(uniqueKeysWithValues: memory)
+        )
+        .acting(for: .alice)
+    }
+
+    private func request(_ numbers: Int...) -> JobRequest {
+        .maintenance(MaintenanceOrder(.nodes(numbers.map(node))))
+    }
+
+    private func dryRun(_ service: ClusterService, _ job: JobRequest) async throws -> ChangePlan {
+        let outcome = try await service.outcome(on: ChangeTerms(.topology, isDryRun: true)) {
+            try await $0.submit(job, createdBy: "test", waiting: .zero)
+        }
+        guard case .planned(let plan, _) = outcome else { throw ClusterError.internal("no plan") }
+        return plan
+    }
+
+    private func start(_ service: ClusterService, _ job: JobRequest) async throws -> Job {
+        try await service.submit(job, createdBy: "test", waiting: .zero).commit()
+    }
+
+    /// The draft in which this node may be stopped.
+    private func granting(_ number: Int, in draft: ViewDraft = six) -> (ViewDraft, JobID) {
+        var draft = draft
+        let id = JobID(high: 1, low: 1)
+        let order = MaintenanceOrder(.nodes([node(number)]))
+        draft.apply(.createJob(Job(id: id, kind: .maintenance(order), createdAt: 1, createdBy: "")))
+        let grant = MaintenanceUpdate.grant([InSyncMember(node: node(number), boot: 1)], at: 1)
+        #expect(draft.apply(.updateJob(id, .maintenance(grant))) == .changed)
+        return (draft, id)
+    }
+
+    @Test func `a dry run says whether a node could stop now`() async throws {
+        let replica = try await dryRun(service(), request(5))
+        #expect(replica.steps == [] && replica.blockers == [])
+        let primary = try await dryRun(service(), request(2))
+        #expect(primary.steps == [.failOver(shard(2))] && primary.blockers == [])
+    }
+
+    @Test func `a dry run asks the nodes that gossip still takes for alive`() async throws {
+        let plan = try await dryRun(service(silent: 5), request(2))
+        #expect(plan.steps == [] && "\(plan.blockers)".contains("does not answer"))
+    }
+
+    @Test func `a request waits for a node that is down, and is refused for a whole shard`()
+        async throws
+    {
+        var draft = Self.six
+        draft.health[5] = .dead
+        #expect(try await start(service(draft), request(2)).phase == "waiting")
+        let error = await #expect(throws: ClusterError.self) {
+            try await start(service(), request(2, 5))
+        }
+        #expect("\(error!)".contains("would not be served"))
+    }
+
+    @Test func `an end can be repeated, and a renewal after it is refused`() async throws {
+        let (draft, id) = granting(5)
+        let service = service(draft)
+        let renewed = try await service.renewMaintenance(id.description).commit()
+        #expect(renewed.expiresAt == ScriptedControl.wallTime + 900_000)
+        for _ in 1...2 {
+            #expect(try await service.endMaintenance(id.description).commit().status == .ended)
+        }
+        await #expect(throws: ClusterError.jobEnded(id)) {
+            try await service.renewMaintenance(id.description).commit()
+        }
+    }
+
+    @Test func `an operator cannot hand a shard to a node under maintenance`() async throws {
+        let (draft, id) = granting(5)
+        await #expect(throws: ClusterError.conflictingJob(id)) {
+            try await start(service(draft), .drain(node(2)))
+        }
+    }
+
+    @Test func `an operator cannot take away the replica that a grant relies on`() throws {
+        var draft = ViewDraft(replicas: [2, 1])
+        draft.apply(.configure(SettingsChange(\.durability, .sync)))
+        let replicas = try #require(draft.state.shards[shard(1)]?.replicas)
+        #expect(try ClusterService.planRemoval(of: replicas[1], in: draft.view).blockers == [])
+        let view = granting(Int(replicas[0].high), in: draft).0.view
+        let plan = try ClusterService.planRemoval(of: replicas[1], in: view)
+        #expect("\(plan.blockers)".contains("with the nodes under maintenance stopped"))
+    }
+}
