@@ -3,7 +3,11 @@
 // - `label`, `title`, `about`: the texts of its buttons and of its dialog.
 // - `fields()`: the controls of its form. Their values, by name, go to the next two functions.
 // - `request(values)`: `{method, path, body}`.
-// - `command(values)`: the arguments of `emberctl` for the same step.
+// - `command(values)`: the arguments of `emberctl` for the same step, if it has a command.
+// - `refresh()`: reads what the request depends on, before each dry run.
+// - `confirmation`: the text of the button that confirms, if that is not the `label`.
+// - `verdict(plan)`: an element above the steps. The change then needs no step.
+// - `isTolerated(blocker)`: whether the change can be confirmed in spite of it.
 // - `pin(plan)`: changes to the request, so that the node does what was shown or refuses.
 // - `describe(plan, values)`: elements that show the plan, in place of its steps.
 // - `role`: the role that it needs, if that is not operator.
@@ -25,7 +29,7 @@ export const actionButton = (action) =>
   el(
     "button",
     {
-      key: action.label,
+      key: action.title ?? action.label,
       title: action.title,
       disabled: live.lostAt !== null,
       onclick: () => openChange(action),
@@ -34,7 +38,7 @@ export const actionButton = (action) =>
   );
 
 const post = (path, body) => ({ method: "POST", path, body });
-const ifUnchanged = (plan) => ({ headers: { "If-Match": `"${plan.based_on_revision}"` } });
+export const ifUnchanged = (plan) => ({ headers: { "If-Match": `"${plan.based_on_revision}"` } });
 
 /** In bytes per second, by the words of `emberctl`. Without one the node takes 100 MB/s. */
 const RATES = { "": undefined, "10MB": 1e7, "1MB": 1e6, "100kB": 1e5 };
@@ -51,7 +55,7 @@ const rateOptions = (rate) => (rate ? { bytes_per_second: RATES[rate] } : undefi
 const describe = ({ id, primary_id, slot_count }) =>
   `${shortID(id)} · ${nodeName(primary_id)} · ${plural(slot_count, "slot")}`;
 
-export function moveSlots(ranges = []) {
+export function moveSlots(ranges = [], chosen = "") {
   const list = (text) =>
     text
       .replaceAll("–", "-")
@@ -77,7 +81,7 @@ export function moveSlots(ranges = []) {
             ["", "Choose a shard"],
             ...[...cluster.shards.values()].map((shard) => [shard.id, describe(shard)]),
           ],
-          { required: true },
+          { chosen, required: true },
         ),
       ),
       rateField(),
@@ -100,18 +104,12 @@ export function moveSlots(ranges = []) {
   };
 }
 
-export const rebalance = () => ({
+export const rebalance = (chosen = "slots") => ({
   label: "Rebalance",
   startsOperation: true,
   about: "Moves as few slots as it takes to give every shard the same share.",
   fields: () => [
-    field(
-      "Even out",
-      select(
-        "strategy",
-        ["slots", "keys", "memory", "traffic"].map((name) => [name, name]),
-      ),
-    ),
+    field("Even out", select("strategy", ["slots", "keys", "memory", "traffic"], { chosen })),
     rateField(),
   ],
   request: ({ strategy, rate }) => post("/v1/rebalances", { strategy, options: rateOptions(rate) }),
@@ -122,7 +120,7 @@ export const rebalance = () => ({
 });
 
 /** If `node` is a replica, the form proposes it as the next primary. */
-export function failOver(shard, node) {
+export function failOver(shard, node, chosen = isDown(shard) ? "forced" : "graceful") {
   const modes = [
     ["graceful", "graceful: the primary hands over, nothing is lost"],
     ["forced", "forced: the primary is not asked"],
@@ -142,7 +140,7 @@ export function failOver(shard, node) {
           { chosen: node?.id },
         ),
       ),
-      field("Mode", select("mode", modes, { chosen: isDown(shard) ? "forced" : "graceful" })),
+      field("Mode", select("mode", modes, { chosen })),
     ],
     request: ({ target, mode }) =>
       post("/v1/failovers", { shard_id: shard.id, mode, target_node_id: target || undefined }),
@@ -167,16 +165,75 @@ export const drain = (node) => ({
   pin: ifUnchanged,
 });
 
+export const addNode = () => ({
+  label: "Add node",
+  startsOperation: true,
+  about: "An empty node that runs already joins the cluster as a spare.",
+  fields: addressField,
+  request: ({ address }) => post("/v1/nodes", { address }),
+  command: ({ address }) => ["node", "add", address],
+});
+
+const addressField = () =>
+  field("Address", el("input", { name: "address", required: true, placeholder: "10.0.0.7:6379" }));
+
+export const removeNode = (id) => ({
+  label: "Remove node",
+  title: `Remove ${nodeName(id)}`,
+  about: "It leaves the cluster, and stays out if it starts again.",
+  request: () => ({ method: "DELETE", path: `/v1/nodes/${id}` }),
+  command: () => ["node", "remove", shortID(id)],
+  isDangerous: () => true,
+});
+
+/** Without an `id` the form asks for the address of the node. */
+export function replicate(id, chosen = "") {
+  const primaries = [...cluster.shards.values()]
+    .filter(({ primary_id }) => primary_id !== id)
+    .map((shard) => [shard.primary_id, describe(shard)]);
+  return {
+    label: "Make replica",
+    title: id ? `Make ${nodeName(id)} a replica` : undefined,
+    about: "It copies the keys of the shard, and gives up those that it has.",
+    fields: () => [
+      !id && addressField(),
+      field(
+        "Of shard",
+        select("primary", [["", "Choose a shard"], ...primaries], { chosen, required: true }),
+      ),
+    ],
+    request: ({ address, primary }) => ({
+      method: "PUT",
+      path: `/v1/nodes/${encodeURIComponent(id ?? address)}/replication`,
+      body: { primary_id: primary },
+    }),
+    command: ({ address, primary }) => [
+      "node",
+      "replicate",
+      address ?? nodeName(id),
+      nodeName(primary),
+    ],
+  };
+}
+
+export const markLeaving = ({ id, address, is_leaving }) => ({
+  label: is_leaving ? "Mark as staying" : "Mark as leaving",
+  title: `Mark ${address} as ${is_leaving ? "staying" : "leaving"}`,
+  about: "The autopilot gives a leaving node a successor, and then nothing more.",
+  request: () => ({ method: "PATCH", path: `/v1/nodes/${id}`, body: { is_leaving: !is_leaving } }),
+  command: () => ["node", "set", address, is_leaving ? "--staying" : "--leaving"],
+});
+
 const pauseBody = ({ minutes, reason }) => ({
   reason,
   expires_at: new Date(Date.now() + minutes * 60_000).toISOString(),
 });
 
-export const pauseFailover = () => ({
-  label: "Pause failover",
-  title: "Pause automatic failover",
+const pause = (scope, name, about) => ({
+  label: `Pause ${scope}`,
+  title: `Pause ${name}`,
   needsReason: true,
-  about: "A primary that fails meanwhile is not replaced. The pause ends by itself.",
+  about: `${about} The pause ends by itself.`,
   fields: () =>
     field(
       "For",
@@ -188,21 +245,33 @@ export const pauseFailover = () => ({
     ),
   request: (values) => ({
     method: "PUT",
-    path: "/v1/cluster/pauses/failover",
+    path: `/v1/cluster/pauses/${scope}`,
     body: pauseBody(values),
   }),
   // The time counts from the click, however long the dialog was open.
   pin: (plan, values) => ({ body: pauseBody(values) }),
-  command: ({ minutes }) => ["pause", "start", "--for", `${minutes}m`],
+  command: ({ minutes }) => ["pause", "start", scope, "--for", `${minutes}m`],
 });
 
-export const resumeFailover = () => ({
-  label: "Resume failover",
-  title: "Resume automatic failover",
-  about: "Primaries that have failed are replaced again.",
-  request: () => ({ method: "DELETE", path: "/v1/cluster/pauses/failover" }),
-  command: () => ["pause", "end"],
+const resume = (scope, name, about) => ({
+  label: `Resume ${scope}`,
+  title: `Resume ${name}`,
+  about,
+  request: () => ({ method: "DELETE", path: `/v1/cluster/pauses/${scope}` }),
+  command: () => ["pause", "end", scope],
 });
+
+export const pauseFailover = () =>
+  pause("failover", "automatic failover", "A primary that fails meanwhile is not replaced.");
+
+export const resumeFailover = () =>
+  resume("failover", "automatic failover", "Primaries that have failed are replaced again.");
+
+export const pauseAutopilot = () =>
+  pause("autopilot", "the autopilot", "It starts no step. Failovers and steps under way go on.");
+
+export const resumeAutopilot = () =>
+  resume("autopilot", "the autopilot", "It takes the steps of its plan again.");
 
 /** What can be done to an operation that runs. */
 export function steering(operation) {

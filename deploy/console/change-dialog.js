@@ -7,7 +7,7 @@ import { el, patch } from "./dom.js";
 import { capitalized, plural, slotCount, slotRanges, words } from "./format.js";
 import { invalidate } from "./live.js";
 import { curl, quoted } from "./shell.js";
-import { commandBlock, muted, notice, subjectLink } from "./widgets.js";
+import { commandBlock, muted, notice, shardLink, subjectLink } from "./widgets.js";
 
 /** In milliseconds: the pause in typing after which the plan is asked for. */
 const TYPING_DELAY = 250;
@@ -82,6 +82,10 @@ class ChangeDialog {
     await sleep(delay);
     if (!attempt || attempt !== this.attempt) return;
     try {
+      if (this.action.refresh) {
+        await this.action.refresh();
+        attempt.change = this.change(values);
+      }
       attempt.plan = await request(
         withQuery(attempt.change.path, { dry_run: true }),
         attempt.change,
@@ -101,7 +105,9 @@ class ChangeDialog {
   get overrideButtons() {
     const { plan, error } = this.attempt ?? {};
     const blockers = error?.problem?.blockers ?? plan?.blockers ?? [];
-    const codes = blockers.filter(({ code, override }) => code === override).map(({ code }) => code);
+    const codes = blockers
+      .filter(({ code, override }) => code === override)
+      .map(({ code }) => code);
     const accept = (code) => {
       this.overrides = [...this.overrides, code];
       this.plan(0, "You have overridden a blocker. Its harm is now among the warnings.");
@@ -117,7 +123,9 @@ class ChangeDialog {
 
   get canSubmit() {
     const plan = this.attempt?.plan;
-    return !this.isSending && plan?.blockers.length === 0 && plan.plan.length > 0;
+    if (this.isSending || !plan) return false;
+    const { isTolerated = () => false, verdict } = this.action;
+    return plan.blockers.every(isTolerated) && (plan.plan.length > 0 || verdict !== undefined);
   }
 
   get isDangerous() {
@@ -177,7 +185,7 @@ class ChangeDialog {
         el(
           `button.primary${isDangerous ? ".danger" : ""}`,
           { disabled: !this.canSubmit },
-          action.label,
+          action.confirmation ?? action.label,
         ),
       ),
     );
@@ -198,37 +206,49 @@ async function sendWithRetries(change) {
 
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
-function planView({ values, plan, error, remark }, { title, describe }) {
+function planView({ values, plan, error, remark }, { title, describe, verdict, isTolerated }) {
   const blockers = error?.problem?.blockers ?? plan?.blockers ?? [];
   return [
     remark && notice("info", remark),
     !plan && !error && muted("Asking the cluster…"),
-    plan?.plan.length === 0 && blockers.length === 0 && muted("There is nothing to do."),
+    plan && verdict?.(plan),
+    plan?.plan.length === 0 &&
+      blockers.length === 0 &&
+      !verdict &&
+      muted("There is nothing to do."),
     plan?.plan.length > 0 &&
       (describe?.(plan, values) ??
         el(
           "ol.steps",
-          plan.plan.map((one) => step(one, title)),
+          plan.plan.map((one) => el("li", stepView(one, title))),
         )),
     plan?.warnings.map((warning) => notice("warn", `${capitalized(warning)}.`)),
-    blockers.map(({ subject, message }) => notice("bad", subjectLink(subject), `: ${message}`)),
+    blockers.map((one) =>
+      notice(isTolerated?.(one) ? "warn" : "bad", subjectLink(one.subject), `: ${one.message}`),
+    ),
     error && blockers.length === 0 && notice("bad", error.message),
   ];
 }
 
-function step({ action, subject, slots = [] }, title) {
-  // These steps do not say whether they pause or resume.
-  if (["automate", "update_operation"].includes(action)) return el("li", title);
-  return el(
-    "li",
-    action === "move_slots"
-      ? [
-          `Move ${plural(slotCount(slots), "slot")} to `,
-          subjectLink(subject),
-          muted(` ${slotRanges(slots)}`),
-        ]
-      : [`${capitalized(words(action))} `, subjectLink(subject)],
-  );
+/** A step as a sentence. `title` is that of the change. */
+export function stepView({ action, subject, shard_id, slots, slot_count, reason }, title) {
+  const [it, shard] = [subjectLink(subject), shard_id ? shardLink(shard_id) : "its shard"];
+  const slotsMoved = plural(slots ? slotCount(slots) : slot_count, "slot");
+  const sentence = {
+    // These two do not say whether they pause or resume.
+    automate: title,
+    update_operation: title,
+    move_slots: [
+      `Move ${slotsMoved}`,
+      subject !== "shard:" && [" to ", it],
+      slots && muted(` ${slotRanges(slots)}`),
+    ],
+    add_replica: ["Make ", it, " a replica of ", shard],
+    release_replica: ["Release ", it, " from ", shard],
+    hand_over: ["Hand ", shard, " over to ", it],
+    put_spec: "Store the spec",
+  }[action];
+  return [sentence ?? [`${capitalized(words(action))} `, it], reason && muted(`: ${reason}`)];
 }
 
 function commands(action, { values, change: { method, path, body } }, overrides) {
@@ -236,13 +256,12 @@ function commands(action, { values, change: { method, path, body } }, overrides)
   const flags = reason && !action.commandLacksReason ? ["--reason", reason] : [];
   flags.push(...overrides.flatMap((code) => ["--override", code]));
   const emberctl = [
-    ["emberctl", ...action.command(values)],
+    ["emberctl", ...(action.command?.(values) ?? [])],
     ["--endpoints", location.origin, ...flags],
   ].map((line) => line.map(quoted).join(" "));
   const headers = reason ? { "X-Reason": reason } : {};
   return [
-    el("h3", "The same with emberctl"),
-    commandBlock(emberctl.join(" \\\n  ")),
+    action.command && [el("h3", "The same with emberctl"), commandBlock(emberctl.join(" \\\n  "))],
     el("h3", "The same with curl"),
     commandBlock(
       curl(

@@ -1,77 +1,113 @@
 // Small live charts of the load. They begin when the page is opened: a node keeps no history.
 
 import { el } from "./dom.js";
-import { bytes, clock, compact, duration, sum } from "./format.js";
+import { bytes, clock, compact, latency, rate, sum } from "./format.js";
 import { redraw } from "./live.js";
-import { cluster } from "./model.js";
+import { HISTORY_LIMIT, cluster } from "./model.js";
 
 const [WIDTH, HEIGHT] = [300, 60];
+/** The lengths of the time axis in milliseconds. It takes the shortest that has all samples. */
+const SPANS = [60_000, 120_000, HISTORY_LIMIT];
 
 /** Where the pointer is on the time axis of all charts, from 0 to 1; or null. */
 let pointer = null;
 
-/** Each is the sum over the nodes with these ids. */
+/** Each is of all nodes with these ids together. */
 export function loadCharts(ids) {
-  const series = (measure) =>
+  const series = (measure, combine = sum) =>
     cluster.samples.map(({ time, isAfterGap, usages }) => {
       const values = ids
         .map((id) => usages.get(id))
         .filter(Boolean)
         .map(measure)
         .filter((value) => value != null);
-      return { time, isAfterGap, value: values.length > 0 ? sum(values) : null };
+      return { time, isAfterGap, value: values.length > 0 ? combine(values) : null };
     });
+  const total = (field) => series((usage) => usage[field]);
+  const quantile = (share) =>
+    series(
+      (usage) => usage.durations,
+      (histograms) => quantileOf(histograms, share),
+    );
   // Replicas have copies of the same keys.
   const keys = (usage) => (usage.isPrimary || ids.length === 1 ? usage.key_count : null);
   return el(
     "div.charts",
-    chart(
-      "Requests per second",
-      compact,
-      series((usage) => usage.rate),
-    ),
-    chart(
-      "Memory",
-      bytes,
-      series((usage) => usage.memory_bytes),
-    ),
+    chart("Requests per second", rate, total("rate")),
+    chart("Latency, 99th percentile", latency, quantile(0.99), { median: quantile(0.5) }),
+    chart("Errors per second", rate, total("errorRate"), { isBad: true }),
+    chart("Memory", bytes, total("memory_bytes"), { unit: 1_024 }),
     chart("Keys", compact, series(keys)),
-    chart(
-      "Clients",
-      compact,
-      series((usage) => usage.connected_clients),
-    ),
+    chart("Clients", compact, total("connected_clients")),
   );
 }
 
-function chart(title, format, points) {
+/** In nanoseconds; null without commands. Each histogram is like `duration_counts` of the API. */
+export function quantileOf(histograms, share) {
+  const counts = [];
+  for (const histogram of histograms) {
+    for (const [index, count] of histogram.entries()) counts[index] = (counts[index] ?? 0) + count;
+  }
+  let rest = share * sum(counts);
+  for (const [index, count] of counts.entries()) {
+    const high = 2 ** (10 + index);
+    const low = index === 0 ? 0 : high / 2;
+    if (count > 0 && count >= rest) return low + ((high - low) * rest) / count;
+    rest -= count;
+  }
+  return null;
+}
+
+/** A round number above the peak, whose half is a whole number too. */
+function axisTop(peak, unit) {
+  const scale = unit ** Math.floor(Math.log(Math.max(peak, 1)) / Math.log(unit));
+  const tops = [2, 4, 6, 10, 20, 40, 60, 100, 200, 400, 600, unit, 2 * unit];
+  return scale * tops.find((top) => top * scale >= 1.1 * peak);
+}
+
+function chart(title, format, points, { median, isBad = false, unit = 1_000 } = {}) {
   const end = points.at(-1)?.time ?? 0;
-  const span = end - points.find((point) => point.value !== null)?.time || 1;
+  const span = SPANS.find((one) => one >= end - (points[0]?.time ?? 0)) ?? HISTORY_LIMIT;
   const peak = Math.max(0, ...points.map((point) => point.value));
+  const top = axisTop(peak, unit);
   const x = ({ time }) => WIDTH * (1 - (end - time) / span);
-  const y = ({ value }) => HEIGHT * (1 - (0.85 * value) / (peak || 1)) - 1;
-  const shown =
-    pointer === null ? points.at(-1) : points.find((point) => x(point) >= pointer * WIDTH);
-  const caption = span > 1 && `peak ${format(peak)} in ${duration(span)}`;
-  const lines = unbrokenRuns(points);
-  const trace = (line) =>
-    line.map((point) => `${x(point).toFixed(1)} ${y(point).toFixed(1)}`).join("L");
-  const area = (line) => `M${trace(line)}V${HEIGHT}H${x(line[0])}z`;
+  const y = ({ value }) => HEIGHT * (1 - value / top);
+  const index = pointer === null ? -1 : points.findIndex((point) => x(point) >= pointer * WIDTH);
+  const shown = points.at(index);
+  const trace = (run) => run.map((point) => `${x(point).toFixed(1)} ${y(point).toFixed(1)}`);
+  // The last part makes a dot of a run that has one point.
+  const line = (all) => unbrokenRuns(all).map((run) => `M${trace(run).join("L")}h0`);
   return el(
-    "section.chart.card",
-    { key: title, onpointermove, onpointerleave },
+    `section.chart.card.${isBad && peak > 0 ? "bad" : "info"}`,
+    { key: title },
     el("h2", title),
     el(
       "div.reading",
       el("strong", format(shown?.value)),
-      el("span", pointer === null ? caption : clock(shown?.time)),
+      median && el("span", `median ${format(median.at(index)?.value)}`),
+      pointer !== null && el("time", clock(shown?.time)),
     ),
     el(
-      "svg",
-      { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: "none", "aria-hidden": true },
-      el("path.area", { d: lines.map(area).join("") }),
-      el("path.line", { d: lines.map((line) => `M${trace(line)}`).join("") }),
-      pointer !== null && shown && el("path.rule", { d: `M${x(shown)} 0V${HEIGHT}` }),
+      "div.plot",
+      el(
+        "div.values",
+        [format(top), format(top / 2), "0"].map((label) => el("span", label)),
+      ),
+      el(
+        "div.canvas",
+        { onpointermove, onpointerleave },
+        el(
+          "svg",
+          { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: "none", "aria-hidden": true },
+          el("path.levels", {
+            d: [0, HEIGHT / 2, HEIGHT].map((at) => `M0 ${at}H${WIDTH}`).join(""),
+          }),
+          median && el("path.median", { d: line(median).join("") }),
+          el("path.line", { d: line(points).join("") }),
+          pointer !== null && shown && el("path.rule", { d: `M${x(shown)} 0V${HEIGHT}` }),
+        ),
+      ),
+      el("div.times", el("span", `${span / 60_000} min ago`), el("span", "now")),
     ),
   );
 }

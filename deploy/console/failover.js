@@ -37,6 +37,9 @@ const VERDICTS = {
 
 export const verdictBadge = ({ verdict }) => badge(verdict, verdict === "fit" ? "good" : "warn");
 
+export const lossSummary = ({ cause, lost_bytes, lost_bytes_accuracy: accuracy }) =>
+  `${words(cause)}; ${bytes(lost_bytes)} lost${accuracy === "exact" ? "" : `, ${words(accuracy)}`}`;
+
 export const failoverCards = (failover) => [
   failover.primary_id && loss(failover),
   timelineCard(failover),

@@ -16,6 +16,9 @@ export const compact = known((value) =>
     : value.toLocaleString("en", { notation: "compact", maximumSignificantDigits: 3 }),
 );
 
+/** A rate below ten keeps its fraction. */
+export const rate = known((value) => (value < 10 ? `${Number(value.toFixed(1))}` : compact(value)));
+
 export const plural = (number, noun) => `${count(number)} ${noun}${number === 1 ? "" : "s"}`;
 
 export const bytes = known((value) => {
@@ -40,6 +43,11 @@ export const duration = known((ms) => {
   return ms < 172_800_000
     ? `${Math.round(ms / 3_600_000)} h`
     : `${Math.round(ms / 86_400_000)} days`;
+});
+
+export const latency = known((ns) => {
+  const [unit, name] = ns < 999_500 ? [1e3, "µs"] : ns < 999_500_000 ? [1e6, "ms"] : [1e9, "s"];
+  return `${threeDigits(ns / unit)} ${name}`;
 });
 
 /** The local time, with the day unless it is today. */

@@ -8,6 +8,7 @@ import { icon } from "./icons.js";
 import { onShortcut, openHelp, openSearch } from "./keyboard.js";
 import { keysPage } from "./keys.js";
 import { live, readSummary, redraw, start } from "./live.js";
+import { maintenancesPage } from "./maintenances.js";
 import { cluster, readCluster } from "./model.js";
 import { nodePage, nodesPage } from "./nodes.js";
 import { operationPage, operationsPage } from "./operations.js";
@@ -17,19 +18,26 @@ import { hasRole, logIn, logOut, loginPage, session } from "./session.js";
 import { settingsPage } from "./settings.js";
 import { shardPage, shardsPage } from "./shards.js";
 import { keyPage, slotPage } from "./slots.js";
+import { specPage } from "./spec.js";
 import { toggleTheme } from "./theme.js";
+import { usersPage } from "./users.js";
 import { badge, empty, muted, nodeName, notice, pageHead, pending, toneOf } from "./widgets.js";
+import { zonesPage } from "./zones.js";
 
 /** `page` draws `#/NAME`, and `item` draws `#/NAME/ID`. The navigation has those with a letter. */
 const SECTIONS = [
   { name: "overview", letter: "o", page: overviewPage },
   { name: "nodes", letter: "n", page: nodesPage, item: nodePage },
   { name: "shards", letter: "s", page: shardsPage, item: shardPage },
+  { name: "zones", letter: "z", page: zonesPage },
+  { name: "spec", letter: "d", page: specPage },
+  { name: "maintenances", letter: "m", page: maintenancesPage },
   { name: "keys", letter: "k", page: keysPage, role: "admin" },
   { name: "operations", letter: "p", page: operationsPage, item: operationPage },
   { name: "functions", letter: "f", page: functionsPage, item: libraryPage },
   { name: "events", letter: "e", page: eventsPage },
   { name: "settings", letter: "c", page: settingsPage },
+  { name: "users", letter: "u", page: usersPage, role: "admin" },
   { name: "audit", letter: "a", page: auditPage, role: "admin" },
   { name: "slots", item: slotPage },
   { name: "key", page: keyPage },
@@ -124,7 +132,9 @@ function navigation(current) {
           title: cluster.summary.health,
         }),
         nodes: muted(count(cluster.nodes.size)),
-        shards: muted(count(cluster.shards.size)),
+        shards: muted(count(cluster.shards.size - cluster.spares.length)),
+        maintenances:
+          cluster.maintenances.length > 0 && badge(count(cluster.maintenances.length), "info"),
         operations:
           cluster.operations.length > 0 && badge(count(cluster.operations.length), "info"),
       };

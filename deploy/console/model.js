@@ -17,10 +17,11 @@ let statistics;
 
 /**
  * - `summary`: the reply of `/v1/cluster`.
- * - `nodes`, `shards`: maps by id, in the order for people. A node also has `usage`, and as a
- *   replica `link`. A shard also has `members`, with the primary first, and `color`.
+ * - `nodes`, `shards`: maps by id, in the order for people. A node also has `usage`, `isSpare`,
+ *   and as a replica `link`. A shard also has `members`, with the primary first, and `color`.
+ * - `spares`: the nodes without slots, replicas or a primary. Each has a shard of its own.
  * - `problems`: the result of `read`.
- * - `operations`: those that run.
+ * - `operations`: those that run, but for the open `maintenances`, which have the oldest first.
  * - `samples`: `{time, isAfterGap, usages}`, oldest first. `usages` is a map by node id.
  */
 export const cluster = { samples: [] };
@@ -32,17 +33,29 @@ export function readCluster() {
   // For these two the node asks all others.
   const load = read("/v1/nodes/stats", { isList: true, every: USAGE_INTERVAL, isCostly: true });
   cluster.problems = read("/v1/cluster/problems", { isList: true, gap: 1_500 });
-  cluster.operations = list("/v1/operations?state=running") ?? [];
+  const running = list("/v1/operations?state=running") ?? [];
+  cluster.operations = running.filter(({ maintenance }) => !maintenance);
+  cluster.maintenances = running.flatMap(({ maintenance }) => maintenance ?? []).reverse();
   if (!summary || !nodes || !shards) return false;
   if (load.value && load.value !== statistics) addSample(load.value, nodes);
   statistics = load.value;
   cluster.summary = summary;
   cluster.nodes = joinNodes(nodes, (!load.error && cluster.samples.at(-1)?.usages) || new Map());
   cluster.shards = joinShards(shards);
+  for (const shard of cluster.shards.values()) {
+    if (shard.primary) shard.primary.isSpare = isSpare(shard);
+  }
+  cluster.spares = [...cluster.nodes.values()].filter((node) => node.isSpare);
   return true;
 }
 
 export const isDown = (nodeOrShard) => ["dead", "left"].includes(nodeOrShard.health);
+
+export const isSpare = (shard) => shard.slot_count === 0 && shard.replica_ids.length === 0;
+
+export const hostOf = (node) => node.host_label ?? node.host;
+
+export const pauseOf = (scope) => cluster.summary.pauses.find((pause) => pause.scope === scope);
 
 export const compareText = new Intl.Collator("en", { numeric: true }).compare;
 
@@ -85,12 +98,23 @@ function addSample(reports, nodes) {
     reports
       .filter((report) => report.usage)
       .map(({ node_id, usage }) => {
-        const commands = usage.commands_total - last?.usages.get(node_id)?.commands_total;
-        // The counter begins again when the node restarts.
-        const rate = !isAfterGap && commands >= 0 ? (commands * 1_000) / (time - last.time) : null;
-        return [node_id, { ...usage, rate, isPrimary: primaries.has(node_id) }];
+        const before = isAfterGap ? undefined : last.usages.get(node_id);
+        const rates = ratesOf(usage, before, (time - last?.time) / 1_000);
+        return [node_id, { ...usage, ...rates, isPrimary: primaries.has(node_id) }];
       }),
   );
   cluster.samples = cluster.samples.filter((sample) => sample.time > time - HISTORY_LIMIT);
   cluster.samples.push({ time, isAfterGap, usages });
+}
+
+/** What has happened between two reports of a node. Its counters begin again when it restarts. */
+function ratesOf(usage, before, seconds) {
+  if (!(usage.commands_total >= before?.commands_total)) return {};
+  const errors = usage.errors_total - before.errors_total;
+  const since = (count, index) => Math.max(0, count - (before.duration_counts?.[index] ?? 0));
+  return {
+    rate: (usage.commands_total - before.commands_total) / seconds,
+    errorRate: errors >= 0 ? errors / seconds : null,
+    durations: usage.duration_counts?.map(since),
+  };
 }

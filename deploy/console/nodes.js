@@ -1,28 +1,43 @@
 // The list of nodes, and the page of one.
 
-import { actionButton, drain, failOver } from "./actions.js";
+import {
+  actionButton,
+  addNode,
+  drain,
+  failOver,
+  markLeaving,
+  removeNode,
+  replicate,
+} from "./actions.js";
 import { loadCharts } from "./charts.js";
 import { el } from "./dom.js";
 import { eventsCard } from "./events.js";
 import { UNKNOWN, bytes, compact, count, words } from "./format.js";
 import { icon } from "./icons.js";
 import { read } from "./live.js";
-import { cluster, isDown } from "./model.js";
+import { startMaintenance } from "./maintenances.js";
+import { cluster, hostOf, isDown } from "./model.js";
 import { problemsCard } from "./problems.js";
+import { hasRole } from "./session.js";
+import { readSpec } from "./spec.js";
 import { filterField, longTable } from "./table.js";
 import {
   badge,
+  capacity,
   card,
   empty,
   facts,
   lag,
   muted,
   nodeLink,
+  nodeMarks,
   pageHead,
   pending,
   shardLink,
   zoneTag,
 } from "./widgets.js";
+
+const LOG_LINES = 30;
 
 const usageColumn = (title, field, format) => ({
   title,
@@ -31,20 +46,21 @@ const usageColumn = (title, field, format) => ({
   order: (node) => node.usage?.[field],
 });
 
-const leaderBadge = (node) => node.is_leader && badge("Raft leader", "info");
+const roleOf = (node) => (node.isSpare ? "spare" : node.role);
 
 export const NODE_COLUMNS = [
   { title: "Node", cell: (node) => nodeLink(node.id), order: (node) => node.address },
   { title: "Health", cell: (node) => badge(node.health), order: (node) => node.health },
   {
     title: "Role",
-    cell: (node) => [node.role, " ", leaderBadge(node)],
-    order: (node) => node.role,
+    kind: "words",
+    cell: (node) => [roleOf(node), " ", nodeMarks(node)],
+    order: roleOf,
   },
   {
     title: "Shard",
     kind: "minor",
-    cell: (node) => shardLink(node.shard_id),
+    cell: (node) => !node.isSpare && shardLink(node.shard_id),
     order: (node) => node.shard_id,
   },
   { title: "Zone", kind: "minor", cell: zoneTag, order: (node) => node.zone },
@@ -66,7 +82,8 @@ export function nodesPage() {
       node.id,
       node.shard_id,
       node.zone,
-      node.role,
+      hostOf(node),
+      roleOf(node),
       node.health,
       node.is_leader ? "leader" : "",
     ].join(" ");
@@ -74,7 +91,7 @@ export function nodesPage() {
     pageHead({
       title: "Nodes",
       badges: badge(count(cluster.nodes.size)),
-      actions: filterField("Filter by address, zone, role, health"),
+      actions: [filterField("Filter by address, zone, role, health"), actionButton(addNode())],
     }),
     el("section.card", longTable(NODE_COLUMNS, [...cluster.nodes.values()], { text })),
   ];
@@ -90,16 +107,20 @@ export function nodePage(id) {
   const shard = cluster.shards.get(node.shard_id);
   const version =
     !isDown(node) && read(`/v1/nodes/${id}/version`, { every: 30_000, isCostly: true }).value;
-  const limit =
-    node.usage && (node.usage.memory_limit_bytes ? bytes(node.usage.memory_limit_bytes) : "none");
+  const actions = [
+    startMaintenance(`node:${id}`),
+    shard?.replica_ids.length > 0 && failOver(shard, node),
+    drain(node),
+    node.slot_count === 0 && replicate(id),
+    readSpec().spec.value && markLeaving(node),
+    removeNode(id),
+  ];
   return [
     pageHead({
       title: node.address,
       parent: "nodes",
-      badges: [badge(node.health), badge(node.role), leaderBadge(node)],
-      actions: [shard?.replica_ids.length > 0 && failOver(shard, node), drain(node)].map(
-        actionButton,
-      ),
+      badges: [badge(node.health), badge(roleOf(node)), nodeMarks(node)],
+      actions: actions.map(actionButton),
     }),
     el(
       "section.card",
@@ -107,8 +128,9 @@ export function nodePage(id) {
         ["Shard", shardLink(node.shard_id)],
         node.role === "primary" ? ["Slots", count(node.slot_count)] : ["Lag", lag(node)],
         ["Zone", node.zone || UNKNOWN],
+        ["Host", hostOf(node) || UNKNOWN],
         ["Raft", node.is_leader ? "leader" : node.raft_role],
-        ["Memory limit", limit ?? UNKNOWN],
+        ["Memory", capacity(node.usage)],
         ["Version", version?.version ?? UNKNOWN],
         ["Promotion rule", words(node.promotion_rule)],
         ["Starts", count(node.boot_epoch)],
@@ -119,6 +141,7 @@ export function nodePage(id) {
     problemsCard([id]),
     loadCharts([id]),
     el("div.pair", checksCard(node), eventsCard([id])),
+    hasRole("admin") && !isDown(node) && logCard(node),
   ];
 }
 
@@ -144,5 +167,15 @@ function checksCard(node) {
           );
         }),
     ),
+  );
+}
+
+function logCard({ id }) {
+  const log = read(`/v1/nodes/${id}/logs?page_size=${LOG_LINES}`, { isCostly: true });
+  const text = log.value?.lines.map((line) => line.text).join("\n");
+  return card(
+    "Log",
+    { tools: muted("newest first") },
+    log.value ? el("pre.log", text) : pending(log),
   );
 }

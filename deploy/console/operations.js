@@ -4,7 +4,7 @@ import { acknowledge, actionButton, steering } from "./actions.js";
 import { withQuery } from "./api.js";
 import { el } from "./dom.js";
 import { eventsCard } from "./events.js";
-import { failoverCards } from "./failover.js";
+import { failoverCards, lossSummary } from "./failover.js";
 import {
   byteRate,
   bytes,
@@ -20,6 +20,7 @@ import {
 } from "./format.js";
 import { changesKeys, keyOperationCard } from "./key-operations.js";
 import { read } from "./live.js";
+import { maintenanceActions, maintenanceState, scopeName } from "./maintenances.js";
 import { cluster } from "./model.js";
 import { route } from "./route.js";
 import { slotMap } from "./slot-map.js";
@@ -40,6 +41,7 @@ import {
   shardLink,
   subjectLink,
   time,
+  toneOf,
 } from "./widgets.js";
 
 const KINDS = {
@@ -68,8 +70,10 @@ function titleOf({ kind, request }) {
   return capitalized(request?.key_operation ? `${request.key_operation.action} keys` : words(kind));
 }
 
-const subjectOf = ({ subject, request }) =>
-  request?.key_operation ? el("code", request.key_operation.pattern) : subjectLink(subject);
+const subjectOf = ({ subject, request, maintenance }) => {
+  if (maintenance) return scopeName(maintenance.scope);
+  return request?.key_operation ? el("code", request.key_operation.pattern) : subjectLink(subject);
+};
 
 const keysDone = ({ request, key_operation: keys }) =>
   changesKeys(request?.key_operation.action)
@@ -77,7 +81,10 @@ const keysDone = ({ request, key_operation: keys }) =>
     : `${plural(keys.keys_matched, "key")} matched`;
 
 const stateBadge = (operation) =>
-  badge(isRunning(operation) && workOf(operation)?.is_paused ? "paused" : operation.state);
+  badge(
+    operation.maintenance?.status ??
+      (isRunning(operation) && workOf(operation)?.is_paused ? "paused" : operation.state),
+  );
 
 /** Operations that copy something have an object with `percent`, named like what they do. */
 const workOf = (operation) => Object.values(operation).find((value) => value?.percent != null);
@@ -111,18 +118,13 @@ function progress(operation) {
 }
 
 function outcome(operation) {
-  const { error, failover } = operation;
+  const { error, failover, maintenance } = operation;
+  if (maintenance) return maintenanceState(maintenance);
   if (isRunning(operation) || operation.state === "cancelled") return progress(operation);
   if (error) return muted(error.detail);
   if (operation.migration) return muted(`${plural(operation.migration.slots_moved, "slot")} moved`);
   if (operation.key_operation) return muted(keysDone(operation));
-  return (
-    failover &&
-    muted(
-      `${words(failover.cause)}; ${bytes(failover.lost_bytes)} lost`,
-      failover.lost_bytes_accuracy !== "exact" && ` (${words(failover.lost_bytes_accuracy)})`,
-    )
-  );
+  return failover && muted(lossSummary(failover));
 }
 
 const COLUMNS = [
@@ -176,30 +178,34 @@ export function operationPage(id) {
   const operation = resource.value;
   if (!operation)
     return [pageHead({ title: "Operation", parent: "operations" }), pending(resource)];
-  const { migration, failover, error } = operation;
+  const { migration, failover, maintenance, error } = operation;
+  const controls = () => (maintenance ? maintenanceActions(maintenance) : steering(operation));
   const member = operation.request?.membership;
   return [
     pageHead({
       title: `${titleOf(operation)} ${shortOperationID(id)}`,
       parent: "operations",
       badges: [stateBadge(operation), failover?.is_acknowledged && badge("acknowledged")],
-      actions: (isRunning(operation) ? steering(operation) : [acknowledge(operation)]).map(
-        actionButton,
-      ),
+      actions: (isRunning(operation) ? controls() : [acknowledge(operation)]).map(actionButton),
     }),
     error && notice("bad", el("strong", `${error.title}. `), error.detail),
-    operation.blockers.map(({ subject, message }) =>
+    maintenance &&
+      isRunning(operation) &&
+      notice(toneOf(maintenance.status), maintenanceState(maintenance)),
+    (maintenance ? [] : operation.blockers).map(({ subject, message }) =>
       notice("warn", "It waits for ", subjectLink(subject), `: ${message}`),
     ),
     el(
       "section.card",
       workOf(operation) && el("div.headline", progress(operation)),
       facts(
-        ["Subject", subjectLink(operation.subject)],
+        ["Subject", maintenance ? subjectOf(operation) : subjectLink(operation.subject)],
         ["Phase", words(operation.phase)],
         ["Started", time(operation.created_at)],
         ["Duration", duration(elapsed(operation))],
         ["Asked by", operation.created_by],
+        maintenance && ["Owner", maintenance.owner],
+        maintenance?.expires_at && ["Expires", time(maintenance.expires_at)],
         operation.goal && ["Goal", words(operation.goal)],
         operation.reason && ["Reason", operation.reason],
         member && ["Node", nodeLink(member.node_id)],

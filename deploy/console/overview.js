@@ -3,28 +3,58 @@
 import { actionButton, moveSlots, pauseFailover, rebalance, resumeFailover } from "./actions.js";
 import { loadCharts } from "./charts.js";
 import { el } from "./dom.js";
+import { lossSummary } from "./failover.js";
 import { UNKNOWN, capitalized, count, plural } from "./format.js";
 import { icon } from "./icons.js";
-import { SLOT_COUNT, cluster } from "./model.js";
+import { read } from "./live.js";
+import { maintenancesCard } from "./maintenances.js";
+import { SLOT_COUNT, cluster, pauseOf } from "./model.js";
 import { runningCard } from "./operations.js";
 import { problemsCard } from "./problems.js";
 import { shardsCard } from "./shards.js";
 import { slotMap } from "./slot-map.js";
-import { facts, muted, nodeLink, time, toneOf } from "./widgets.js";
+import { readSpec, shapeBadge } from "./spec.js";
+import { facts, muted, nodeLink, notice, subjectLink, time, toneOf } from "./widgets.js";
 
 /** These conditions do not count for the health. */
 const ADVISORY = ["tolerates_failure", "automation_enabled"];
+
+/** In milliseconds. */
+const FAILOVER_MEMORY = 3_600_000;
 
 const hasSlots = (shard) => shard.slot_count > 0;
 
 export const overviewPage = () => [
   verdict(cluster.summary),
   problemsCard(),
-  loadCharts([...cluster.nodes.keys()]),
-  slotMap(),
+  recentFailover(),
+  maintenancesCard(),
   runningCard(),
   shardsCard(),
+  loadCharts([...cluster.nodes.keys()]),
+  slotMap(),
 ];
+
+/** The last failover of the past hour that nobody has asked for or acknowledged. */
+function recentFailover() {
+  const list = read("/v1/operations?kind=failover&page_size=50", { gap: 1_500 }).value;
+  const [last, ...others] = (list?.operations ?? []).filter(
+    ({ failover, created_at }) =>
+      failover?.primary_id &&
+      failover.cause !== "requested" &&
+      !failover.is_acknowledged &&
+      Date.now() - Date.parse(created_at) < FAILOVER_MEMORY,
+  );
+  if (!last) return null;
+  return notice(
+    last.failover.lost_bytes > 0 ? "warn" : "info",
+    ["Shard ", subjectLink(last.subject), " has failed over at ", time(last.created_at)],
+    ` (${lossSummary(last.failover)})`,
+    others.length > 0 && `, after ${plural(others.length, "other failover")} within an hour`,
+    ". ",
+    el("a", { href: `#/operations/${last.id}` }, "See the timeline"),
+  );
+}
 
 function verdict(summary) {
   const { health, nodes, node_count, leader_id } = summary;
@@ -34,7 +64,9 @@ function verdict(summary) {
     .map(({ message }) => `${capitalized(message.split(/[;:] /)[0])}.`);
   if (summary.is_stale)
     reasons.push("This node has restarted, and shows the last state on its disk.");
-  const pauseOf = (scope) => summary.pauses.find((pause) => pause.scope === scope);
+  const { spec, plan } = readSpec();
+  const shape =
+    shapeBadge(!plan.error && plan.value) || (spec.error?.status === 404 ? "none" : UNKNOWN);
   const [pause, autopilotPause] = ["failover", "autopilot"].map(pauseOf);
   return el(
     `section.verdict.card.${toneOf(health)}`,
@@ -47,7 +79,10 @@ function verdict(summary) {
         el(
           "div",
           el("h1", capitalized(health)),
-          el("p", [...new Set(reasons)].join(" ") || "Every slot is served, and every node is alive."),
+          el(
+            "p",
+            [...new Set(reasons)].join(" ") || "Every slot is served, and every node is alive.",
+          ),
         ),
       ),
       el(
@@ -63,6 +98,7 @@ function verdict(summary) {
         muted(` of ${count([...cluster.shards.values()].filter(hasSlots).length)}`),
       ],
       ["Slots served", count(summary.slots_served), muted(` of ${count(SLOT_COUNT)}`)],
+      ["Spec", el("a.ref", { href: "#/spec" }, shape)],
       [`Raft leader in term ${summary.term}`, leader_id ? nodeLink(leader_id) : "none"],
       ["Quorum survives", leader_id ? plural(summary.failure_tolerance, "failure") : UNKNOWN],
       pause

@@ -5,6 +5,7 @@ import { capitalized, count, words } from "./format.js";
 import { icon } from "./icons.js";
 import { live } from "./live.js";
 import { cluster } from "./model.js";
+import { remedyControl } from "./remedies.js";
 import { route, setQuery } from "./route.js";
 import { card, commandBlock, muted, notice, subjectLink, time, toneOf } from "./widgets.js";
 
@@ -34,23 +35,27 @@ export function problemsCard(ids) {
   );
 }
 
-function problem({ id, code, severity, subject, began_at, evidence, remedy, commands }) {
+function problem({ id, code, severity, subject, began_at, evidence, remedy, commands, requests }) {
+  const advice = `${capitalized(remedy)}.`;
   return el(
-    `details.problem.${toneOf(severity)}`,
+    `div.problem.${toneOf(severity)}`,
     { key: id },
+    el("span", { title: severity }, icon(toneOf(severity))),
     el(
-      "summary",
-      { title: severity },
-      icon(toneOf(severity)),
-      el("strong", capitalized(words(code))),
-      el("span.evidence", evidence),
-      muted(time(began_at)),
+      "div.account",
+      el(
+        "div.title",
+        el("strong", capitalized(words(code))),
+        !subject.startsWith("cluster:") && subjectLink(subject),
+        muted("since ", time(began_at)),
+      ),
+      el("p", `${capitalized(evidence)}.`),
+      el("p.muted", advice),
+      commands.length > 0 && el("details", el("summary", "Commands"), commands.map(commandBlock)),
     ),
     el(
-      "div.remedy",
-      !subject.startsWith("cluster:") && el("p", muted("About "), subjectLink(subject)),
-      el("p", remedy),
-      commands.map(commandBlock),
+      "div.tools",
+      requests?.map((request) => remedyControl(request, advice)),
     ),
   );
 }

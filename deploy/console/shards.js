@@ -5,9 +5,9 @@ import { loadCharts } from "./charts.js";
 import { el } from "./dom.js";
 import { eventsCard } from "./events.js";
 import { SKIP_REASONS, verdictBadge } from "./failover.js";
-import { bytes, compact, count, shortID, slotRanges, sum } from "./format.js";
+import { compact, count, plural, shortID, slotRanges, sum } from "./format.js";
 import { read } from "./live.js";
-import { cluster } from "./model.js";
+import { cluster, isSpare } from "./model.js";
 import { NODE_COLUMNS } from "./nodes.js";
 import { operationsTable } from "./operations.js";
 import { problemsCard } from "./problems.js";
@@ -15,6 +15,7 @@ import { slotMap } from "./slot-map.js";
 import { filterField, longTable, table } from "./table.js";
 import {
   badge,
+  capacity,
   card,
   empty,
   facts,
@@ -27,6 +28,8 @@ import {
   shardLink,
   zoneTag,
 } from "./widgets.js";
+
+const SPARE_LIMIT = 4;
 
 const replicasOf = (shard) => shard.members.filter(({ id }) => id !== shard.primary_id);
 
@@ -42,10 +45,22 @@ const numberColumn = (title, order, format) => ({
   cell: (shard) => format(order(shard)),
 });
 
-const COLUMNS = [
+/** The share of its limit that the primary uses, or else its bytes. */
+const fullness = ({ primary }) =>
+  primary?.usage && primary.usage.memory_bytes / (primary.usage.memory_limit_bytes || 2 ** 60);
+
+/** `largest` is the most memory that a primary uses. */
+const shardColumns = (largest) => [
   { title: "Shard", cell: (shard) => shardLink(shard.id), order: (shard) => shard.id },
   {
+    title: "Memory",
+    kind: "corner",
+    order: fullness,
+    cell: (shard) => capacity(shard.primary?.usage, largest),
+  },
+  {
     title: "Primary",
+    kind: "whole",
     order: (shard) => nodeName(shard.primary_id),
     cell: (shard) =>
       el(
@@ -57,17 +72,17 @@ const COLUMNS = [
   },
   {
     title: "Replicas and lag",
+    kind: "whole",
     order: (shard) => Math.max(-1, ...replicasOf(shard).map((node) => node.link?.lag_ms ?? 1e12)),
     cell: (shard) =>
       shard.replica_ids.length === 0
-        ? muted(shard.slot_count === 0 ? "none (a spare)" : "none")
+        ? muted("no replica")
         : replicasOf(shard).map((node) =>
             el("div.member", nodeLink(node.id), zoneTag(node), lag(node)),
           ),
   },
   numberColumn("Slots", (shard) => shard.slot_count, count),
   numberColumn("Keys", (shard) => shard.primary?.usage?.key_count, compact),
-  numberColumn("Memory", (shard) => shard.primary?.usage?.memory_bytes, bytes),
   numberColumn("Requests/s", rateOf, compact),
 ];
 
@@ -78,8 +93,23 @@ function shardsTable() {
     [shard.id, ...shard.members.flatMap((node) => [node.address, node.zone, node.health])].join(
       " ",
     );
-  const shards = [...cluster.shards.values()].sort((a, b) => isWell(a) - isWell(b));
-  return longTable(COLUMNS, shards, { text });
+  const shards = [...cluster.shards.values()]
+    .filter((shard) => !isSpare(shard))
+    .sort((a, b) => isWell(a) - isWell(b));
+  const largest = Math.max(0, ...shards.map(({ primary }) => primary?.usage?.memory_bytes ?? 0));
+  const { spares } = cluster;
+  return [
+    el("div.stacked", longTable(shardColumns(largest), shards, { text })),
+    spares.length > 0 &&
+      el(
+        "div.spares",
+        muted(plural(spares.length, "spare")),
+        spares
+          .slice(0, SPARE_LIMIT)
+          .map((node) => el("div.member", nodeLink(node.id), zoneTag(node))),
+        spares.length > SPARE_LIMIT && el("a", { href: "#/nodes?filter=spare" }, "Show all"),
+      ),
+  ];
 }
 
 const shardFilter = () => filterField("Filter by id, address, zone, health");
@@ -89,7 +119,7 @@ export const shardsCard = () => card("Shards", { tools: shardFilter() }, shardsT
 export const shardsPage = () => [
   pageHead({
     title: "Shards",
-    badges: badge(count(cluster.shards.size)),
+    badges: badge(count(cluster.shards.size - cluster.spares.length)),
     actions: [shardFilter(), [moveSlots(), rebalance()].map(actionButton)],
   }),
   el("section.card", shardsTable()),
@@ -124,6 +154,7 @@ export function shardPage(id) {
         ],
         ["Slots", count(shard.slot_count)],
         ["Ranges", slotRanges(shard.slots) || "none"],
+        ["Memory", capacity(shard.primary?.usage)],
         ["Epoch", count(shard.epoch)],
       ),
     ),

@@ -12,7 +12,8 @@ const PAGE_SIZE = 50;
 /**
  * A column has a `title` and makes its `cell` from a row. With `order`, a function from a row to a
  * number or a text, it can be sorted. `kind` is `number`, or `minor` to hide it on narrow screens,
- * or both with a dot between them.
+ * or both with a dot between them. Inside `.stacked`, a row becomes a block on narrow screens: the
+ * cell `corner` stands at its top right, and each cell `whole` has a line of its own.
  */
 export function table(columns, rows, { none = "None.", key = (row) => row.id, head } = {}) {
   if (rows.length === 0) return empty(none);

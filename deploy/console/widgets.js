@@ -17,8 +17,8 @@ import { route, setQuery } from "./route.js";
 
 /** The colour and the icon of a state. Other states are plain. */
 const TONES = {
-  good: ["healthy", "alive", "succeeded", "fit"],
-  warn: ["degraded", "suspect", "warning", "paused"],
+  good: ["healthy", "alive", "succeeded", "fit", "granted"],
+  warn: ["degraded", "suspect", "warning", "paused", "waiting"],
   bad: ["failing", "dead", "failed", "critical", "refusal"],
   info: ["running", "info"],
 };
@@ -75,6 +75,26 @@ export const progressBar = (percent, color = "") =>
     { role: "progressbar", ariaValueNow: Math.round(percent) },
     el("div", { style: `width: ${percent}%` }),
   );
+
+/** Above this share of its limit, the autopilot takes slots from a shard. */
+const NEARLY_FULL = 90;
+
+/** The memory of a node against its limit. Without one, the bar compares it with `largest`. */
+export function capacity(usage, largest) {
+  if (!usage) return muted(UNKNOWN);
+  const { memory_bytes: used, memory_limit_bytes: limit } = usage;
+  const percent = Math.min(100, (100 * used) / (limit || largest || 1));
+  const tone = !limit ? "plain" : percent >= NEARLY_FULL ? "warn" : "info";
+  return el(
+    "div.capacity",
+    (limit || largest) > 0 && progressBar(percent, tone),
+    el(
+      "div",
+      muted(bytes(used), limit ? ` of ${bytes(limit)}` : ", no limit"),
+      limit > 0 && el("span", `${Math.round(percent)}%`),
+    ),
+  );
+}
 
 export const commandBlock = (text) =>
   el(
@@ -167,6 +187,13 @@ export function subjectLink(subject) {
       return id;
   }
 }
+
+export const nodeMarks = (node) =>
+  [
+    node.is_leader && badge("Raft leader", "info"),
+    node.maintenance_id && badge("maintenance", "info"),
+    node.is_leaving && badge("leaving", "warn"),
+  ].map((mark) => mark && [mark, " "]);
 
 export const zoneTag = (node) =>
   node?.zone ? el("span.tag", { title: node.zone }, node.zone) : null;

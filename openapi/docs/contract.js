@@ -50,6 +50,11 @@ export class Contract {
       if (!tags.has(name)) tags.set(name, { name, operations: [] });
       tags.get(name).operations.push(operation);
     }
+    // A group begins with the resource that it is named after.
+    for (const { name, operations } of tags.values()) {
+      const isOwn = ({ path }) => path.startsWith(`/v1/${name}`);
+      operations.sort((one, other) => isOwn(other) - isOwn(one));
+    }
     return [...tags.values()].filter((tag) => tag.operations.length > 0);
   }
 

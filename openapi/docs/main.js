@@ -1,6 +1,7 @@
 // The frame of the reference: navigation, search and theme. The fragment of the URL names the page:
 // `#OPERATION_ID`, `#schema/NAME`, or nothing for the overview.
 
+import { token as login } from "../console/api.js";
 import { el } from "../console/dom.js";
 import { toggleTheme } from "../console/theme.js";
 import { Contract } from "./contract.js";
@@ -19,7 +20,7 @@ function showNavigation(contract) {
   const { operations, schemas } = contract.search(search.value);
   nav.replaceChildren(el("div",
     contract.groups(operations).map((tag) => [
-      el("h2", tag.name),
+      el("h2", tag["x-displayName"] ?? tag.name),
       tag.operations.map((operation) =>
         el("a", { href: `#${operation.operationId}`, title: operation.summary },
           methodBadge(operation.method), el("span", operation.path.replace(/^\/v1/, "")))),
@@ -54,6 +55,8 @@ function showPage(contract) {
   scrollTo(0, 0);
 }
 
+// The console keeps its token for this tab.
+token.value = login.get() ?? "";
 theme.addEventListener("click", toggleTheme);
 menu.addEventListener("click", () => showMenu(menu.ariaExpanded !== "true"));
 token.addEventListener("input", () => notifyForm("input"));

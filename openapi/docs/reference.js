@@ -6,19 +6,39 @@ import { requestPanel } from "./request.js";
 
 export const schemaLink = (name) => el("a", { href: `#schema/${name}` }, name);
 
+/** The operations that most readers come for, by task. */
+const TASKS = {
+  "See what is wrong": "listProblems",
+  "Form a cluster": "bootstrapCluster",
+  "Add a node": "addNode",
+  "Set the number of shards and replicas": "putSpec",
+  "Ask whether a node may stop": "startMaintenance",
+  "Fail over a shard": "startFailover",
+  "Balance the slots": "startRebalance",
+  "Import from Redis": "startImport",
+  "Make a token": "createToken",
+  "Follow a long action": "getOperation",
+};
+
+const indexLink = (operation, text = operation.summary) =>
+  el("a", { href: `#${operation.operationId}` },
+    methodBadge(operation.method), el("code", operation.path), el("span", text));
+
 export function overviewPage(contract) {
   const { info } = contract.document;
   return el("article",
     el("h1", `The API of ${info.title}`),
-    el("p.muted", `Version ${info.version} · ${contract.operations.length} operations · `,
+    el("p.muted", `Contract ${info.version}, independent of the node's release · `,
+      `${contract.operations.length} operations · `,
       el("a", { href: "/openapi.json" }, "openapi.json")),
-    prose(info.description),
+    el("section", el("h2", "Common tasks"),
+      el("div.index", Object.entries(TASKS).map(([task, name]) =>
+        indexLink(contract.operations.find((one) => one.operationId === name), task)))),
+    el("section", el("h2", "Conventions"), prose(info.description)),
     contract.groups().map((tag) => el("section",
-      el("h2", tag.name),
+      el("h2", tag["x-displayName"] ?? tag.name),
       prose(tag.description),
-      el("div.index", tag.operations.map((operation) =>
-        el("a", { href: `#${operation.operationId}` },
-          methodBadge(operation.method), el("code", operation.path), el("span", operation.summary)))))));
+      el("div.index", tag.operations.map((operation) => indexLink(operation))))));
 }
 
 export function schemaPage(contract, name) {

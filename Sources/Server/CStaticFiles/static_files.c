@@ -92,6 +92,9 @@ static const struct ember_static_file files[] = {
     {"console/main.js", (text){
 #embed "../../../deploy/console/main.js" suffix(, 0)
     }},
+    {"console/maintenances.js", (text){
+#embed "../../../deploy/console/maintenances.js" suffix(, 0)
+    }},
     {"console/model.js", (text){
 #embed "../../../deploy/console/model.js" suffix(, 0)
     }},
@@ -106,6 +109,9 @@ static const struct ember_static_file files[] = {
     }},
     {"console/problems.js", (text){
 #embed "../../../deploy/console/problems.js" suffix(, 0)
+    }},
+    {"console/remedies.js", (text){
+#embed "../../../deploy/console/remedies.js" suffix(, 0)
     }},
     {"console/route.js", (text){
 #embed "../../../deploy/console/route.js" suffix(, 0)
@@ -128,14 +134,23 @@ static const struct ember_static_file files[] = {
     {"console/slots.js", (text){
 #embed "../../../deploy/console/slots.js" suffix(, 0)
     }},
+    {"console/spec.js", (text){
+#embed "../../../deploy/console/spec.js" suffix(, 0)
+    }},
     {"console/table.js", (text){
 #embed "../../../deploy/console/table.js" suffix(, 0)
     }},
     {"console/theme.js", (text){
 #embed "../../../deploy/console/theme.js" suffix(, 0)
     }},
+    {"console/users.js", (text){
+#embed "../../../deploy/console/users.js" suffix(, 0)
+    }},
     {"console/widgets.js", (text){
 #embed "../../../deploy/console/widgets.js" suffix(, 0)
+    }},
+    {"console/zones.js", (text){
+#embed "../../../deploy/console/zones.js" suffix(, 0)
     }},
 };
 

@@ -118,6 +118,18 @@ struct SpecFindingTests {
         #expect(blocked?.remedy.hasPrefix("raise replicas_per_shard") == true)
     }
 
+    @Test func `a node that is down under its maintenance is no warning`() async {
+        var draft = cluster(replicas: [1, 1, 1])
+        let (id, order) = (JobID(high: 1, low: 1), MaintenanceOrder(.nodes([node(6)])))
+        draft.apply(.createJob(Job(id: id, kind: .maintenance(order), createdAt: 1, createdBy: "")))
+        let grant = MaintenanceUpdate.grant([InSyncMember(node: node(6), boot: 1)], at: 1)
+        draft.apply(.updateJob(id, .maintenance(grant)))
+        draft.health[6] = .dead
+        let found = await findings(draft)
+        #expect(found.map(\.severity) == [.info])
+        #expect(found.first?.commands == [.request(method: "GET", path: "/v1/maintenances/\(id)")])
+    }
+
     @Test func `the loss of a zone is one finding of bounded length`() async {
         var draft = cluster(replicas: [1, 1, 1, 1, 1])
         for number in 6...10 { draft.health[number] = .dead }

@@ -33,7 +33,7 @@ package struct Finding: Hashable, Sendable {
         case writesRefused = "writes_refused"
         /// A shard has had too many failovers, and gets no other by itself for a time.
         case failoverBlocked = "failover_blocked"
-        /// A member is suspect or dead, or has been stopped.
+        /// A member is suspect or dead, or has been stopped. Only `info` under a maintenance.
         case nodeDown = "node_down"
         /// All nodes of a zone or a host are down, and it has more than one.
         case domainDown = "domain_down"

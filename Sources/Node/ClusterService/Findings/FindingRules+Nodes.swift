@@ -9,12 +9,15 @@ extension FindingRules {
         let health = view.health(of: node.id)
         guard health != .alive else { return nil }
         let word = health == .suspect ? "suspect" : health == .dead ? "dead" : "stopped"
-        let evidence = "\(name(node.id)) is \(word)"
-        let (ifLost, commands) = remedy(forLoss: node)
+        let maintenance = state.nodesUnderMaintenance[node.id]
+        let evidence =
+            "\(name(node.id)) is \(word)" + (maintenance == nil ? "" : ", under a maintenance")
+        let (ifLost, commands) = remedy(forLoss: node, under: maintenance)
         let finding = Finding(
             .nodeDown, of: "node:\(node.id)", since: healthChange(of: node.id), evidence,
             remedy: "start it again, or fix its network; \(ifLost)",
-            health.isPresent ? [] : commands)
+            health.isPresent ? [] : commands
+        ).lowered(to: .info, if: maintenance != nil)
         let domains = [domain("zone", node.zone), domain("host", node.host)]
         if state.role(of: node.id) == .primary {
             return finding.part(of: [(.slotsUnserved, "shard:\(node.shard)")] + domains)
@@ -24,7 +27,14 @@ extension FindingRules {
             of: refusal(.noReplica, in: node.shard) + domains + blockers, adding: evidence)
     }
 
-    private func remedy(forLoss node: ClusterNode) -> (String, [Finding.Command]) {
+    private func remedy(
+        forLoss node: ClusterNode, under maintenance: JobID?
+    ) -> (String, [Finding.Command]) {
+        if let maintenance {
+            let show = Finding.Command.request(
+                method: "GET", path: "/v1/maintenances/\(maintenance)")
+            return ("it counts as failed only when its maintenance is over", [show])
+        }
         guard let spec = state.shapingSpec, let shard = state.shards[node.shard] else {
             let removal = Finding.Command.request(method: "DELETE", path: "/v1/nodes/\(node.id)")
             return ("remove it only if it is lost for good", [removal])
