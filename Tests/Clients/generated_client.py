@@ -1,4 +1,4 @@
-"""Drives four blank nodes with the generated client; test_contract.py runs it."""
+"""Drives five blank nodes with the generated client; test_contract.py runs it."""
 
 import ssl
 import sys
@@ -7,10 +7,12 @@ import time
 from ember_client import AuthenticatedClient, models
 from ember_client.api.access import create_token, set_user
 from ember_client.api.cluster import bootstrap_cluster, get_spec, get_spec_plan, put_spec
+from ember_client.api.nodes import add_node, get_node
 from ember_client.api.shards import get_shard, list_shards, start_failover
 from ember_client.api.slots import start_migration, start_rebalance
+from ember_replies import Refused, expect, finish
 
-api, bootstrap_token, *addresses = sys.argv[1:]
+api, bootstrap_token, *addresses, newcomer = sys.argv[1:]
 
 
 def connect(token):
@@ -18,12 +20,21 @@ def connect(token):
 
 
 def run(operation, client, body):
-    job = operation.sync(client=client, body=body, wait="60s", idempotency_key=operation.__name__)
-    assert isinstance(job, models.Operation) and job.state == "succeeded", job
+    reply = operation.sync(client=client, body=body, idempotency_key=operation.__name__)
+    assert finish(client, reply).state == "succeeded"
+
+
+def refusal(reply):
+    try:
+        expect(models.Operation, reply)
+    except Refused as refused:
+        return refused.problem
+    raise AssertionError(f"it was not refused: {reply}")
 
 
 def slot_counts():
-    return sorted(shard.slot_count for shard in list_shards.sync(client=client).shards)
+    return sorted(shard.slot_count for shard in list_shards.sync(client=client).shards
+                  if shard.slot_count)
 
 
 admin = connect(bootstrap_token)
@@ -41,8 +52,9 @@ slots = models.SlotRange(start=source.slots[0].start, end=source.slots[0].start 
 run(start_migration, client, models.MigrationRequest(slots=[slots], target_shard_id=target.id))
 assert slot_counts() == [7192, 9192]
 
-plan = start_rebalance.sync(client=client, body=models.RebalanceRequest(), dry_run=True)
-assert isinstance(plan, models.Plan) and plan.plan and not plan.blockers, plan
+request = models.RebalanceRequest()
+plan = expect(models.Plan, start_rebalance.sync(client=client, body=request, dry_run=True))
+assert plan.plan and not plan.blockers, plan
 assert slot_counts() == [7192, 9192]
 request = models.RebalanceRequest(plan=plan.plan, based_on_revision=plan.based_on_revision)
 run(start_rebalance, client, request)
@@ -55,7 +67,12 @@ while not get_shard.sync(source.id, client=client).in_sync_replica_ids:
 request = models.FailoverRequest(shard_id=source.id, expected_primary_id=source.primary_id)
 run(start_failover, client, request)
 assert get_shard.sync(source.id, client=client).primary_id == source.replica_ids[0]
-assert start_failover.sync(client=client, body=request).status == 412
+assert refusal(start_failover.sync(client=client, body=request)).status == 412
+
+run(add_node, client, models.NodeAddition(address=newcomer, replica_of=addresses[0]))
+shard = get_shard.sync(newcomer, client=client)
+assert shard.id == get_shard.sync(addresses[0], client=client).id and len(shard.replica_ids) == 2
+assert get_node.sync(newcomer, client=client).id in shard.in_sync_replica_ids
 
 assert get_spec.sync(client=client).replicas_per_shard == 1
 put_spec.sync(client=client, body=models.Spec(shards=4, replicas_per_shard=0))

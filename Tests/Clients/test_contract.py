@@ -16,11 +16,11 @@ HERE = pathlib.Path(__file__).parent
 CONTRACT = REPOSITORY / "openapi/openapi.json"
 
 
-def drive(directory, *program):
+def drive(directory, *program, node_count=4):
     """The program forms a cluster of four blank nodes, moves slots, applies the plan of a rebalance
     and fails over, with TLS and a token."""
     shutil.copy(credentials() / "ca.crt", directory)
-    with Cluster(4, is_formed=False, **with_token(), **with_tls()) as cluster:
+    with Cluster(node_count, is_formed=False, **with_token(), **with_tls()) as cluster:
         first = cluster.nodes[0]
         run(*program, first.url, first.token, *(node.address for node in cluster.nodes),
             cwd=directory, NODE_EXTRA_CA_CERTS="ca.crt")
@@ -28,11 +28,12 @@ def drive(directory, *program):
 
 @pytest.mark.program("generated_clients")
 def test_a_generated_python_client_drives_a_cluster(tmp_path):
-    """It also applies a spec, and waits for the shape."""
+    """It also adds a replica, holds a maintenance, applies a spec, and waits for the shape."""
+    shutil.copy(CONTRACT.with_name("ember_replies.py"), tmp_path)
     shutil.copy(HERE / "generated_client.py", tmp_path)
     run("openapi-python-client", "generate", "--path", CONTRACT, "--meta", "none",
         "--output-path", "ember_client", "--fail-on-warning", cwd=tmp_path)
-    drive(tmp_path, sys.executable, "generated_client.py")
+    drive(tmp_path, sys.executable, "generated_client.py", node_count=5)
 
 
 @pytest.mark.program("generated_clients")

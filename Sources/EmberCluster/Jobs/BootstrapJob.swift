@@ -66,6 +66,8 @@ public struct JoinTarget: Hashable, Sendable {
     public let busPort: UInt16
     /// Whether the node may take over an address at which another member is listed.
     public let takesOverAddress: Bool
+    /// For a join: the shard whose replica the node becomes. The job ends when it is in sync.
+    public var replicaOf: ShardID?
 
     /// By convention the bus listens at `respPort + 10000`.
     public static let busPortOffset = 10_000
@@ -82,7 +84,10 @@ public struct JoinTarget: Hashable, Sendable {
 
     /// The same target, with permission to take over an address at which a member is listed.
     package var takingOverAddress: JoinTarget {
-        JoinTarget(host: host, respPort: respPort, busPort: busPort, takesOverAddress: true)
+        var target = JoinTarget(
+            host: host, respPort: respPort, busPort: busPort, takesOverAddress: true)
+        target.replicaOf = replicaOf
+        return target
     }
 
     /// Where to send messages. The HTTP port is not known.
@@ -170,12 +175,23 @@ extension BootstrapManifest: JobOrder {
 }
 
 extension JoinTarget: JobOrder {
-    package var level: FeatureLevel { .sixth }
+    package var level: FeatureLevel { replicaOf == nil ? .sixth : .seventh }
     package var requiredRole: AccessRole { .operator }
-    package var outlivesCluster: Bool { true }
+    package var outlivesCluster: Bool { replicaOf == nil }
+
+    package func refusal(in state: ClusterState) -> ClusterError? {
+        replicaOf.flatMap { state.shards[$0] == nil ? .unknownShard($0) : nil }
+    }
 
     /// Joins do not disturb each other, but the same join twice at a time is one join.
     package func isExcluded(by other: Job) -> Bool {
         other.status == .running && other.kind == .join(self)
+    }
+}
+
+extension ClusterState {
+    /// The member at the address that a request gives.
+    package func member(at target: JoinTarget) -> ClusterNode? {
+        nodes.first { $0.listens(at: target.host, port: target.respPort) }
     }
 }

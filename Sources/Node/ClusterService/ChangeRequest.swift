@@ -24,8 +24,11 @@ extension ClusterService {
         switch request {
         case .configure(let given):
             let settings = try published.normalized(given)
-            return reviewed(.configure(settings)) { view throws(ClusterError) in
+            let change = reviewed(.configure(settings)) { view throws(ClusterError) in
                 try await planSettings(settings, in: view)
+            }
+            return withPlannerSteps(change, after: .configure(settings)) {
+                $0.settings.requiresReplicas
             }
         case .automate(let change):
             return reviewed(.automate(change)) { view throws(ClusterError) in
@@ -33,9 +36,10 @@ extension ClusterService {
             }
         case .describeNode(let id, let description):
             let command = ClusterCommand.describeNode(id, description)
-            return reviewed(command) { view throws(ClusterError) in
+            let change = reviewed(command) { view throws(ClusterError) in
                 try Self.planWithHarm(command, as: .describeNode(id), in: view)
             }
+            return withPlannerSteps(change, after: command) { $0.nodes[id] }
         case .removeNode(let id):
             return PlannedChange { view throws(ClusterError) in
                 try Self.planRemoval(of: id, in: view)

@@ -14,6 +14,23 @@ extension ClusterService {
         try await start(.join(target), createdBy: createdBy, idempotencyKey: idempotencyKey)
     }
 
+    /// The join of a client. Only one that makes a replica can do harm, or contradict the spec.
+    func join(
+        _ target: JoinTarget, createdBy author: String, idempotencyKey key: String?
+    ) -> PlannedChange<Job> {
+        PlannedChange { view throws(ClusterError) in
+            let isSilent = await isSilent(target, in: view)
+            return try Self.planJoin(target, isSilent: isSilent, idempotencyKey: key, in: view)
+        } commit: { () throws(ClusterError) in
+            if target.replicaOf != nil {
+                try await review { view throws(ClusterError) in
+                    try Self.planJoin(target, idempotencyKey: key, in: view)
+                }
+            }
+            return try await startJoin(target, createdBy: author, idempotencyKey: key)
+        }
+    }
+
     /// Starts the job that makes a cluster of these nodes. The same manifest again is the same job.
     ///
     /// - Throws: ``ClusterError/conflictingJob(_:)`` for another manifest than before.

@@ -139,6 +139,20 @@ extension ClusterService {
             plan.steps = [.addNode(target)]
             if isSilent { plan.warnings = [.targetsSilent(target, count: 1)] }
         }
+        guard let shard = target.replicaOf.flatMap({ view.state.shards[$0] }) else { return plan }
+        if let member = view.state.member(at: target), !target.takesOverAddress {
+            var change = try planReplication(of: member.id, from: shard.primary, in: view)
+            change.blockers = plan.blockers + change.blockers
+            return change
+        }
+        if let address = view.state.nodes[shard.primary]?.address {
+            let primary = JoinTarget(
+                host: address.host, respPort: address.respPort, busPort: address.busPort)
+            plan.steps.append(.addReplica(target, primary: primary))
+        }
+        if let refusal = view.contradiction(ofAddingReplicaTo: shard) {
+            plan.blockers.append(refusal)
+        }
         return plan
     }
 
@@ -323,11 +337,6 @@ extension ClusterState {
     /// The member's address for people; nil if another node has taken it over.
     func address(of id: NodeID) -> String? {
         nodes[id].flatMap { $0.address == .none ? nil : $0.address.respAuthority }
-    }
-
-    /// By the address that the request gives.
-    func member(at target: JoinTarget) -> ClusterNode? {
-        nodes.first { $0.listens(at: target.host, port: target.respPort) }
     }
 }
 

@@ -102,13 +102,7 @@ extension ClusterService {
             } commit: { () throws(ClusterError) in
                 try await startBootstrap(manifest, createdBy: author, idempotencyKey: key)
             }
-        case .join(let target):
-            PlannedChange { view throws(ClusterError) in
-                let isSilent = await isSilent(target, in: view)
-                return try Self.planJoin(target, isSilent: isSilent, idempotencyKey: key, in: view)
-            } commit: { () throws(ClusterError) in
-                try await startJoin(target, createdBy: author, idempotencyKey: key)
-            }
+        case .join(let target): join(target, createdBy: author, idempotencyKey: key)
         case .failover(let order):
             reviewed { view throws(ClusterError) in
                 try await planFailoverWithHarm(order, idempotencyKey: key, in: view)

@@ -113,6 +113,8 @@ public struct NodeAdditionDocument: Codable, Hashable, Sendable {
     public var bus_port: Int?
     /// The node takes the address of a member that is no longer there.
     public var take_over_address: Bool?
+    /// The shard whose replica the node becomes. The operation ends when it is in sync.
+    public var replica_of: String?
 
     /// The body of `POST /v1/nodes`.
     public init(address: String, bus_port: Int? = nil, take_over_address: Bool? = nil) {

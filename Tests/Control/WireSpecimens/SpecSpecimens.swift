@@ -78,7 +78,10 @@ extension Draw {
         let change = MemberChange(anyCase(), node(), shard: shardID(), remaining: inSyncMembers())
         var step = job(of: .migration(MigrationPlan([])))
         step.purpose = .step(anyCase(), reason: text())
+        var replica = bool() ? joinTarget() : joinTarget().takingOverAddress
+        replica.replicaOf = shardID()
         return [
+            job(of: .join(replica)),
             job(of: .membership(change)), job(of: .plan(PlanOrder(specRevision: counter()))), step,
         ]
     }

@@ -16,6 +16,8 @@ extension ClusterEngine {
         if calls.hasEngineChange { return }
         for job in state.jobs where !job.status.isEnded {
             switch job.kind {
+            case .join(let target) where job.phase == JobController.copyingPhase:
+                watchCopy(job, at: target, now: now)
             case .bootstrap, .join: gatherNodes(for: job, at: now)
             // These have controllers of their own.
             case .failover, .migration, .plan, .maintenance: continue
@@ -40,6 +42,14 @@ extension ClusterEngine {
     private mutating func watchKeyJob(_ job: Job, at now: Instant) {
         let isDone = state.remainingSlots(ofKeyJob: job.id).isEmpty
         take(isDone ? .end(.succeeded) : .setPhase("scanning"), for: job, at: now)
+    }
+
+    /// Watches the copy of a node that has joined as a replica.
+    private mutating func watchCopy(_ job: Job, at target: JoinTarget, now: Instant) {
+        guard let node = state.member(at: target), let shard = target.replicaOf else {
+            return take(.end(.failed(.joinRefused(.removed))), for: job, at: now)
+        }
+        watchCopy(job, MemberChange(.add, node.id, shard: shard), at: now)
     }
 
     /// A new replica's job ends when it is in sync, or never will be.

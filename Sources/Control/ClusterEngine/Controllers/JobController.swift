@@ -44,6 +44,9 @@ struct JobController: Sendable {
         var nonce: UInt64?
     }
 
+    /// The phase of a join whose node has become a replica.
+    static let copyingPhase = "copying"
+
     private let timeout: Duration
     private let sealTimeout: Duration
     private let concurrentJoinLimit: Int
@@ -105,6 +108,9 @@ struct JobController: Sendable {
             let meetings = run.gathering.beginMeetings(limit: concurrentJoinLimit)
             return [.setPhase(gathering.phase)] + meetings
         }
+        if case .join(let target) = job.kind, let shard = target.replicaOf {
+            return steps(attaching: gathering.nodes[0], to: shard, in: view.state, isLate: isLate)
+        }
         var lagging = view.lagging
         if case .bootstrap(let manifest) = job.kind {
             let (nodes, state) = (gathering.nodes, view.state)
@@ -117,6 +123,20 @@ struct JobController: Sendable {
             lagging = lagging ?? placed.first { state.isReplicaBehind($0) }
         }
         return wait(for: lagging, in: view.state, isLate: isLate)
+    }
+
+    /// Makes the new member a replica. The engine watches its copy, which has no time limit.
+    private func steps(
+        attaching node: NodeID, to shard: ShardID, in state: ClusterState, isLate: Bool
+    ) -> [JobStep] {
+        guard state.arrivals[node] == nil else { return wait(for: node, in: state, isLate: isLate) }
+        // The engine gets no answer if an entry of its own is refused.
+        var trial = state
+        switch trial.apply(.replicate(node, shard, expecting: nil), at: state.revision + 1) {
+        case .refused(let error): return error.isRetryable && !isLate ? [] : [.end(.failed(error))]
+        case .changed: return [.replicate(node, shard)]
+        default: return [.setPhase(Self.copyingPhase)]
+        }
     }
 
     /// Nil when every slot of the manifest has an owner. The owner may be another node than the

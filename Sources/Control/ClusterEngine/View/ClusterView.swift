@@ -60,6 +60,13 @@ package struct ClusterView: Sendable {
         return view
     }
 
+    /// The view after the command, for a dry run. Nil unless the command changes the state.
+    package func applying(_ command: ClusterCommand) -> ClusterView? {
+        var view = self
+        let outcome = view.state.apply(command, at: raft.applied.rawValue + 1)
+        return outcome == .changed ? view : nil
+    }
+
     /// Nil until this node has applied its own admission.
     package var selfNode: ClusterNode? { state.nodes[selfID] }
 

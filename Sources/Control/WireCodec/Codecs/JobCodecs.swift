@@ -73,6 +73,10 @@ extension Job.Kind: WireCodable {
             writer.uint8(0)
             writer.list(manifest.nodes)
             writer.list(manifest.layout)
+        case .join(let target) where target.replicaOf != nil:
+            writer.uint8(target.takesOverAddress ? 21 : 20)
+            writer.value(target)
+            if let shard = target.replicaOf { writer.value(shard) }
         case .join(let target):
             writer.uint8(target.takesOverAddress ? 2 : 1)
             writer.value(target)
@@ -119,6 +123,10 @@ extension Job.Kind: WireCodable {
         case 12: self = .membership(try reader.record("member change"))
         case 13: self = .plan(try reader.record("plan"))
         case 14: self = .maintenance(try reader.record("maintenance"))
+        case let kind where kind == 20 || kind == 21:
+            var target: JoinTarget = try reader.value()
+            target.replicaOf = try reader.value(as: ShardID.self)
+            self = .join(kind == 21 ? target.takingOverAddress : target)
         case 63: self = .bootstrap(try reader.manifest(writesSpec: false))
         case 64: self = .bootstrap(try reader.manifest(writesSpec: true))
         case let kind: throw reader.error("job kind", .unknownKind(UInt64(kind)))

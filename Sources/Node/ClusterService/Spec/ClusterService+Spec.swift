@@ -64,6 +64,28 @@ extension ClusterService {
         return reading
     }
 
+    /// The same change, whose dry run also shows the planner's steps after its command.
+    ///
+    /// - Parameter input: The part of the state that matters to the planner. If the command leaves
+    ///   it as it is, no steps are shown.
+    func withPlannerSteps(
+        _ change: PlannedChange<Void>, after command: ClusterCommand,
+        input: @escaping (ClusterState) -> some Equatable
+    ) -> PlannedChange<Void> {
+        guard let own = change.plan else { return change }
+        return PlannedChange { view throws(ClusterError) in
+            var shown = try await own(view)
+            if let after = view.applying(command), let spec = after.state.automation.spec,
+                input(after.state) != input(view.state)
+            {
+                shown.add(await plan(for: spec, in: after))
+            }
+            return shown
+        } commit: { () throws(ClusterError) in
+            try await change.commit()
+        }
+    }
+
     /// The job that lets the planner take the steps which it only advises. If one runs, it is that.
     func applyPlan(
         _ order: PlanOrder, createdBy author: String, idempotencyKey key: String?

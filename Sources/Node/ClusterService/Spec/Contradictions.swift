@@ -25,25 +25,11 @@ extension Impact {
     private func replicaBlockers(
         of spec: ClusterSpec, since before: Impact, in view: ClusterView
     ) -> [Blocker] {
-        let wanted = state.copyCount(by: spec)
-        // A member that is dead or leaving does not count, so an operator can replace it by hand.
-        func isStaying(_ node: NodeID) -> Bool {
-            view.health(of: node).isPresent && view.state.nodes[node]?.isLeaving != true
-        }
-        return shards.compactMap { shard in
+        shards.compactMap { shard in
             guard let former = before.shards[shard.id]?.members else { return nil }
-            let old = former.count(where: isStaying)
-            let new = shard.members.count { isStaying($0) || !former.contains($0) }
-            guard abs(new - wanted) > abs(old - wanted) else { return nil }
-            let (comparison, advice) =
-                new < old
-                ? ("fewer", "set is_leaving of the node, and the autopilot replaces it first")
-                : ("more", "leave the node as a spare")
-            return Blocker(
-                code: .contradictsSpec, subject: "shard:\(shard.id)",
-                message: "shard \(shard.id.short) would have \(comparison) replicas than the spec "
-                    + "keeps (replicas_per_shard is \(spec.replicasPerShard)); change that with "
-                    + "PUT /v1/cluster/spec, or \(advice)")
+            let new = shard.members.count { view.isStaying($0) || !former.contains($0) }
+            return state.blocker(
+                ofResizing: shard.id, from: former.count(where: view.isStaying), to: new, by: spec)
         }
     }
 
@@ -60,7 +46,41 @@ extension Impact {
     }
 }
 
+extension ClusterView {
+    /// The refusal of one more replica, for a node that is no member yet.
+    func contradiction(ofAddingReplicaTo shard: Shard) -> ClusterError? {
+        guard let spec = state.enforcedSpec, !state.slots.slots(of: shard.id).isEmpty else {
+            return nil
+        }
+        let count = ([shard.primary] + shard.replicas).count(where: isStaying)
+        return state.blocker(ofResizing: shard.id, from: count, to: count + 1, by: spec)
+            .map { .blocked([$0]) }
+    }
+
+    /// A member that is dead or leaving does not count, so an operator can replace it by hand.
+    fileprivate func isStaying(_ node: NodeID) -> Bool {
+        health(of: node).isPresent && state.nodes[node]?.isLeaving != true
+    }
+}
+
 extension ClusterState {
+    /// Nil unless the new number of members is further from the spec than the old one.
+    fileprivate func blocker(
+        ofResizing shard: ShardID, from old: Int, to new: Int, by spec: ClusterSpec
+    ) -> Blocker? {
+        let wanted = copyCount(by: spec)
+        guard abs(new - wanted) > abs(old - wanted) else { return nil }
+        let (comparison, advice) =
+            new < old
+            ? ("fewer", "set is_leaving of the node, and the autopilot replaces it first")
+            : ("more", "leave the node as a spare")
+        return Blocker(
+            code: .contradictsSpec, subject: "shard:\(shard)",
+            message: "shard \(shard.short) would have \(comparison) replicas than the spec keeps "
+                + "(replicas_per_shard is \(spec.replicasPerShard)); change that with "
+                + "PUT /v1/cluster/spec, or \(advice)")
+    }
+
     /// The spec, if the autopilot restores its counts by itself.
     var enforcedSpec: ClusterSpec? { automation.spec.flatMap { $0.shapeMode == .auto ? $0 : nil } }
 }

@@ -36,8 +36,13 @@ extension ControlHandlers {
     }
 
     func addNode(_ request: HTTPRequest) async throws -> Change {
-        let target = try request.json(NodeAdditionDocument.self).target(service)
-        return try await submit(.join(target), by: request)
+        func target() throws(Problem) -> JoinTarget {
+            let document = try request.json(NodeAdditionDocument.self)
+            var target = try document.target(service)
+            target.replicaOf = try shardID(ifGiven: document.replica_of, at: "/replica_of")
+            return target
+        }
+        return try await submit(.join(target()), by: request)
     }
 
     func removeNode(_ request: HTTPRequest) throws -> Change {
@@ -173,5 +178,6 @@ extension JoinTarget: DocumentedJob {
         document.subject = "address:\(respAuthority)"
         document.request?.join = NodeAdditionDocument(
             address: respAuthority, bus_port: Int(busPort), take_over_address: takesOverAddress)
+        document.request?.join?.replica_of = replicaOf?.description
     }
 }

@@ -23,16 +23,20 @@ extension ControlHandlers {
         return try only(matches, "node", named: text, at: location)
     }
 
-    /// The shard with this id, or prefix of an id.
+    /// The shard with this id or prefix of an id; or else the shard of the node with this name.
     func shardID(
         _ text: String, at location: String, from reading: Reading? = nil
     ) throws(Problem) -> ShardID {
-        guard let prefix = IdentifierPrefix(text) else {
+        guard let reference = NodeReference(text) else {
             throw Problem(
-                fault: "must be the id of a shard, or at least 4 of its first digits", at: location)
+                fault: "must be the id of a shard, at least 4 of its first digits, or the id or "
+                    + "the address of one of its nodes", at: location)
         }
-        let shards = (reading ?? localReading).view.state.shards
-        return try only(prefix.matches(among: shards.map(\.id)), "shard", named: text, at: location)
+        let view = (reading ?? localReading).view
+        let named = IdentifierPrefix(text)?.matches(among: view.state.shards.map(\.id)) ?? []
+        let ofNodes = Set(reference.matches(in: view).compactMap { view.state.nodes[$0]?.shard })
+        let isOfNode = !ofNodes.isEmpty && named.allSatisfy { view.state.shards[$0] == nil }
+        return try only(isOfNode ? ofNodes.sorted() : named, "shard", named: text, at: location)
     }
 
     /// Nil for a field that was left out.

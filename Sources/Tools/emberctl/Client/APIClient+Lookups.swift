@@ -27,6 +27,8 @@ extension APIClient {
         }
         let shard = try find("/v1/shards/\(escaped)", ShardDocument.self)
         let node = try find("/v1/nodes/\(escaped)", NodeDocument.self)
+        // The API also finds a shard by the name of one of its nodes.
+        if let shard, !shard.id.hasPrefix(name.lowercased()) { return (shard, node) }
         if let shard, node == nil || node?.shard_id == shard.id { return (shard, nil) }
         guard let node, shard == nil else {
             throw CommandError(

@@ -33,6 +33,35 @@ struct JobControllerTests {
         JobController.View(state: state, refusals: [:], lagging: lagging)
     }
 
+    @Test func `a join makes its node a replica when that has arrived, and leaves it copying`()
+        throws
+    {
+        let shard = try #require(state.nodes[own.node]?.shard)
+        var target = target
+        target.replicaOf = shard
+        var controller = JobController(settings: EngineSettings())
+        let job = job(.join(target))
+        _ = controller.takeUp(job, own: own, at: start)
+        controller.meetingEnded(of: job.id, target: 0, .success(joined))
+        func steps(in state: ClusterState) -> [JobStep] {
+            let view = JobController.View(state: state, refusals: [:], lagging: nil)
+            return controller.nextSteps(for: job, in: view, at: start)
+        }
+        var state = state
+        #expect(steps(in: state) == [.setPhase("waiting for node \(joined.short) to serve")])
+        _ = state.apply(.arriveNode(joined, nonce: 1), at: 3)
+        #expect(steps(in: state) == [.replicate(joined, shard)])
+        var serving = state
+        let ownShard = try #require(state.nodes[joined]?.shard)
+        _ = serving.apply(.assignSlots([SlotAssignment(shard: ownShard, slots: .all)]), at: 4)
+        guard case .end(.failed(.blocked))? = steps(in: serving).first else {
+            Issue.record("a node with slots must not become a replica")
+            return
+        }
+        _ = state.apply(.replicate(joined, shard, expecting: nil), at: 4)
+        #expect(steps(in: state) == [.setPhase("copying")])
+    }
+
     @Test func `a join meets the node, waits until it serves, and succeeds`() {
         var controller = JobController(settings: EngineSettings())
         let job = job(.join(target))

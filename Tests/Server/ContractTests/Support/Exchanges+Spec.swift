@@ -10,6 +10,7 @@ extension Exchanges {
             ("getSpec", 404, .get(path)), ("removeSpec", 404, .delete(path)),
             ("getSpecPlan", 404, .get(plan)), ("applySpecPlan", 422, .post(plan, "")),
             ("updateNode", 200, .patch("/v1/nodes/\(node)", #"{"is_leaving":true}"#)),
+            ("addNode", 404, .post("/v1/nodes", #"{"address":"h:1","replica_of":"h:2"}"#)),
             ("resumeAutomation", 204, .delete("/v1/cluster/pauses/autopilot")),
         ]
         let with: [(String, Int, Request)] = [
