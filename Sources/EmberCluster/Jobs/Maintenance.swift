@@ -85,6 +85,11 @@ extension ClusterState {
         return nodes.filter(scope.contains).map(\.id)
     }
 
+    /// All that are on record, also those that have ended, in the order of their ids.
+    package var maintenances: [Maintenance] {
+        jobRecords.maintenances.compactMap { maintenance($0.id) }
+    }
+
     /// Whether a maintenance waits or is granted.
     package var hasOpenMaintenance: Bool {
         jobRecords.maintenances.contains { jobs[$0.id]?.status == .running }

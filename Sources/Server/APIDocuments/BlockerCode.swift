@@ -74,6 +74,8 @@ public enum BlockerCode: String, Hashable, Sendable, CaseIterable {
     case noQuorum = "no_quorum"
     /// Nothing answers at the address.
     case nodeUnreachable = "node_unreachable"
+    /// A maintenance must wait until the cluster can spare its nodes. The message says why.
+    case notReady = "not_ready"
     /// The source of an import refuses, or sends data that cannot be read.
     case sourceUnreadable = "source_unreadable"
     /// The source has data that this cluster does not store. `partial` leaves it out.

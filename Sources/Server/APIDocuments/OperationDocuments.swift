@@ -246,6 +246,7 @@ public struct PlanStepDocument: Codable, Hashable, Sendable {
         case addReplica = "add_replica"
         case releaseReplica = "release_replica"
         case handOver = "hand_over"
+        case endMaintenance = "end_maintenance"
     }
 
     /// An ``Action``.

@@ -55,6 +55,8 @@ private let documents: [String: any (Codable & Hashable & Sendable).Type] = [
     "KeyOperationRequest": KeyOperationRequestDocument.self,
     "KeyOperationChange": KeyOperationChangeDocument.self,
     "KeyOperationResult": KeyOperationResultDocument.self,
+    "Maintenance": MaintenanceDocument.self, "MaintenanceList": MaintenanceListDocument.self,
+    "MaintenanceRequest": MaintenanceRequestDocument.self,
     "Spec": SpecDocument.self, "SpecPlan": SpecPlanDocument.self,
 ]
 

@@ -63,8 +63,10 @@ import Testing
             "startRebalance": "rebalance", "startImport": "import",
             "startKeyOperation": "key_operation", "applySpecPlan": "plan",
         ]
-        // Only the autopilot changes a membership; see `SpecTests`.
-        #expect(Set(kinds.values + ["membership"]) == contract.enumeration("OperationKind"))
+        // Only the autopilot changes a membership; see `SpecTests`. A maintenance has a document of
+        // its own; see `MaintenanceTests`.
+        let others = ["membership", "maintenance"]
+        #expect(Set(kinds.values + others) == contract.enumeration("OperationKind"))
         for (name, kind) in kinds {
             let exchange = try #require(running.first { $0.operation == name })
             let body = exchange.request.body ?? ""

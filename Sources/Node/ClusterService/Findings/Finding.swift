@@ -37,6 +37,10 @@ package struct Finding: Hashable, Sendable {
         case nodeDown = "node_down"
         /// All nodes of a zone or a host are down, and it has more than one.
         case domainDown = "domain_down"
+        /// Nodes are down or catching up, as a granted maintenance allows.
+        case underMaintenance = "under_maintenance"
+        /// A maintenance has expired within the last day, and some of its nodes have not come back.
+        case maintenanceExpired = "maintenance_expired"
         /// One more lost voter would leave the cluster without a leader.
         case lowFailureTolerance = "low_failure_tolerance"
         /// A shard has fewer replicas than the spec says, or else than most shards with slots.
@@ -116,9 +120,10 @@ package struct Finding: Hashable, Sendable {
                 .replicaBehind, .replicasMissing, .mixedTLS, .specBlocked, .stepsAdvised,
                 .replicaInPrimaryZone, .openSlot, .failoverDisabled, .diskNearlyFull,
                 .memoryNearlyFull, .certificateExpiring, .noCredentials, .nodeCheckFailed,
-                .clockSkew, .leaseTooShort, .leaseAtRisk, .domainDown:
+                .clockSkew, .leaseTooShort, .leaseAtRisk, .domainDown, .maintenanceExpired:
                 .warning
-            case .failoverPaused, .joining, .mixedVersions, .reportsMissing: .info
+            case .failoverPaused, .joining, .mixedVersions, .reportsMissing, .underMaintenance:
+                .info
             }
         }
     }

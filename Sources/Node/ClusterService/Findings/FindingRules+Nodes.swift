@@ -6,6 +6,10 @@ import GossipProtocol
 
 extension FindingRules {
     func nodeDown(_ node: ClusterNode) -> Finding? {
+        absence(of: node).map { attributed($0, toMaintenanceOf: node.id) }
+    }
+
+    private func absence(of node: ClusterNode) -> Finding? {
         let health = view.health(of: node.id)
         guard health != .alive else { return nil }
         let word = health == .suspect ? "suspect" : health == .dead ? "dead" : "stopped"
@@ -69,7 +73,11 @@ extension FindingRules {
             finding.id = Finding.id(of: .domainDown, domain(kind, name).subject)
             let zone = kind == "host" ? [domain("zone", nodes[0].zone)] : []
             let absent = nodes.filter { !view.health(of: $0.id).isPresent }
-            return finding.lowered(to: .info, if: parts.allSatisfy { $0.severity == .info })
+            if parts.allSatisfy({ $0.severity == .info }) {
+                return attributed(finding, toMaintenanceOf: nodes[0].id)
+            }
+            return
+                finding
                 .part(of: zone + absent.flatMap { repairBlockers(ofAbsent: $0) }, adding: evidence)
         }
     }

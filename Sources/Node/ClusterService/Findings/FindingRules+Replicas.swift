@@ -73,14 +73,16 @@ extension FindingRules {
             method: "GET", path: "/v1/shards/\(node.shard)/replication")
         if let down = nodeDown(node) {
             return Finding(.replicaBehind, of: subject, down.evidence, remedy: down.remedy, [link])
+                .lowered(to: .info, if: down.severity == .info)
                 .part(of: [(.nodeDown, subject)])
         }
         let evidence = "\(name(id)) is not in sync with its primary"
-        return Finding(
+        let finding = Finding(
             .replicaBehind, of: subject, evidence,
             remedy: "wait while it copies the keys; if it does not, check its link to the primary",
             [link]
         ).part(of: refusal(.noReplica, in: node.shard), adding: evidence)
+        return attributed(finding, toMaintenanceOf: id)
     }
 
     /// A spare node for each shard that needs a replica, as far as there are some.

@@ -14,6 +14,9 @@ package struct FindingRules: Sendable {
     let wallTime: Int64
     /// The same moment on the clock of the view; nil if dates do not matter.
     let instant: Instant?
+    /// The granted maintenance of each node that has one.
+    let grants: [NodeID: JobID]
+    let downtimes: [ClusterView.Downtime]
     /// The reports of the members, this node's included. Nil if they were not asked.
     package var answers: [ReportAnswer]?
     /// The plan for the spec, from the view alone. Nil without a spec, or if it was not made.
@@ -31,6 +34,8 @@ package struct FindingRules: Sendable {
         self.summary = summary
         self.wallTime = wallTime
         self.instant = instant
+        grants = view.state.nodesUnderMaintenance
+        downtimes = view.downtimes(at: wallTime)
     }
 
     package var all: [Finding] { Finding.Code.allCases.flatMap(findings) }
@@ -46,6 +51,8 @@ package struct FindingRules: Sendable {
         case .failoverBlocked: state.shards.compactMap(failoverBlocked)
         case .nodeDown: state.nodes.compactMap(nodeDown)
         case .domainDown: domainsDown
+        case .underMaintenance: underMaintenance
+        case .maintenanceExpired: maintenancesExpired
         case .lowFailureTolerance: lowFailureTolerance
         case .replicasMissing: replicasMissing
         case .noPromotableReplica: noPromotableReplica

@@ -22,9 +22,10 @@ extension ControlHandlers {
         }
         let page = try request.page(of: nodes) { PageKey($0.id.description) }
         let ownership = SlotOwnership(view.state.slots)
+        let grants = view.state.nodesUnderMaintenance
         let document = NodeListDocument(
             revision: view.state.revision,
-            nodes: page.items.map { NodeDocument($0, view, ownership) },
+            nodes: page.items.map { NodeDocument($0, view, ownership, maintenance: grants[$0.id]) },
             next_page_token: page.nextToken)
         return try reply(document, from: reading)
     }
@@ -74,8 +75,9 @@ extension ControlHandlers {
     func node(_ id: NodeID, _ reading: Reading) throws(Problem) -> HTTPResponse {
         guard let node = reading.view.state.nodes[id] else { throw problem(.unknownNode(id)) }
         let ownership = SlotOwnership(reading.view.state.slots)
-        return try reply(
-            NodeDocument(node, reading.view, ownership), from: reading, taggedBy: node.revision)
+        let grant = reading.view.state.nodesUnderMaintenance[id]
+        let document = NodeDocument(node, reading.view, ownership, maintenance: grant)
+        return try reply(document, from: reading, taggedBy: node.revision)
     }
 
     func withdrawJoin(_ request: HTTPRequest) throws -> Change {
@@ -128,7 +130,9 @@ extension NodeTargetDocument {
 }
 
 extension NodeDocument {
-    fileprivate init(_ node: ClusterNode, _ view: ClusterView, _ ownership: SlotOwnership) {
+    fileprivate init(
+        _ node: ClusterNode, _ view: ClusterView, _ ownership: SlotOwnership, maintenance: JobID?
+    ) {
         let isPrimary = view.state.shards[node.shard]?.primary == node.id
         let boot = view.boot(of: node.id)
         self.init(
@@ -146,6 +150,7 @@ extension NodeDocument {
         (resp_tls_port, http_tls_port) = (node.tls?.resp, node.tls?.http)
         host_label = node.host
         is_leaving = node.isLeaving
+        maintenance_id = maintenance?.description
     }
 }
 

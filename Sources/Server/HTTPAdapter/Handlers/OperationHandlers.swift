@@ -114,7 +114,7 @@ extension ControlHandlers {
     /// 200 if the job has succeeded, and 202 while it runs.
     ///
     /// - Throws: 424 with the operation, so that `curl -f` and generated clients see the failure.
-    private func outcome(of job: Job, for reader: HTTPRequest? = nil) throws(Problem) -> Int {
+    func outcome(of job: Job, for reader: HTTPRequest? = nil) throws(Problem) -> Int {
         var problem: Problem
         switch job.status {
         case .running: return 202

@@ -40,6 +40,7 @@ extension Job.Kind {
         case .keyJob(let order): order
         case .membership(let order): order
         case .plan(let order): order
+        case .maintenance(let order): order
         }
     }
 }

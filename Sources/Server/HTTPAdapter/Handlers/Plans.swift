@@ -9,13 +9,23 @@ extension PlanDocument {
     init(_ change: ChangePlan) {
         self.init(
             plan: change.steps.flatMap { PlanStepDocument.items(of: $0, zones: change.zones) },
-            blockers: change.blockers.flatMap { Problem($0).blockers }
+            blockers: change.blockers.flatMap(BlockerDocument.items)
                 + change.importBlockers.map(BlockerDocument.init),
             warnings: change.warnings.map(\.message), based_on_revision: change.revision)
         matches = change.matches.map {
             KeyOperationResultDocument(
                 $0.found.result, slotsDone: $0.found.slots.count, of: $0.slotCount)
         }
+    }
+}
+
+extension BlockerDocument {
+    /// At least one, because a plan without blockers would say that the change is safe.
+    fileprivate static func items(of error: ClusterError) -> [BlockerDocument] {
+        let blockers = Problem(error).blockers
+        guard blockers.isEmpty else { return blockers }
+        let code = BlockerCode.notReady.rawValue
+        return [BlockerDocument(code: code, subject: "cluster:-", message: error.description)]
     }
 }
 

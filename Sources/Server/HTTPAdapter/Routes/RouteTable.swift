@@ -12,7 +12,7 @@ extension ControlHandlers {
     var routes: [RouteRow] {
         let groups = [
             clusterRoutes, specRoutes, nodeRoutes, slotRoutes, operationRoutes, operationKindRoutes,
-            dataRoutes, accessRoutes, probeAndPageRoutes,
+            maintenanceRoutes, dataRoutes, accessRoutes, probeAndPageRoutes,
         ]
         return groups.flatMap(\.self)
     }
@@ -254,6 +254,26 @@ extension ControlHandlers {
             Row(
                 .get, "/v1/rebalances/{id}", "getRebalance", .viewer, .operation(.rebalance),
                 .waits),
+        ]
+    }
+
+    private var maintenanceRoutes: [Row] {
+        [
+            Row(
+                .post, "/v1/maintenances", "startMaintenance", .operator,
+                .change(Self.startMaintenance, of: .topology, body: .json()), .waits),
+            Row(
+                .get, "/v1/maintenances", "listMaintenances", .viewer, .read(listMaintenances),
+                .polls),
+            Row(
+                .get, "/v1/maintenances/{id}", "getMaintenance", .viewer,
+                .waitingRead(getMaintenance), .waits),
+            Row(
+                .delete, "/v1/maintenances/{id}", "endMaintenance", .operator,
+                .change(Self.endMaintenance, of: .job)),
+            Row(
+                .post, "/v1/maintenances/{id}/renew", "renewMaintenance", .operator,
+                .change(Self.renewMaintenance, of: .job)),
         ]
     }
 

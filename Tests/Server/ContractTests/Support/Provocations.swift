@@ -47,6 +47,9 @@ struct Provocation {
         case .domainDown:
             for node in [nodes[1], nodes[2]] { cluster.apply(.labelNode(node, zone: "b")) }
             cluster.publish { $0.losing(StubCluster.nodeIDs[1]).losing(StubCluster.nodeIDs[2]) }
+        case .underMaintenance, .maintenanceExpired:
+            stopReplica(isExpired: code == .maintenanceExpired)
+            return ("operation:\(Exchanges.job)", false)
         case .writesRefused, .replicaBehind:
             configure(SettingsChange(\.durability, .sync))
             setInSync([])
@@ -124,6 +127,14 @@ struct Provocation {
                 NodeReport.Failure(check: $0, message: "it fails", since: StubCluster.created - age)
             }
         }
+    }
+
+    /// The replica is down under a maintenance.
+    private func stopReplica(isExpired: Bool) {
+        Exchanges.grantMaintenance(cluster)
+        cluster.publish { $0.losing(StubCluster.nodeIDs[3]) }
+        guard isExpired else { return }
+        cluster.apply(.endJob(Exchanges.job, .failed(.notReady("late")), at: StubCluster.created))
     }
 
     /// The only replica is one too many.

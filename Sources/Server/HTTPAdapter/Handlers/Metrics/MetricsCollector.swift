@@ -32,6 +32,7 @@ final class MetricsCollector: Sendable {
                     write(view, service.latestPlan(in: view), at: now)
                 })
             OperationMetrics.writeAges(view.state, at: now, to: &page)
+            MaintenanceMetrics.write(view, at: now, to: &page)
         }
         http.write(to: &page)
         for source in sources.withLock({ $0 }) { source(&page) }

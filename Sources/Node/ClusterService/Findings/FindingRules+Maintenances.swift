@@ -1,0 +1,79 @@
+// The rules about nodes under maintenance (DESIGN D27). While it is granted, their absence is
+// intended. When it has expired, that is a failure.
+
+package import ClusterEngine
+package import EmberCluster
+import GossipProtocol
+
+extension FindingRules {
+    /// One finding for each granted maintenance that has a node down, or catching up.
+    var underMaintenance: [Finding] {
+        state.openMaintenances.filter { $0.status == .granted }.compactMap { maintenance in
+            let absent = maintenance.nodes.filter {
+                state.nodes[$0] != nil
+                    && (view.health(of: $0) != .alive || summary.replicasBehind.contains($0))
+            }
+            guard !absent.isEmpty else { return nil }
+            return Finding(
+                .underMaintenance, of: "operation:\(maintenance.id)",
+                since: maintenance.record.grant?.time,
+                "\(maintenance.order.owner) has a maintenance of \(names(absent))",
+                remedy: "wait until the work is done, and the nodes are back in sync",
+                [.request(method: "GET", path: "/v1/maintenances/\(maintenance.id)")])
+        }
+    }
+
+    var maintenancesExpired: [Finding] {
+        downtimes.filter { $0.maintenance.status == .expired }.map { maintenance, nodes in
+            Finding(
+                .maintenanceExpired, of: "operation:\(maintenance.id)",
+                since: maintenance.job.endedAt,
+                "the maintenance of \(maintenance.order.owner) has expired, and "
+                    + "\(names(nodes.map(\.id))) did not come back",
+                remedy: "ask its owner, and start the nodes; they count as failed now",
+                [.request(method: "GET", path: "/v1/maintenances/\(maintenance.id)")])
+        }
+    }
+
+    /// The finding about a node, as a part of that about its maintenance if it has one.
+    func attributed(_ finding: Finding, toMaintenanceOf node: NodeID) -> Finding {
+        if let id = grants[node] {
+            return finding.lowered(to: .info, if: true)
+                .part(of: [(.underMaintenance, "operation:\(id)")], adding: finding.evidence)
+        }
+        let late = downtimes.first { $0.nodes.contains { $0.id == node } }
+        guard let id = late?.maintenance.id else { return finding }
+        return finding.part(of: [(.maintenanceExpired, "operation:\(id)")])
+    }
+}
+
+extension ClusterView {
+    /// A maintenance with those of its nodes that are not alive.
+    package typealias Downtime = (maintenance: Maintenance, nodes: [ClusterNode])
+
+    /// So many milliseconds after an expiry, a node that is down is an ordinary failure.
+    private static let expiryMemory: Int64 = 86_400_000
+
+    /// The granted maintenances that have nodes down, and the expired ones whose nodes have not
+    /// come back. A node counts for its latest grant only.
+    ///
+    /// - Parameter now: Wall-clock milliseconds since 1970.
+    package func downtimes(at now: Int64) -> [Downtime] {
+        var absent = Set(state.nodes.map(\.id).filter { health(of: $0) != .alive })
+        guard !absent.isEmpty else { return [] }
+        let grants = state.jobRecords.maintenances.compactMap { record in
+            record.grant.map { (id: record.id, grant: $0) }
+        }
+        return grants.sorted { $0.grant.revision > $1.grant.revision }.compactMap { id, grant in
+            var processes = grant.processes.filter { absent.remove($0.node) != nil }
+            guard !processes.isEmpty, let maintenance = state.maintenance(id) else { return nil }
+            if maintenance.status != .granted {
+                let isRecent = maintenance.job.endedAt ?? 0 > now - Self.expiryMemory
+                guard maintenance.status == .expired, isRecent else { return nil }
+                processes.removeAll { boot(of: $0.node) > $0.boot }
+            }
+            let nodes = processes.compactMap { state.nodes[$0.node] }
+            return nodes.isEmpty ? nil : (maintenance, nodes)
+        }
+    }
+}

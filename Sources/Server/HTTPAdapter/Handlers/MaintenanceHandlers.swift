@@ -1,0 +1,165 @@
+// `/v1/maintenances`: the permission to stop nodes (DESIGN D27). A maintenance is an operation, and
+// has a document of its own, because clients wait for its grant and not for its end.
+
+import APIDocuments
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import HTTPServer
+import HostSystem
+
+extension ControlHandlers {
+    func startMaintenance(_ request: HTTPRequest) async throws -> Change {
+        let wait = try wait(request.query("wait"))
+        let author = origin(of: request)
+        let change = try await service.submit(
+            .maintenance(order(in: request, by: author)), createdBy: author, waiting: .zero)
+        return change.then { job throws(ClusterError) in
+            try await service.waitForGrant(of: job.id, within: wait)
+        }.replying { maintenance in
+            switch maintenance.status {
+            case .granted: return try reply(maintenance, status: 201, from: localReading)
+            case .waiting: return try reply(maintenance, status: 202, from: localReading)
+            case .ended, .expired, .cancelled:
+                // A script takes any success for the permission to stop its nodes.
+                if maintenance.record.grant == nil { _ = try outcome(of: maintenance.job) }
+                throw ClusterError.jobEnded(maintenance.id)
+            }
+        }
+    }
+
+    func listMaintenances(
+        _ request: HTTPRequest, _ reading: Reading
+    ) throws(Problem) -> HTTPResponse {
+        let isOpenOnly = try request.listQuery("consistency", "open").flag("open")
+        let state = reading.view.state
+        let found = isOpenOnly ? state.openMaintenances : state.maintenances
+        let page = try request.page(of: found, descending: true) { PageKey($0.id.high, $0.id.low) }
+        let document = MaintenanceListDocument(
+            maintenances: page.items.map { MaintenanceDocument($0, in: state) },
+            next_page_token: page.nextToken)
+        return try reply(document, from: reading)
+    }
+
+    func getMaintenance(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> Route.Answer
+    {
+        let wait = try wait(request.query("consistency", "wait"))
+        let id = try jobID(in: request)
+        if let known = reading.view.state.maintenance(id), known.status != .waiting || wait == .zero
+        {
+            return .ready(try reply(known, from: reading))
+        }
+        return .later { () async throws(Problem) in
+            let found = try await result(of: await service.waitForGrant(of: id, within: wait))
+            let latest = Reading(view: service.view, consistency: reading.consistency)
+            return try reply(found, from: latest)
+        }
+    }
+
+    func renewMaintenance(_ request: HTTPRequest) async throws -> Change {
+        _ = try request.query()
+        return try await service.renewMaintenance(jobID(in: request).description)
+            .replying { try reply($0, from: localReading) }
+    }
+
+    func endMaintenance(_ request: HTTPRequest) async throws -> Change {
+        _ = try request.query()
+        return try await service.endMaintenance(jobID(in: request).description)
+            .replying { try reply($0, from: localReading) }
+    }
+
+    private func reply(
+        _ maintenance: Maintenance, status: Int = 200, from reading: Reading
+    ) throws(Problem) -> HTTPResponse {
+        try reply(
+            MaintenanceDocument(maintenance, in: reading.view.state), status: status, from: reading,
+            taggedBy: maintenance.job.revision, headers: [("Location", maintenance.job.location)])
+    }
+
+    /// The service checks the limits of the fields.
+    private func order(
+        in request: HTTPRequest, by author: String
+    ) throws(Problem) -> MaintenanceOrder {
+        let body = try request.json(MaintenanceRequestDocument.self)
+        var order: MaintenanceOrder
+        switch (body.nodes, body.host, body.zone) {
+        case (let names?, nil, nil):
+            var ids: [NodeID] = []
+            for (position, name) in names.enumerated() {
+                ids.append(try nodeID(name, at: "/nodes/\(position)"))
+            }
+            order = MaintenanceOrder(.nodes(ids))
+        case (nil, let host?, nil): order = MaintenanceOrder(.host(host))
+        case (nil, nil, let zone?): order = MaintenanceOrder(.zone(zone))
+        default: throw Problem(fault: "give exactly one of nodes, host and zone", at: "/nodes")
+        }
+        guard body.owner != "" else {
+            throw Problem(fault: "must not be empty; leave it out for the default", at: "/owner")
+        }
+        order.owner = body.owner ?? author
+        order.timeToLive = body.ttl_ms.map { .milliseconds($0) } ?? order.timeToLive
+        order.endsOnRestart = body.end_on_restart ?? order.endsOnRestart
+        return order
+    }
+}
+
+extension MaintenanceDocument {
+    fileprivate init(_ maintenance: Maintenance, in state: ClusterState) {
+        let (job, order) = (maintenance.job, maintenance.order)
+        let accepted = MaintenanceOrder.Tolerance.allCases.filter { $0 <= order.tolerance }
+        self.init(
+            id: job.id.description, status: maintenance.status.rawValue, owner: order.owner,
+            scope: MaintenanceScopeDocument(order.scope),
+            nodes: maintenance.nodes.filter { state.nodes[$0] != nil }.map(\.description),
+            ttl_ms: order.timeToLive.wholeMilliseconds, end_on_restart: order.endsOnRestart,
+            overrides: accepted.compactMap { $0.override?.rawValue },
+            created_at: RFC3339.string(milliseconds: job.createdAt))
+        granted_at = maintenance.record.grant.map { RFC3339.string(milliseconds: $0.time) }
+        expires_at = maintenance.isOpen ? RFC3339.string(milliseconds: maintenance.expiresAt) : nil
+        ended_at = job.endedAt.map(RFC3339.string(milliseconds:))
+        obstacles = maintenance.obstacles.map {
+            MaintenanceObstacleDocument(address: $0.address, message: $0.message)
+        }
+    }
+}
+
+extension MaintenanceScopeDocument {
+    fileprivate init(_ scope: MaintenanceOrder.Scope) {
+        switch scope {
+        case .nodes(let ids): self.init(nodes: ids.map(\.description))
+        case .host(let name): self.init(host: name)
+        case .zone(let name): self.init(zone: name)
+        }
+    }
+}
+
+extension Maintenance {
+    fileprivate var obstacles: [(address: String, message: String)] {
+        guard status == .waiting else { return [] }
+        return job.obstacles.map { obstacle in
+            // The record keeps a clause as `notReady`, whose own text would blame the node.
+            if case .notReady(let clause) = obstacle.reason { return (obstacle.address, clause) }
+            return (obstacle.address, obstacle.reason.description)
+        }
+    }
+}
+
+extension MaintenanceOrder: DocumentedJob {
+    func kindName(of job: Job) -> OperationKind { .maintenance }
+
+    func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
+        let named = MaintenanceScopeDocument(scope)
+        if let nodes = named.nodes, nodes.count == 1 { document.subject = "node:\(nodes[0])" }
+        document.request?.maintenance = MaintenanceRequestDocument(
+            nodes: named.nodes, host: named.host, zone: named.zone,
+            owner: owner.isEmpty ? nil : owner, ttl_ms: timeToLive.wholeMilliseconds,
+            end_on_restart: endsOnRestart)
+        guard let maintenance = reader.view.state.maintenance(job.id) else { return }
+        document.maintenance = MaintenanceDocument(maintenance, in: reader.view.state)
+        document.blockers = maintenance.obstacles.map {
+            BlockerDocument(
+                code: BlockerCode.notReady.rawValue, subject: "address:\($0.address)",
+                message: $0.message)
+        }
+    }
+}
