@@ -351,11 +351,12 @@ let simulation: [Target] = [
 /// Clients of the REST API, for operators.
 let tools: [Target] = [
     Layer.tools.systemLibrary("CCurl", pkgConfig: "libcurl", package: "libcurl4-gnutls-dev"),
+    Layer.tools.systemLibrary("CYAML", pkgConfig: "yaml-0.1", package: "libyaml-dev"),
     Layer.tools.executable(
         "emberctl",
         [
             "EmberCluster", "HostSystem", "JSONCoding", "APIDocuments", "CCurl", argumentParser,
-            "RDBFormat", "KeyBackup", "CGnuTLS",
+            "RDBFormat", "KeyBackup", "CGnuTLS", "CYAML",
         ], settings: [unoptimized]),
 
     Layer.tools.tests(

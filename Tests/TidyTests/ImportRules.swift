@@ -111,9 +111,11 @@ enum ImportRules {
         "emberctl": [
             "EmberCluster", "HostSystem", "JSONCoding", "APIDocuments", "CCurl", "ArgumentParser",
             "FoundationEssentials", "Glibc", "Synchronization", "RDBFormat", "KeyBackup", "CGnuTLS",
+            "CYAML",
         ],
 
         "CCurl": [],
+        "CYAML": [],
         "CMicrohttpd": [],
         "CSodium": [],
         "CIsal": [],

@@ -62,6 +62,25 @@ extension ClusterService {
         }
     }
 
+    /// Gives the defaults to the settings that are not named, and removes such parameters. The
+    /// length of leases has no default, and stays.
+    package func replaceSettings(
+        with given: SettingsChange
+    ) async throws(ClusterError) -> PlannedChange<Void> {
+        let (present, defaults) = (try await viewToPlanOn().state.settings, ClusterSettings())
+        var wanted = try published.normalized(given)
+        for setting in ClusterSetting.all where present[setting] != defaults[setting] {
+            wanted[setting] = wanted[setting] ?? defaults[setting]
+        }
+        // Some parameters need an admin. An operator may send them back as they are.
+        let named = wanted.parameters
+        wanted.parameters = named.filter { present.parameters[$0.key] != $0.value }
+        for name in present.parameters.keys.sorted() where !named.keys.contains(name) {
+            wanted.parameters.updateValue(nil, forKey: name)
+        }
+        return try change(.configure(wanted))
+    }
+
     /// Records that an operator has seen the failover, or that it was skipped. Failovers of its
     /// shard up to then block no further ones. The result is false if the log has no such failover.
     package func acknowledgeFailover(_ id: JobID) async throws(ClusterError) -> PlannedChange<Bool>

@@ -46,6 +46,12 @@ public struct UserRequestDocument: Codable, Hashable, Sendable {
     public var password_hashes: [String]?
     /// Redis ACL rules for keys, channels and commands. By default nothing is allowed.
     public var rules: [String]?
+    /// As a `GET` returns it. It must be the name of the path.
+    public var name: String?
+    /// As a `GET` returns it. Unless the request has passwords, the user keeps those that it has.
+    public var password_count: Int?
+    /// As a `GET` returns it. It is ignored.
+    public var revision: UInt64?
 
     /// A request that names no field.
     public init() {}

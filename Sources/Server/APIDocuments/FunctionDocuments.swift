@@ -41,6 +41,14 @@ public struct LibraryListDocument: Codable, Hashable, Sendable {
 public struct LibraryRequestDocument: Codable, Hashable, Sendable {
     /// As for `FUNCTION LOAD`. Its first line is `#!lua name=NAME`.
     public var code: String
+    /// As a `GET` returns it. It must be the name of the path.
+    public var name: String?
+    /// As a `GET` returns them. They are ignored.
+    public var functions: [FunctionDocument]?
+    /// As a `GET` returns it. It is ignored.
+    public var byte_count: Int?
+    /// As a `GET` returns it. It is ignored.
+    public var revision: UInt64?
 
     /// A request to load this code.
     public init(code: String) { self.code = code }

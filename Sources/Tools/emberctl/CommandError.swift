@@ -11,6 +11,7 @@ enum ExitStatus: Int32, CaseIterable, Sendable {
     case denied = 5
     case timedOut = 6
     case notConfirmed = 7
+    case drift = 8
     case interrupted = 130
 
     var meaning: String {
@@ -23,6 +24,7 @@ enum ExitStatus: Int32, CaseIterable, Sendable {
         case .denied: "the credentials are missing, wrong or too weak"
         case .timedOut: "the time of --timeout is over"
         case .notConfirmed: "the plan was not confirmed"
+        case .drift: "the cluster differs from the file"
         case .interrupted: "interrupted with Ctrl-C"
         }
     }

@@ -30,6 +30,9 @@ struct Emberctl: ParsableCommand {
                     ConfigCommand.self, PauseCommand.self, UpgradeCommand.self,
                 ]),
             CommandGroup(
+                name: "Declaring",
+                subcommands: [ApplyCommand.self, DiffCommand.self, ExportCommand.self]),
+            CommandGroup(
                 name: "Data",
                 subcommands: [
                     KeysCommand.self, FunctionCommand.self, ImportCommand.self, Backup.self,

@@ -19,6 +19,9 @@ package struct UserFields: Sendable {
     package var isEnabled: Bool?
     package var needsNoPassword: Bool?
     package var passwordHashes: [SecretHash]?
+    /// The user keeps its passwords, which must be so many. No reply shows them, so this stands for
+    /// them in a document that a client has read and sends back.
+    package var keptPasswordCount: Int?
     /// In their normal form.
     package var rules: [String]?
 
@@ -87,17 +90,26 @@ extension ClusterService {
 
     /// - Parameter isReplacing: The user need not exist. It is enabled, and has nothing but the
     ///   fields.
-    /// - Throws: ``ClusterError/unknownUser(_:)``.
+    /// - Throws: ``ClusterError/unknownUser(_:)``;
+    ///   ``ClusterError/invalidArgument(pointer:message:)`` for a wrong count of passwords.
     package func setUser(
         named name: String, to fields: UserFields, isReplacing: Bool
     ) async throws(ClusterError) -> PlannedChange<AccessOutcome> {
         try await changeUser(named: name) { user throws(ClusterError) in
+            let hashes = user.passwordHashes
             if isReplacing {
                 let revision = user.revision
                 user = User(name: name)
                 (user.isEnabled, user.revision) = (true, revision)
             } else if user.revision == 0, name != User.defaultName {
                 throw .unknownUser(name)
+            }
+            if let count = fields.keptPasswordCount {
+                guard count == hashes.count else {
+                    let message = "the user has \(hashes.count); send passwords to change them"
+                    throw .invalidArgument(pointer: "/password_count", message: message)
+                }
+                user.passwordHashes = hashes
             }
             fields.apply(to: &user)
         }

@@ -19,6 +19,14 @@ extension ControlHandlers {
         return try service.change(.configure(settings)).replying { try config(localReading) }
     }
 
+    func replaceConfig(_ request: HTTPRequest) async throws -> Change {
+        _ = try request.query()
+        let settings = try request.json(ClusterConfigChangeDocument.self).change
+        return try await service.replaceSettings(with: settings).replying {
+            try config(localReading)
+        }
+    }
+
     private func config(_ reading: Reading) throws(Problem) -> HTTPResponse {
         let state = reading.view.state
         let document = ClusterConfigDocument(state.settings, at: state.featureLevel)

@@ -26,8 +26,9 @@ extension ControlHandlers {
 
     func setLibrary(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
-        let name = request.parameter("name")
-        let code = Array(try request.json(LibraryRequestDocument.self).code.utf8)
+        let body = try request.json(LibraryRequestDocument.self)
+        let name = try request.name(repeatedAs: body.name)
+        let code = Array(body.code.utf8)
         return try await service.setLibrary(named: name, to: code).replying { outcome in
             let reading = localReading
             let library = try library(named: name, in: reading)

@@ -73,8 +73,9 @@ extension ControlHandlers {
 
     private func changeUser(_ request: HTTPRequest, isReplacing: Bool) async throws -> Change {
         _ = try request.query()
-        let name = request.parameter("name")
-        let fields = try request.json(UserRequestDocument.self).fields
+        let body = try request.json(UserRequestDocument.self)
+        let name = try request.name(repeatedAs: body.name)
+        let fields = try body.fields
         let change = try await service.setUser(named: name, to: fields, isReplacing: isReplacing)
         return change.replying { outcome in
             let reading = localReading
@@ -101,6 +102,7 @@ extension UserRequestDocument {
             fields.isEnabled = is_enabled
             fields.needsNoPassword = needs_password.map { !$0 }
             if passwords != nil || password_hashes != nil { fields.passwordHashes = try hashes }
+            fields.keptPasswordCount = fields.passwordHashes == nil ? password_count : nil
             if needs_password == false, fields.passwordHashes?.isEmpty == false {
                 throw Problem(fault: "must not be false beside passwords", at: "/needs_password")
             }
@@ -133,6 +135,17 @@ extension UserRequestDocument {
             var seen = Set<SecretHash>()
             return hashes.filter { seen.insert($0).inserted }
         }
+    }
+}
+
+extension HTTPRequest {
+    /// The name in the path. A body that was read with `GET` has it too, and must not differ.
+    func name(repeatedAs inBody: String?) throws(Problem) -> String {
+        let name = parameter("name")
+        guard inBody == nil || inBody == name else {
+            throw Problem(fault: "must be the name in the path, or be left out", at: "/name")
+        }
+        return name
     }
 }
 

@@ -36,6 +36,9 @@ extension ControlHandlers {
                 .change(Self.setFeatureLevel, of: .topology, body: .small)),
             Row(.get, "/v1/cluster/config", "getConfig", .viewer, .read(getConfig)),
             Row(
+                .put, "/v1/cluster/config", "replaceConfig", .operator,
+                .change(Self.replaceConfig, of: .topology, body: .small)),
+            Row(
                 .patch, "/v1/cluster/config", "updateConfig", .operator,
                 .change(Self.updateConfig, of: .topology, body: .small)),
             Row(.get, "/v1/cluster/pauses", "listPauses", .viewer, .read(listPauses), .polls),

@@ -25,7 +25,7 @@ struct ChangeOptions: ParsableArguments {
 /// sent on the condition that the cluster is still as the plan has found it.
 struct Change {
     /// How often a change is planned anew because the cluster has changed meanwhile.
-    private static let planLimit = 20
+    static let planLimit = 20
 
     var request: APIRequest
     /// Runs before each dry run, for a request that is made from what the cluster has.

@@ -9,7 +9,7 @@ struct ConfigCommand: ParsableCommand {
         commandName: "config", abstract: "Shows and changes the settings of the whole cluster.",
         subcommands: [Show.self, Set.self, Unset.self], defaultSubcommand: Show.self)
 
-    private static let path = "/v1/cluster/config"
+    static let path = "/v1/cluster/config"
 
     struct Show: ParsableCommand {
         static let configuration = CommandConfiguration(

@@ -8,7 +8,7 @@ struct FunctionCommand: ParsableCommand {
         subcommands: [List.self, Show.self, Load.self, Delete.self],
         defaultSubcommand: List.self, aliases: ["function"])
 
-    private static func path(of name: String) -> String {
+    static func path(of name: String) -> String {
         "/v1/functions/" + APIRequest.escape(name)
     }
 

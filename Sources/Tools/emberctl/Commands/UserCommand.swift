@@ -116,7 +116,7 @@ struct UserCommand: ParsableCommand {
         }
     }
 
-    private static func path(_ name: String) -> String { "/v1/users/" + APIRequest.escape(name) }
+    static func path(_ name: String) -> String { "/v1/users/" + APIRequest.escape(name) }
 
     /// Prints the user that a change has left. Without a reply, nothing was changed.
     private static func report(_ reply: APIResponse?, _ done: StyledText, _ output: OutputFormat)

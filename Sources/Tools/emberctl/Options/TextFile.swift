@@ -2,22 +2,21 @@ import Glibc
 
 /// Small files, such as tokens and contexts.
 enum TextFile {
-    /// More than this is not the file that was meant.
-    private static let sizeLimit = 1 << 20
-
     /// The error of the system call that has just failed.
     static func error(_ verb: String, _ path: String) -> CommandError {
         CommandError("cannot \(verb) \(path): \(String(cString: strerror(errno)))", status: .usage)
     }
 
     /// The path `-` is standard input.
-    static func read(_ path: String) throws -> String {
+    ///
+    /// - Parameter mebibyteLimit: More than this is not the file that was meant.
+    static func read(_ path: String, mebibyteLimit: Int = 1) throws -> String {
         let descriptor = path == "-" ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { throw error("read", path) }
         defer { close(descriptor) }
         var bytes: [UInt8] = []
         var buffer = [UInt8](repeating: 0, count: 4_096)
-        while bytes.count <= sizeLimit {
+        while bytes.count <= mebibyteLimit << 20 {
             let count = Glibc.read(descriptor, &buffer, 4_096)
             guard count >= 0 else { throw error("read", path) }
             guard count > 0 else {
@@ -26,7 +25,7 @@ enum TextFile {
             }
             bytes += buffer[..<count]
         }
-        throw CommandError("\(path) is larger than 1 MiB", status: .usage)
+        throw CommandError("\(path) is larger than \(mebibyteLimit) MiB", status: .usage)
     }
 
     /// The first line of a file that holds a token or a password. A node's bootstrap token file has

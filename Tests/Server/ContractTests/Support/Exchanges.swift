@@ -377,6 +377,11 @@ enum Exchanges {
         },
         Exchange("getConfig", 200, .get("/v1/cluster/config")),
         Exchange("getConfig", 304, .get("/v1/cluster/config", ["If-None-Match": "*"])),
+        Exchange("replaceConfig", 200, .put("/v1/cluster/config", sync)),
+        Exchange("replaceConfig", 412, .put("/v1/cluster/config", sync, ["If-Match": "\"3\""])),
+        Exchange("replaceConfig", 422, .put("/v1/cluster/config", sync)) {
+            $0.follow { $0.refusal = .needs(.highest) }
+        },
         Exchange("updateConfig", 200, .patch("/v1/cluster/config", sync)),
         Exchange("updateConfig", 200, .patch("/v1/cluster/config?dry_run=true", sync)),
         Exchange("updateConfig", 422, .patch("/v1/cluster/config", sync)) {

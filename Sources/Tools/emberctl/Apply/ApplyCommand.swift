@@ -1,0 +1,151 @@
+import APIDocuments
+import ArgumentParser
+
+/// The options of `apply` and `diff`.
+struct FileOptions: ParsableArguments {
+    @Option(
+        name: [.short, .long],
+        help: ArgumentHelp("The YAML file, or - for standard input.", valueName: "file"),
+        completion: .file(extensions: ["yaml", "yml"]))
+    var file: String
+
+    @Flag(
+        help: """
+            What the file leaves out is deleted, or gets its default. Passwords and your own \
+            access stay.
+            """)
+    var prune = false
+
+    static let noDrift: StyledText = "The cluster matches the file."
+}
+
+struct ApplyCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "apply",
+        abstract: "Gives the cluster the spec, settings, users and functions of a YAML file.",
+        discussion: "What the file leaves out stays as it is. 'emberctl export' writes such a file."
+    )
+
+    @OptionGroup var source: FileOptions
+    @OptionGroup var change: ChangeOptions
+    @OptionGroup var options: GlobalOptions
+
+    /// The progress over all plans of one run.
+    private struct Progress {
+        /// The lines of each change that the operator has accepted.
+        var confirmed: Set<[StyledText]> = []
+        var document: PlanDocument?
+        /// The titles of the changes that were made.
+        var made: [String] = []
+        var pendingNodeIDs: Set<String> = []
+    }
+
+    func run() throws {
+        let file = try ClusterFile(reading: source.file)
+        var progress = Progress()
+        do {
+            try apply(file, with: options.client(), &progress)
+        } catch var error as CommandError where !progress.made.isEmpty {
+            error.details += progress.made.map { "done before: \($0)" }
+            error.hint = error.hint ?? "apply the file again for the rest"
+            throw error
+        }
+        guard let document = progress.document else { return }
+        try options.output.print(document) { ["Applied. \(FileOptions.noDrift)"] }
+        warnOfPendingNodes(
+            progress.pendingNodeIDs.sorted(),
+            "A node has the former users and libraries until it hears of this.")
+    }
+
+    /// Like ``Change/apply(with:_:output:)``, but with one question for several requests.
+    private func apply(_ file: ClusterFile, with client: APIClient, _ progress: inout Progress)
+        throws
+    {
+        for _ in 0..<Change.planLimit {
+            let plan = try FilePlan(
+                for: file, prunes: source.prune, overrides: change.overrides, with: client)
+            let changes = Set(plan.steps.map(\.change.lines))
+            let isConfirmed = changes.isSubset(of: progress.confirmed)
+            if progress.document == nil || !isConfirmed || !plan.document.blockers.isEmpty {
+                if progress.document != nil {
+                    options.output.say("The cluster has changed, and so has the plan.")
+                }
+                guard try review(plan) else { return }
+                progress.confirmed = changes
+                progress.document = plan.document
+            }
+            do {
+                return try send(plan, with: client, &progress)
+            } catch let error as CommandError
+                where error.code == .preconditionFailed || error.code == .notFound
+            {
+                // Somebody else has changed the resource, or an attempt whose reply was lost.
+            }
+        }
+        throw CommandError(
+            "the cluster changes faster than this can be planned",
+            hint: "wait for what runs; 'emberctl operation list' shows it")
+    }
+
+    private func review(_ plan: FilePlan) throws -> Bool {
+        var whole = Change(APIRequest("PUT", source.file))
+        whole.whenEmpty = "Nothing to do. \(FileOptions.noDrift)"
+        return try whole.review(plan.document, as: plan.lines, change, options.output)
+    }
+
+    private func send(_ plan: FilePlan, with client: APIClient, _ progress: inout Progress) throws {
+        for step in plan.steps {
+            var request = step.request
+            request.headers["X-Reason"] = change.reason
+            let reply = try Interrupt.catching { try client.send(request) }
+            progress.made.append(step.change.title)
+            // Only replies about users and libraries have this field.
+            let result = try? reply.decode(RevocationDocument.self)
+            progress.pendingNodeIDs.formUnion(result?.pending_node_ids ?? [])
+        }
+    }
+}
+
+struct DiffCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "diff", abstract: "Shows what 'apply' would change.",
+        discussion: "It exits with 0 if the cluster matches the file, and with 8 if it does not.")
+
+    @OptionGroup var source: FileOptions
+    @OptionGroup var options: GlobalOptions
+
+    func run() throws {
+        let file = try ClusterFile(reading: source.file)
+        let plan = try FilePlan(for: file, prunes: source.prune, with: options.client())
+        try options.output.print(plan.document) {
+            let blockers = plan.document.blockers.map { blocker -> StyledText in
+                "\("blocked:", .red) \(blocker.message.inOurTerms)"
+            }
+            return plan.lines + blockers + (plan.steps.isEmpty ? [FileOptions.noDrift] : [])
+        }
+        if !plan.steps.isEmpty { throw CommandError(.drift) }
+    }
+}
+
+struct ExportCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "export",
+        abstract: "Prints the spec, settings, users and functions as a file for 'apply'.",
+        discussion: "It has no passwords and no tokens. For the keys, see 'emberctl backup'.")
+
+    @OptionGroup var options: GlobalOptions
+
+    func run() throws {
+        let contents = try options.client().contents { _ in true }
+        if options.output == .table {
+            Terminal.write(contents.yaml)
+        } else {
+            try options.output.print(contents.root) { [] }
+        }
+        for (name, library) in contents.libraries.sorted(by: { $0.key < $1.key })
+        where library.code?.utf8.count != library.byte_count {
+            Terminal.note(
+                "\("warning:", .yellow) the library \(name) is not UTF-8; some bytes are replaced")
+        }
+    }
+}

@@ -1,0 +1,117 @@
+import APIDocuments
+import EmberCluster
+
+/// The file of `apply` and `diff`, with the secrets and the code that it names.
+struct ClusterFile {
+    /// An export has the code of all libraries.
+    private static let mebibyteLimit = 16
+
+    /// Each resource in it is a body for the API: it has passwords and code, not their sources.
+    private(set) var root = FileValue.null
+    private let path: String
+    private var lines: [FileValue.Path: Int] = [:]
+
+    /// The path `-` is standard input.
+    init(reading path: String) throws {
+        try self.init(try TextFile.read(path, mebibyteLimit: Self.mebibyteLimit), at: path)
+    }
+
+    /// - Parameter path: Other files are found from its directory.
+    init(
+        _ text: String, at path: String, variables: (String) -> String? = Environment.variable
+    ) throws {
+        self.path = path
+        var reader = SchemaReader()
+        do {
+            root = try reader.read(try YAMLNode.parse(text), as: .root)
+        } catch {
+            throw CommandError(
+                "\(location(error.line)): \(error.message)", hint: error.hint, status: .usage)
+        }
+        lines = reader.lines
+        for name in names(in: "users") { try completeUser(at: ["users", name], variables) }
+        for name in names(in: "functions") { try completeLibrary(at: ["functions", name]) }
+    }
+
+    /// The names of the users or of the libraries, sorted.
+    func names(in section: String) -> [String] { root[[section]]?.members.keys.sorted() ?? [] }
+
+    /// An error with the line of the value, or of the nearest one around it that the file has.
+    func error(at path: FileValue.Path, _ message: String, hint: String? = nil) -> CommandError {
+        let line = path.indices.reversed().lazy.compactMap { lines[Array(path[...$0])] }.first
+        return CommandError(
+            "\(location(line ?? 1)): \(path.joined(separator: ".")): \(message)", hint: hint,
+            status: .usage)
+    }
+
+    /// A node's refusal of the resource at this path, with the line that it is about.
+    func locating(_ refusal: CommandError, at path: FileValue.Path) -> CommandError {
+        guard let problem = refusal.problem, [400, 413, 422].contains(problem.status) else {
+            return refusal
+        }
+        guard let fault = problem.errors?.first else {
+            var located = refusal
+            located.message = error(at: path, refusal.message).message
+            return located
+        }
+        let keys = (fault.pointer ?? "").split(separator: "/").map(String.init)
+        return error(at: path + keys, fault.message)
+    }
+
+    // MARK: Steps
+
+    private func location(_ line: Int) -> String { "\(path == "-" ? "<stdin>" : path):\(line)" }
+
+    private mutating func completeUser(
+        at user: FileValue.Path, _ variables: (String) -> String?
+    ) throws {
+        // A node may take the role from `default` when a change names none. No plan would show it.
+        if user.last == User.defaultName, root[user + ["role"]] == nil {
+            throw error(
+                at: user, "needs a role, because clients without credentials get it",
+                hint: "add 'role: none', or the role that they should have")
+        }
+        guard let sources = root[user + ["passwords"]]?.items else { return }
+        let passwords = try sources.enumerated().map { index, source -> FileValue in
+            let path = user + ["passwords", "\(index)"]
+            guard let name = source[["env"]]?.text else {
+                return .text(try content(of: source, at: path, TextFile.secret))
+            }
+            guard let password = variables(name) else {
+                throw error(
+                    at: path, "the variable \(name) is not set, or is empty",
+                    hint: "set it, or leave 'passwords' out to keep those that the user has")
+            }
+            return .text(password)
+        }
+        root[user + ["passwords"]] = .list(passwords)
+        // Passwords end `nopass`, as in Redis.
+        root[user + ["needs_password"]] = root[user + ["needs_password"]] ?? .flag(true)
+    }
+
+    private mutating func completeLibrary(at path: FileValue.Path) throws {
+        guard let library = root[path], library.members.count == 1 else {
+            throw error(
+                at: path, "needs either 'file' or 'code'", hint: "write, for example, 'file: a.lua'"
+            )
+        }
+        guard library[["code"]] == nil else { return }
+        let code = try content(of: library, at: path + ["file"]) { try TextFile.read($0) }
+        root[path] = .object(["code": .text(code)])
+    }
+
+    /// Reads the file that the member `file` names.
+    private func content(
+        of source: FileValue, at location: FileValue.Path, _ read: (String) throws -> String
+    ) throws -> String {
+        let name = source[["file"]]?.text ?? ""
+        let directory = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "./"
+        do {
+            return try read(name.hasPrefix("/") ? name : directory + name)
+        } catch let failure as CommandError {
+            throw error(
+                at: location, failure.message,
+                hint: "a relative path begins at the directory of the YAML file")
+        }
+    }
+}

@@ -1,0 +1,87 @@
+import APIDocuments
+
+/// The changes that a file needs, as the dry runs of the nodes have confirmed them.
+struct FilePlan {
+    struct Step {
+        var change: ResourceChange
+        /// Holds only for the resource as it was compared.
+        var request: APIRequest
+        /// The steps that the autopilot would take afterwards.
+        var consequences: [PlanStepDocument]
+    }
+
+    private(set) var steps: [Step] = []
+    /// All dry runs as one.
+    private(set) var document = PlanDocument(
+        plan: [], blockers: [], warnings: [], based_on_revision: 0)
+    private let client: APIClient
+    private let overrides: [String]
+    private let topology: TopologyDocument
+
+    /// - Parameter overrides: The harm that is accepted.
+    init(for file: ClusterFile, prunes: Bool, overrides: [String] = [], with client: APIClient)
+        throws
+    {
+        self.client = client
+        self.overrides = overrides
+        topology = try client.topology()
+        let cluster = try client.contents { prunes || file.root[[$0]] != nil }
+        let diff = try FileDiff(from: cluster, to: file, prunes: prunes)
+        document.warnings = diff.warnings
+        document.based_on_revision = topology.revision
+        for change in diff.changes {
+            do {
+                try add(change, of: diff, tag: cluster.tags[change.path])
+            } catch let error as CommandError {
+                throw file.locating(error, at: change.path)
+            }
+        }
+    }
+
+    /// The plan for people, with its warnings.
+    var lines: [StyledText] {
+        let shown = steps.flatMap { step in
+            step.change.lines + step.consequences.map { "  then \($0.line(in: topology))" }
+        }
+        let plan: [StyledText] = [StyledText("Plan:", .bold)] + shown.map { "  \($0)" }
+        return (steps.isEmpty ? [] : plan)
+            + document.warnings.map { "\("warning:", .yellow) \($0)" }
+    }
+
+    /// - Parameter tag: Nil if the resource does not exist.
+    private mutating func add(_ found: ResourceChange, of diff: FileDiff, tag: String?) throws {
+        var change = found
+        if tag != nil, change.method != "DELETE" {
+            change.fields = try found.fields.filter { field in
+                guard field.needsDryRun else { return true }
+                let single = ResourceChange(
+                    path: found.path, title: found.title, method: "PATCH", fields: [field])
+                return try client.dryRun(self.request(for: single)).changesResource
+            }
+            guard !change.fields.isEmpty else { return }
+        }
+        var request = try self.request(for: change)
+        let plan = try client.dryRun(request)
+        guard plan.changesResource else { return }
+        // A resource that does not exist has the revision 0.
+        request.headers["If-Match"] = tag ?? "\"0\""
+        let consequences = plan.plan.filter { $0.goal != nil }
+        steps.append(Step(change: change, request: request, consequences: consequences))
+        document.plan += plan.plan
+        document.blockers += plan.blockers.filter { !diff.lifts($0) }
+        if let lockout = diff.lockout(by: change) { document.blockers.append(lockout) }
+        let subject = change.path.joined(separator: ".")
+        document.warnings += plan.warnings.map { "\(subject): \($0.inOurTerms)" }
+    }
+
+    private func request(for change: ResourceChange) throws -> APIRequest {
+        var request = try change.request
+        if !overrides.isEmpty { request.query["override"] = overrides.joined(separator: ",") }
+        return request
+    }
+}
+
+extension PlanDocument {
+    /// The dry run of a spec also has the steps of the autopilot, even if the spec stays.
+    fileprivate var changesResource: Bool { !blockers.isEmpty || plan.contains { $0.goal == nil } }
+}

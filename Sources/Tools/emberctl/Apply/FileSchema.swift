@@ -1,0 +1,145 @@
+import EmberCluster
+
+/// The keys and the types of the file. They are those of the API, whose nodes check the values.
+indirect enum FileSchema: Sendable {
+    case flag
+    case number
+    case text
+    /// `env: NAME` or `file: PATH`, in place of the secret itself.
+    case secret
+    case nullable(FileSchema)
+    case list(FileSchema)
+    /// A mapping with some of these keys. An export has this order.
+    case fields([(key: String, schema: FileSchema)])
+    /// A mapping whose keys are names, such as those of users.
+    case named(FileSchema)
+
+    static let root = fields([
+        ("spec", spec), ("settings", settings), ("users", named(user)),
+        ("functions", named(fields([("file", text), ("code", text)]))),
+    ])
+
+    private static let spec = fields([
+        ("shards", nullable(number)), ("replicas_per_shard", number), ("failure_domain", text),
+        ("preferred_zones", list(text)), ("repair_wait_ms", number), ("hold_ms", number),
+        (
+            "balance",
+            fields([("measure", text), ("threshold_percent", number), ("window_ms", number)])
+        ),
+        ("modes", fields([("shape", text), ("primaries", text), ("load", text)])),
+    ])
+
+    private static let settings = fields(
+        ClusterSetting.all.map { ($0.name, FileSchema($0.form)) }
+            + [("parameters", named(nullable(text)))])
+
+    private static let user = fields([
+        ("role", text), ("is_enabled", flag), ("needs_password", flag),
+        ("passwords", list(secret)), ("rules", list(text)),
+    ])
+
+    private init(_ form: ClusterSetting.Form) {
+        switch form {
+        case .flag: self = .flag
+        case .choice: self = .text
+        case .number: self = .number
+        }
+    }
+
+    /// The flag that YAML 1.1 makes of a word without quotes; nil if it makes none.
+    static func flag(of word: String) -> Bool? {
+        let word = word.lowercased()
+        if ["true", "yes", "on"].contains(word) { return true }
+        return ["false", "no", "off"].contains(word) ? false : nil
+    }
+
+    /// Whether a word without quotes is null.
+    static func isNull(_ word: String) -> Bool { ["", "~", "null"].contains(word.lowercased()) }
+}
+
+/// Checks YAML against a schema. Its errors show no value, because one might be a secret.
+struct SchemaReader {
+    /// Where each value stands.
+    private(set) var lines: [FileValue.Path: Int] = [:]
+
+    mutating func read(
+        _ node: YAMLNode, as schema: FileSchema, at path: FileValue.Path = []
+    ) throws(FileError) -> FileValue {
+        switch (schema, node.content) {
+        case (.nullable, .scalar(let word, true)) where FileSchema.isNull(word): return .null
+        case (.nullable(let inner), _): return try read(node, as: inner, at: path)
+        case (.flag, .scalar(let word, true)):
+            if let flag = Bool(word) { return .flag(flag) }
+        case (.number, .scalar(let word, true)):
+            // Some readers take 010 for 8.
+            if let number = Int64(word), String(number) == word { return .number(number) }
+        case (.text, .scalar(let word, true)) where FileSchema.flag(of: word) != nil:
+            throw Self.fault(
+                "is \(word), which YAML reads as true or false", at: path, node.line,
+                hint: "write \"\(word)\", in quotes")
+        case (.text, .scalar(let text, let isPlain)) where !isPlain || !FileSchema.isNull(text):
+            return .text(text)
+        case (.secret, .mapping(let entries))
+        where entries.count == 1 && ["env", "file"].contains(entries[0].key):
+            return try read(node, as: .named(.text), at: path)
+        case (.list(let inner), .sequence(let nodes)):
+            var items: [FileValue] = []
+            for (index, item) in nodes.enumerated() {
+                lines[path + ["\(index)"]] = item.line
+                items.append(try read(item, as: inner, at: path + ["\(index)"]))
+            }
+            return .list(items)
+        case (.fields, .mapping(let entries)), (.named, .mapping(let entries)):
+            var members: [String: FileValue] = [:]
+            for (key, line, value) in entries {
+                let inner = try Self.schema(of: key, in: schema, at: path, line)
+                lines[path + [key]] = line
+                members[key] = try read(value, as: inner, at: path + [key])
+            }
+            return .object(members)
+        case (.fields, .scalar("", true)) where !path.isEmpty, (.named, .scalar("", true)):
+            return .object([:])
+        default: break
+        }
+        let (message, hint) = schema.expectation
+        throw Self.fault(message, at: path, node.line, hint: hint)
+    }
+
+    private static func schema(
+        of key: String, in parent: FileSchema, at path: FileValue.Path, _ line: Int
+    ) throws(FileError) -> FileSchema {
+        var keys: [String] = []
+        if case .named(let inner) = parent, key != "<<" { return inner }
+        if case .fields(let fields) = parent {
+            if let field = fields.first(where: { $0.key == key }) { return field.schema }
+            keys = fields.map(\.key)
+        }
+        var hint =
+            keys.closest(to: key).map { "did you mean '\($0)'?" }
+            ?? "there are: \(keys.joined(separator: ", "))"
+        if key == "<<" { hint = "mappings are not merged; give each key an alias of its own" }
+        throw fault("has no key '\(key)'", at: path, line, hint: hint)
+    }
+
+    private static func fault(
+        _ message: String, at path: FileValue.Path, _ line: Int, hint: String
+    ) -> FileError {
+        let name = path.isEmpty ? "the file" : path.joined(separator: ".")
+        return FileError(line: line, message: "\(name) \(message)", hint: hint)
+    }
+}
+
+extension FileSchema {
+    fileprivate var expectation: (message: String, hint: String) {
+        switch self {
+        case .flag: ("must be true or false", "write one of these two words, without quotes")
+        case .number: ("must be a whole number", "write digits only, without quotes or a unit")
+        case .text: ("must be a text", "put it in quotes")
+        case .secret:
+            ("must name a secret, and not contain it", "write 'env: VARIABLE' or 'file: PATH'")
+        case .nullable(let inner): inner.expectation
+        case .list: ("must be a list", #"write ["a", "b"], or [] for none"#)
+        case .fields, .named: ("must be a mapping", "write a line 'key: value' for each entry")
+        }
+    }
+}
