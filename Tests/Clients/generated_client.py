@@ -7,6 +7,8 @@ import time
 from ember_client import AuthenticatedClient, models
 from ember_client.api.access import create_token, set_user
 from ember_client.api.cluster import bootstrap_cluster, get_spec, get_spec_plan, put_spec
+from ember_client.api.maintenances import (
+    end_maintenance, list_maintenances, renew_maintenance, start_maintenance)
 from ember_client.api.nodes import add_node, get_node
 from ember_client.api.shards import get_shard, list_shards, start_failover
 from ember_client.api.slots import start_migration, start_rebalance
@@ -73,6 +75,19 @@ run(add_node, client, models.NodeAddition(address=newcomer, replica_of=addresses
 shard = get_shard.sync(newcomer, client=client)
 assert shard.id == get_shard.sync(addresses[0], client=client).id and len(shard.replica_ids) == 2
 assert get_node.sync(newcomer, client=client).id in shard.in_sync_replica_ids
+
+request = models.MaintenanceRequest(nodes=[shard.primary_id], owner="python")
+plan = expect(models.Plan, start_maintenance.sync(client=client, body=request, dry_run=True))
+assert plan.plan[0].action == "fail_over" and not plan.blockers, plan
+held = expect(models.Maintenance, start_maintenance.sync(client=client, body=request, wait="60s"))
+assert held.status == models.MaintenanceStatus.GRANTED, held
+node = get_node.sync(shard.primary_id, client=client)
+assert (node.role, node.is_leader, node.maintenance_id) == ("replica", False, held.id), node
+renewed = expect(models.Maintenance, renew_maintenance.sync(held.id, client=client))
+assert renewed.expires_at > held.granted_at
+assert list_maintenances.sync(client=client, open_=True).maintenances == [renewed]
+assert expect(models.Maintenance, end_maintenance.sync(held.id, client=client)).status == "ended"
+assert refusal(renew_maintenance.sync(held.id, client=client)).code == "operation_ended"
 
 assert get_spec.sync(client=client).replicas_per_shard == 1
 put_spec.sync(client=client, body=models.Spec(shards=4, replicas_per_shard=0))

@@ -1,6 +1,7 @@
 """A real Prometheus that discovers the nodes of a cluster, and has our alerts."""
 
 import json
+import re
 import urllib.error
 import urllib.parse
 import urllib.request
@@ -11,9 +12,10 @@ from Tests.Harness.tools import REPOSITORY
 
 
 class Prometheus(Process):
-    """It asks `nodes` for the others. With a token it uses TLS."""
+    """It asks `nodes` for the others. With a token it uses TLS. With `hurry`, an alert fires
+    when its trouble has lasted for so many seconds, and not for minutes or hours."""
 
-    def __init__(self, nodes, token=None):
+    def __init__(self, nodes, token=None, hurry=None):
         self.address = f"{HOST}:{free_ports(1)[0]}"
         super().__init__("prometheus", "prometheus", "--web.listen-address", self.address,
                          "--config.file", "prometheus.yml", "--storage.tsdb.path", "samples")
@@ -22,9 +24,14 @@ class Prometheus(Process):
         sources = [{"url": f"{node.url}/v1/discovery/prometheus", "refresh_interval": "1s"}
                    | access for node in nodes]
         shard = {"source_labels": ["__meta_ember_shard_id"], "target_label": "shard"}
+        rules = (REPOSITORY / "deploy/prometheus/alerts.yml").read_text()
+        if hurry:
+            rules = re.sub(r"(?m)^( +for:) \w+$", rf"\1 {hurry}s", rules)
+            rules = rules.replace(") > 600\n", f") > {hurry}\n")
+        (self.directory / "alerts.yml").write_text(rules)
         (self.directory / "prometheus.yml").write_text(json.dumps({
             "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
-            "rule_files": [str(REPOSITORY / "deploy/prometheus/alerts.yml")],
+            "rule_files": ["alerts.yml"],
             "scrape_configs": [{"job_name": "ember", "http_sd_configs": sources, **access,
                                 # The dashboards must work without this label.
                                 "relabel_configs": [] if token else [shard]}]}))

@@ -33,6 +33,44 @@ def test_prometheus_finds_new_nodes_and_alerts_when_all_are_down():
         prometheus.await_result('ALERTS{alertname="ClusterDown",alertstate="firing"}', 120)
 
 
+def firing(name):
+    return f'ALERTS{{alertname=~"{name}",alertstate="firing"}}'
+
+
+@pytest.mark.program("prometheus")
+def test_the_alerts_of_the_spec_fire_while_it_cannot_be_met():
+    with Cluster() as cluster, Prometheus(cluster.nodes[:1], hurry=3) as prometheus:
+        cluster.call("PUT", "/v1/cluster/spec", {"replicas_per_shard": 1})
+        for name in ("SpecNotMet", "AutopilotBlocked"):
+            prometheus.await_result(firing(name))
+        cluster.call("PUT", "/v1/cluster/spec", {"replicas_per_shard": 0})
+        prometheus.await_result(f"absent({firing('SpecNotMet|AutopilotBlocked')})")
+
+
+@pytest.mark.program("prometheus")
+def test_a_node_under_maintenance_causes_no_alert_until_that_expires():
+    alarms = "NodeNotScraped|NodeDead|FailureToleranceLost|NoRedundancy|ReplicasMissing"
+    with Cluster(replicas=1) as cluster, Prometheus(cluster.nodes[:1], hurry=3) as prometheus:
+        prometheus.await_result("count(ember_node_info) == 6")
+        node = cluster.nodes[-1]
+        order = {"nodes": [node.address], "ttl_ms": 15_000}
+        granted = cluster.post("/v1/maintenances?wait=60s", order | {"owner": "first"})
+        assert granted["status"] == "granted"
+        with node.killed():
+            with Repeater(lambda: cluster.post(f"/v1/maintenances/{granted['id']}/renew"), pause=1):
+                waiting = cluster.post("/v1/maintenances", {"nodes": [node.address]})
+                prometheus.await_result(firing("MaintenanceWaitsLong"))
+                cluster.call("DELETE", f"/v1/maintenances/{waiting['id']}")
+                dead = 'ember_maintenance_node_down{health="dead",status="granted"}'
+                prometheus.await_result(f"{dead} offset 6s")
+                assert prometheus.ask("query", query=firing(alarms)) == []
+                codes = [each["code"] for each in cluster.get("/v1/cluster/problems")["problems"]]
+                assert "under_maintenance" in codes and "node_down" not in codes, codes
+            for name in ("MaintenanceExpired", "NodeDead", "NodeNotScraped", "NoRedundancy"):
+                prometheus.await_result(firing(name))
+        prometheus.await_result(f"absent({firing('Maintenance.*')})")
+
+
 def queries():
     """Each query of the dashboards with its title, and with the variables filled in."""
     for path in sorted(REPOSITORY.glob("deploy/grafana/*.json")):

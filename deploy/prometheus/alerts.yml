@@ -2,6 +2,7 @@
 #
 # `page` asks for somebody at once, `ticket` within days, `notice` only informs.
 # In `runbook_url`, replace deploy/docs with the address at which you serve the manual.
+# A node that is down under a granted maintenance causes no alert, unless clients are affected.
 # Switch off rules for single Redis servers that count primaries: every cluster has several.
 
 groups:
@@ -27,7 +28,10 @@ groups:
           summary: "Prometheus has no metrics of any node"
           action: "Start the nodes, or fix the scrape configuration and its discovery."
       - alert: NodeNotScraped
-        expr: up == 0 and on (job) ember_build_info
+        expr: >
+          up == 0 and on (job) ember_build_info
+          unless on (job, instance) (last_over_time(ember_node_info[1d])
+          and on (job, node_id) ember_maintenance_node_down{status="granted"})
         for: 5m
         labels: { severity: ticket }
         annotations:
@@ -77,6 +81,7 @@ groups:
         expr: >
           max by (job) (ember_raft_failure_tolerance) < 1
           and max by (job) (ember_raft_members{status="voter"}) > 1
+          unless on (job) ember_maintenance_node_down{status="granted"}
         for: 5m
         labels: { severity: ticket }
         annotations:
@@ -94,7 +99,9 @@ groups:
           action: "Look for slow disks, busy processors and a network that loses packets."
       - alert: NodeDead
         expr: >
-          max by (job) (ember_cluster_nodes{health="dead"}
+          max by (job) ((ember_cluster_nodes{health="dead"} - on (job, instance) group_left ()
+          sum by (job, instance) (ember_maintenance_node_down{health="dead",status="granted"})
+          or ember_cluster_nodes{health="dead"})
           and on (job, instance) ember_raft_is_leader == 1) > 0
         for: 5m
         labels: { severity: ticket }
@@ -138,6 +145,7 @@ groups:
           max by (job, shard_id) (ember_shard_replicas{state="in_sync"}) == 0
           and max by (job, shard_id) (ember_shard_slots) > 0
           and on (job) sum by (job) (ember_shard_replicas) > 0
+          unless on (job, shard_id) ember_maintenance_node_down{status="granted"}
         for: 10m
         labels: { severity: ticket }
         annotations:
@@ -149,6 +157,7 @@ groups:
           max by (job, shard_id) (ember_shard_replicas{state="in_sync"}) > 0
           < on (job) group_left max by (job) (ember_cluster_wanted_replicas)
           and max by (job, shard_id) (ember_shard_slots) > 0
+          unless on (job, shard_id) ember_maintenance_node_down{status="granted"}
         for: 10m
         labels: { severity: ticket }
         annotations:
@@ -224,6 +233,26 @@ groups:
           runbook_url: deploy/docs/runbooks.md#autopilotblocked
           summary: "{{ $labels.job }} cannot reach its spec: {{ $labels.code }}"
           action: "GET /v1/cluster/problems?code=spec_blocked says what is needed."
+
+      - alert: MaintenanceWaitsLong
+        expr: >
+          max by (job) (ember_maintenance_longest_wait_seconds
+          and on (job, instance) ember_raft_is_leader == 1) > 600
+        labels: { severity: ticket }
+        annotations:
+          runbook_url: deploy/docs/runbooks.md#maintenancewaitslong
+          summary: "A maintenance of {{ $labels.job }} has waited for {{ $value | humanizeDuration }}"
+          action: "GET /v1/maintenances?open=true shows its obstacles."
+      - alert: MaintenanceExpired
+        expr: >
+          max by (job, node_id) (ember_maintenance_node_down{status="expired"}
+          and on (job, instance) ember_raft_is_leader == 1)
+        for: 1m
+        labels: { severity: ticket }
+        annotations:
+          runbook_url: deploy/docs/runbooks.md#maintenanceexpired
+          summary: "Node {{ $labels.node_id }} is still down, and its maintenance has expired"
+          action: "GET /v1/maintenances names the owner. Start the node, or replace it."
 
       - alert: DiskSlow
         expr: >

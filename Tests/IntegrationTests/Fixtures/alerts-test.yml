@@ -351,3 +351,66 @@ tests:
         exp_samples:
           - { labels: '{alertname="SpecNotMet",goal="copies"}', value: 1 }
           - { labels: '{alertname="AutopilotBlocked",code="needs_nodes"}', value: 1 }
+
+  - name: a node that is down is no trouble until its maintenance expires
+    interval: 1m
+    input_series:
+      - series: 'ember_raft_is_leader{job="m",instance="a"}'
+        values: '1x60'
+      - series: 'ember_build_info{job="m",instance="a"}'
+        values: '1x60'
+      - series: 'up{job="m",instance="a"}'
+        values: '1x60'
+      - series: 'up{job="m",instance="b"}'
+        values: '1 0x59'
+      - series: 'ember_node_info{job="m",instance="b",node_id="n"}'
+        values: '1 stale'
+      - series: 'ember_cluster_nodes{health="dead",job="m",instance="a"}'
+        values: '0 1x59'
+      - series: 'ember_raft_failure_tolerance{job="m",instance="a"}'
+        values: '1 0x59'
+      - series: 'ember_raft_members{status="voter",job="m",instance="a"}'
+        values: '3x60'
+      - series: 'ember_shard_slots{shard_id="s",job="m",instance="a"}'
+        values: '100x60'
+      - series: 'ember_shard_replicas{shard_id="s",state="in_sync",job="m",instance="a"}'
+        values: '1 0x59'
+      - series: 'ember_shard_replicas{shard_id="s",state="down",job="m",instance="a"}'
+        values: '0 1x59'
+      - series: 'ember_maintenance_node_down{node_id="n",shard_id="s",health="dead",status="granted",job="m",instance="a"}'
+        values: '_ 1x19 stale'
+      - series: 'ember_maintenance_node_down{node_id="n",shard_id="s",health="dead",status="expired",job="m",instance="a"}'
+        values: '_x21 1x39'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="m"})
+        eval_time: 20m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="m"})
+        eval_time: 40m
+        exp_samples:
+          - { labels: '{alertname="MaintenanceExpired"}', value: 1 }
+          - { labels: '{alertname="NodeNotScraped"}', value: 1 }
+          - { labels: '{alertname="NodeDead"}', value: 1 }
+          - { labels: '{alertname="FailureToleranceLost"}', value: 1 }
+          - { labels: '{alertname="NoRedundancy"}', value: 1 }
+
+  - name: a maintenance waits, and a second node is dead beside one under maintenance
+    interval: 1m
+    input_series:
+      - series: 'ember_raft_is_leader{job="m",instance="a"}'
+        values: '1x30'
+      - series: 'ember_cluster_nodes{health="dead",job="m",instance="a"}'
+        values: '1x10 2x19'
+      - series: 'ember_maintenance_node_down{node_id="n",shard_id="s",health="dead",status="granted",job="m",instance="a"}'
+        values: '1x30'
+      - series: 'ember_maintenance_longest_wait_seconds{job="m",instance="a"}'
+        values: '0+60x30'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="m"})
+        eval_time: 9m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="m"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="MaintenanceWaitsLong"}', value: 1 }
+          - { labels: '{alertname="NodeDead"}', value: 1 }
