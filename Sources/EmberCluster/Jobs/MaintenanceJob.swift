@@ -216,6 +216,8 @@ extension ClusterState {
     /// New jobs do not change the revision, and may be about to give a node slots to serve.
     fileprivate func refusal(ofGranting maintenance: Maintenance) -> ClusterError? {
         guard maintenance.order.tolerance < .outage else { return nil }
+        if Mutant.grantGuardIgnored.isPlanted { return nil }
+        if Mutant.grantedBeforeHandover.isPlanted { return nil }
         for node in maintenance.nodes.compactMap({ nodes[$0] }) where holdsKeys(node.shard) {
             if let failover = runningFailover(of: node.shard) {
                 return .conflictingJob(failover.id)

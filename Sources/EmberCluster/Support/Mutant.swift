@@ -242,6 +242,14 @@ public enum Mutant: String, CaseIterable, Sendable {
     case primariesNeverRest = "D26-primaries-never-rest"
     case loadLacksThreshold = "D26-load-lacks-threshold"
 
+    // Maintenances.
+    case otherGrantsIgnored = "D27-other-grants-ignored"
+    case grantGuardIgnored = "D27-grant-guard-ignored"
+    case nodesNotProbed = "D27-nodes-not-probed"
+    case coveredNodeReplaced = "D27-covered-node-replaced"
+    case grantedBeforeHandover = "D27-granted-before-handover"
+    case leaderGranted = "D27-leader-granted"
+
     /// Whether this run is to have this bug.
     @inlinable
     public var isPlanted: Bool {

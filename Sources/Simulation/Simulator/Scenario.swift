@@ -326,6 +326,12 @@ package struct Scenario: Sendable {
         Scenario("balance", "the planner balances a Zipf load, and then ignores noise") {
             .balancing(&$0)
         },
+        Scenario("maintenance", "scripts race for maintenances, and kill what they get") {
+            .maintaining(&$0)
+        },
+        Scenario("maintenance-faults", "maintenances race while nodes fail and the spec changes") {
+            .maintainingAmongFaults(&$0)
+        },
         Scenario("swarm", "everything drawn anew for each seed") { random in
             var plan = Plan.varied(
                 nodeCount: [1, 2, 3, 3, 4, 5, 5, 7][random.below(8)], spareCount: random.below(3),

@@ -30,6 +30,12 @@ import Testing
         #expect(report.counters.plannerSteps > 0)
     }
 
+    @Test func `scripts kill the nodes that they are granted, and no shard suffers`() throws {
+        let report = Simulation.run(try #require(Scenario.named("maintenance")), seed: 11)
+        #expect(report.violation == nil, "\(String(describing: report.violation))")
+        #expect(report.counters.maintainedNodes > 0)
+    }
+
     @Test func `moved keys survive a power cut of all machines`() throws {
         let report = Simulation.run(try #require(Scenario.named("blackouts")), seed: 1)
         #expect(report.violation == nil, "\(String(describing: report.violation))")

@@ -108,8 +108,10 @@ private struct Assessment {
             view.health(of: node) != .alive
                 || readings.boots.map { $0[node] != view.boot(of: node) } ?? false
         }
-        absent = Set(silent + ahead.filter { $0.status == .granted }.flatMap(\.nodes))
-        gone = absent.union(ahead.flatMap(\.nodes) + plan.nodes)
+        var counted = ahead
+        if Mutant.otherGrantsIgnored.isPlanted { counted.removeAll { $0.status == .granted } }
+        absent = Set(silent + counted.filter { $0.status == .granted }.flatMap(\.nodes))
+        gone = absent.union(counted.flatMap(\.nodes) + plan.nodes)
         for grant in view.state.jobRecords.maintenances.compactMap(\.grant) {
             for node in grant.processes.map(\.node) {
                 lastGrants[node] = max(lastGrants[node] ?? 0, grant.revision)
@@ -171,6 +173,7 @@ private struct Assessment {
             risk(.refusedWrites, node, subject, harm)
         }
         guard plan.nodes.contains(shard.primary) else { return }
+        if Mutant.grantedBeforeHandover.isPlanted { return }
         let fitting = heirs.filter { !isFull($0) || isFull(shard.primary) }
         if fitting.isEmpty {
             let harm = "\(name) would refuse writes, because the memory of its replicas is full"
@@ -208,6 +211,7 @@ private struct Assessment {
             let harm = "only \(impact.liveVoterCount) of \(impact.voterCount) voters would be left"
             risk(.outage, node, "cluster:\(state.id)", harm + cause(among: voters))
         }
+        if Mutant.leaderGranted.isPlanted { return }
         guard let leader = view.leader, plan.nodes.contains(leader.id),
             let heir = best(of: voters.filter { !gone.contains($0) })
         else { return }

@@ -209,7 +209,8 @@ private struct Census {
         let health = maintenance == .granted ? .left : view.health(of: node.id)
         // This node has no report of itself, and has been up for long enough to lead.
         let age = view.members[node.id]?.since.duration(to: time) ?? spec.repairWait
-        let isLost = age >= wait && !predecessors.contains(node.id) && maintenance != .granted
+        var isLost = age >= wait && !predecessors.contains(node.id) && maintenance != .granted
+        if Mutant.coveredNodeReplaced.isPlanted { isLost = age >= wait }
         let (zone, host) = (number(of: node.zone), number(of: node.host))
         let isWhole = node.id == shard.primary ? hasKeys(shard) : view.isInSync(node.id, in: shard)
         var isCopy = health == .alive && isWhole

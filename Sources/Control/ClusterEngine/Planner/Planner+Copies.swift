@@ -88,8 +88,10 @@ extension Planner {
 
     /// Adds the replicas without which a waiting maintenance could not be granted (DESIGN D27).
     private mutating func reinforceForMaintenances() {
+        var ahead = Set(view.state.nodesUnderMaintenance.keys)
         for maintenance in view.state.openMaintenances where maintenance.status == .waiting {
             let stopping = Set(maintenance.nodes)
+            ahead.formUnion(stopping)
             func isNeedy(_ group: Layout.Group) -> Bool {
                 let others = group.staying.filter { !stopping.contains($0.id) }
                     .map { $0.id == group.primary.id || $0.node.promotion != .mustNot }
@@ -98,15 +100,37 @@ extension Planner {
             }
             let useless = layout.spares.filter { $0.node.promotion == .mustNot }.map(\.id)
             let excluded = stopping.union(useless)
+            let reason = "maintenance \(maintenance.id) needs another copy"
             for index in layout.serving where layout.groups[index].primary.status == .up {
-                while isNeedy(layout.groups[index]),
-                    let spare = bestSpare(for: layout.groups[index], except: excluded)
-                {
-                    let reason = "maintenance \(maintenance.id) needs another copy"
-                    add(spare: spare, to: index, for: .copies, because: reason)
+                while isNeedy(layout.groups[index]) {
+                    if let spare = bestSpare(for: layout.groups[index], except: excluded) {
+                        add(spare: spare, to: index, for: .copies, because: reason)
+                    } else if let (donor, id) = surplus(for: layout.groups[index], except: ahead) {
+                        drop(id, from: donor, for: .copies, because: reason)
+                    } else {
+                        break
+                    }
                 }
             }
         }
+    }
+
+    /// A replica that another shard keeps for a later maintenance, which may wait for this one.
+    ///
+    /// - Parameter nodes: The shards of these keep their surplus.
+    private func surplus(
+        for group: Layout.Group, except nodes: Set<NodeID>
+    ) -> (donor: Int, replica: NodeID)? {
+        for index in layout.serving {
+            let donor = layout.groups[index]
+            guard donor.members.count(where: \.isUsable) > copyCount,
+                !donor.members.contains(where: { nodes.contains($0.id) }),
+                let replica = surplus(of: donor), replica.node.promotion != .mustNot,
+                fits(replica, group)
+            else { continue }
+            return (index, replica.id)
+        }
+        return nil
     }
 
     /// Gives the group one more member: a spare, or else one of a shard that waits for slots.

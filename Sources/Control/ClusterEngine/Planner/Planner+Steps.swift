@@ -42,7 +42,9 @@ extension Planner {
         }
         var member = group.members.remove(at: position)
         let remaining = group.isServing ? group.copies : []
-        var isSafe = !group.isServing || remaining.count >= copyCount
+        // Gossip notices a death late, so only the copies that have answered count.
+        let answering = group.members.count { $0.inSync != nil && hasReading($0) }
+        var isSafe = !group.isServing || answering >= copyCount
         if Mutant.removedBeforeSuccessor.isPlanted { isSafe = true }
         let isReady = isSafe && !group.isChanging && !member.isTouched
         group.isTouched = true

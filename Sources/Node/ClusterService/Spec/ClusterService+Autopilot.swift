@@ -13,8 +13,8 @@ extension ClusterService {
     /// The nodes are asked for their memory at most this often, however many steps there are.
     private static let surveyInterval = Duration.seconds(1)
 
-    /// The answers of the nodes, and when they came.
-    private typealias Survey = (readings: PlannerReadings, time: Instant)
+    /// The answers of the nodes, when they came, and the last entry before the questions.
+    private typealias Survey = (readings: PlannerReadings, time: Instant, index: Revision)
 
     /// Takes the planner's steps while this node leads, until the task is cancelled or the node
     /// stops.
@@ -74,6 +74,8 @@ extension ClusterService {
                 || published.plans.needsRefresh(in: view, at: now())
         else { return false }
         var readings = sampledReadings(for: spec, in: view)
+        // A client may have stopped a node since its answer, and ended its maintenance.
+        if view.state.hasEndedMaintenance(after: survey?.index ?? .max) { survey = nil }
         let recent = survey.flatMap {
             $0.time.duration(to: now()) < Self.surveyInterval ? $0.readings : nil
         }
@@ -81,7 +83,8 @@ extension ClusterService {
         readings.slotBytes = recent?.slotBytes ?? readings.slotBytes
         let plan = ClusterPlan(for: spec, in: view, readings: readings, at: now())
         if plan.needsMemory, recent == nil {
-            survey = (await self.readings(for: plan, in: view, beside: readings), now())
+            let answers = await self.readings(for: plan, in: view, beside: readings)
+            survey = (answers, now(), view.raft.applied.rawValue)
             return true
         }
         published.plans.record(plan, in: view, at: now())
@@ -150,6 +153,12 @@ extension ClusterPlan {
 }
 
 extension ClusterState {
+    fileprivate func hasEndedMaintenance(after index: Revision) -> Bool {
+        jobRecords.maintenances.contains { record in
+            jobs[record.id].map { $0.status.isEnded && $0.revision > index } == true
+        }
+    }
+
     fileprivate var outdatedPlanJob: Job? {
         jobs.first { job in
             guard job.status == .running, case .plan(let order) = job.kind else { return false }

@@ -63,7 +63,8 @@ extension ClusterService {
         // A granted one has steps if a failover or an election has chosen one of its nodes.
         let drafts = open.map { (maintenance: $0, plan: MaintenancePlan(for: $0, in: view)) }
             .filter { $0.maintenance.status == .waiting || !$0.plan.steps.isEmpty }
-        let readings = await readings(for: drafts.map(\.plan).filter(\.obstacles.isEmpty), in: view)
+        var readings = await readings(for: drafts.map(\.plan).filter(\.obstacles.isEmpty), in: view)
+        if Mutant.nodesNotProbed.isPlanted { readings.boots = nil }
         // The answers took a while, so the steps follow from the latest view.
         let latest = self.view
         // A client may have stopped its node after that node's answer, and ended its maintenance.

@@ -9,8 +9,19 @@ struct AutopilotPlan: Sendable {
     let hosts: [String]
     /// Nil if the clients are all the load that there is.
     var load: LoadPlan?
+    /// Nil if nobody asks for maintenances. The nodes do not run the loop that grants them then.
+    var maintenances: MaintenanceMode?
 
     static let zoneNames = ["a", "b", "c"]
+}
+
+/// The state of the load and of the scripts in a run with an ``AutopilotPlan``.
+struct AutopilotRun {
+    var load: ZipfLoad?
+    /// True in the phases in which nodes stop only under a maintenance.
+    var hasOnlyMaintenances = false
+    /// The scripts send no further request, and kill nothing.
+    var areScriptsStopped = false
 }
 
 extension Plan {

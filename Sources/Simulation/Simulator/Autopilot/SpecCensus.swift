@@ -26,17 +26,22 @@ struct SpecCensus {
     var state: ClusterState { view.state }
     var copyCount: Int { 1 + max(spec.replicasPerShard, state.settings.requiresReplicas ? 1 : 0) }
     var serving: [Shard] { state.shards.filter { state.holdsKeys($0.id) } }
-    var downCount: Int { state.nodes.count { !isPresent($0.id) } }
+    var downCount: Int { state.nodes.count { !isPresent($0.id) && !isCovered($0.id) } }
     var isMassFailure: Bool { downCount * 3 > state.nodes.count }
 
     // MARK: Nodes
 
     func isPresent(_ id: NodeID) -> Bool { view.health(of: id).isPresent && !longDown.contains(id) }
 
-    func isUsable(_ node: ClusterNode) -> Bool { isPresent(node.id) && !node.isLeaving }
+    private func isCovered(_ id: NodeID) -> Bool { state.nodesUnderMaintenance[id] != nil }
 
-    /// Whether it has been down for the wait.
+    func isUsable(_ node: ClusterNode) -> Bool {
+        isPresent(node.id) && !node.isLeaving && !isCovered(node.id)
+    }
+
+    /// Whether it has been down for the wait, and has no granted maintenance.
     func isLost(_ node: ClusterNode) -> Bool {
+        if isCovered(node.id) { return false }
         if longDown.contains(node.id) { return true }
         guard let absence = absence(of: node.id), let shard = state.shards[node.shard] else {
             return false
@@ -83,6 +88,16 @@ struct SpecCensus {
                 ? member.boot == .none || view.boot(of: member.node) <= member.boot
                 : view.isInSync(member.node, in: shard)
         }.map(\.node)
+    }
+
+    /// Whether a maintenance that waits would leave the shard too few members.
+    func lacksCopyForMaintenance(_ shard: Shard) -> Bool {
+        state.openMaintenances.contains { maintenance in
+            let left = staying(in: shard).count { !maintenance.nodes.contains($0.id) }
+            return maintenance.status == .waiting
+                && members(of: shard).contains { maintenance.nodes.contains($0.id) }
+                && left < (state.settings.requiresReplicas ? 2 : 1)
+        }
     }
 
     /// The spares that would give the shard another failure domain.

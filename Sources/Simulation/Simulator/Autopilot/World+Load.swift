@@ -56,7 +56,7 @@ extension World {
 
     /// The first window begins with the spec.
     func startLoad() {
-        load = plan.autopilot?.load.map {
+        autopilotRun.load = plan.autopilot?.load.map {
             ZipfLoad(slotCount: $0.slotCount, random: streams.stream("load"))
         }
     }
@@ -73,7 +73,9 @@ extension World {
             // The leader's plan may be a second old.
             return time - busyAt > 2_000_000_000
         }
-        guard isDone, let state = reference?.state, let excess = load?.excess(in: state) else {
+        guard isDone, let state = reference?.state,
+            let excess = autopilotRun.load?.excess(in: state)
+        else {
             return fail("P8", "no balance within ten windows: \(openWork), \(differences)")
         }
         if excess > Self.excessLimit { fail("P8", "the hottest shard has \(excess) % too much") }
@@ -84,7 +86,7 @@ extension World {
             moved = moved.union(slots)
         }
         enter("noise after \(moved.count) slots have moved, with \(excess) % too much")
-        load?.noise = loadPlan.noise
+        autopilotRun.load?.noise = loadPlan.noise
         let steps = counters.plannerSteps
         let begin = time
         if run(
@@ -94,14 +96,19 @@ extension World {
         }
     }
 
-    /// Whether the leader has watched a whole window, and has nothing to do or to wait for.
+    /// Whether the leader has moved slots, and has nothing more to do or to wait for.
     private var isLoadPlanEmpty: Bool {
         guard let leader, let service = api(of: leader)?.service,
             service.view.state.jobs.allSatisfy(\.status.isEnded),
+            service.view.state.jobs.contains(where: \.isMigration),
             let shown = service.latestPlan(in: service.view)
         else { return false }
         return shown.steps.isEmpty && shown.obstacles.allSatisfy { $0.code == .hotSlot }
     }
+}
+
+extension Job {
+    fileprivate var isMigration: Bool { if case .migration = kind { true } else { false } }
 }
 
 extension ClusterState {

@@ -41,7 +41,9 @@ extension World {
     /// P7: a healthy cluster reaches its spec, or its plan names a true blocker. It stays so for
     /// longer than the planner waits for anything.
     func reachSpec() {
-        guard let autopilot = plan.autopilot, violation == nil else { return }
+        guard let autopilot = plan.autopilot, autopilot.maintenances != .aloneWithoutSpec,
+            violation == nil
+        else { return }
         enter("reach the spec")
         let restTime = autopilot.spec.repairWait.wholeNanoseconds + 2_000_000_000
         let end = time + Self.specLimit
@@ -92,7 +94,7 @@ extension World {
     /// An operator reads the plan, lets the autopilot go on, and applies what it only advises.
     ///
     /// - Returns: What is left to do, or wrong in the plan; empty when there is nothing.
-    private func reviewPlan() -> [String] {
+    func reviewPlan() -> [String] {
         guard let view = leaderView, let spec = view.state.automation.spec,
             let leader = members.first(where: { $0.identity?.node == view.selfID })
         else { return ["no leader has the spec: \(differences)"] }

@@ -24,7 +24,8 @@ package struct BalanceBar: Sendable {
         world.declareSpec()
         world.balanceLoad()
         let state = world.reference?.state
-        let excess = world.violation == nil ? state.flatMap { world.load?.excess(in: $0) } : nil
+        let load = world.violation == nil ? world.autopilotRun.load : nil
+        let excess = state.flatMap { load?.excess(in: $0) }
         let moves = state?.completedMoves.map(\.count) ?? []
         return Bar(
             name: "Zipf load on \(Self.shardCount) shards: excess of the hottest one",

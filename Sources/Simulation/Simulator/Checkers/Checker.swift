@@ -128,7 +128,7 @@ package func standardCheckers() -> [any Checker] {
         DataPauseChecker(), WatchdogChecker(), MoveChecker(), DataDriverChecker(),
         KeyFileChecker(), WatchChecker(), MemoryChecker(), OpenSlotChecker(), FormingChecker(),
         KeyJobChecker(), MessageChecker(), ScanChecker(), AccessChecker(), FeedChecker(),
-        SurveyChecker(), PlannerChecker(),
+        SurveyChecker(), PlannerChecker(), MaintenanceChecker(),
     ]
 }
 

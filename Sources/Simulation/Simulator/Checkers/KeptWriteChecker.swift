@@ -7,7 +7,7 @@ import ShardReplication
 /// that time.
 ///
 /// In `sync` these are the members that were in sync when the next primary was chosen. In `async`
-/// it is the primary, if nobody else was.
+/// it is the primary, if nobody else was. None is lost while nodes stop only under a maintenance.
 final class KeptWriteChecker: Checker {
     private struct Write {
         let offset: UInt64
@@ -81,6 +81,9 @@ final class KeptWriteChecker: Checker {
             let end = histories.former.last { $0.history.since == origin.since }?.end ?? 0
             let lost = writes[origin]?.first { $0.offset > end }
             writes[origin]?.removeAll { $0.offset > end }
+            if let lost, world.autopilotRun.hasOnlyMaintenances {
+                world.fail("F7", "\(current.shard) loses a write of \(seconds(lost.time)) s")
+            }
             guard let lost, let holder = requiredHolder(of: lost, before: current, in: world),
                 skipped.allSatisfy({
                     $0.since <= origin.since

@@ -11,7 +11,7 @@ import RaftConsensus
 /// such once gossip has said so, or has had the time to.
 ///
 /// - P1: no step leaves keys with fewer copies in sync than the spec has, or is forced.
-/// - P2: a member is replaced or removed only after the wait.
+/// - P2: a member is replaced or removed only after the wait, and not under a maintenance.
 /// - P3: no step is taken in a pause, for a spec that was replaced, without the mode for it, or
 ///   while more than a third of the nodes are down.
 /// - P4: a primary that an operator has chosen stays for the hold.
@@ -39,8 +39,7 @@ final class PlannerChecker: Checker {
     private var views: [Int: [ClusterView]] = [:]
     private var generations: [Int: UInt64] = [:]
     private var decisions: [JobID: Decision] = [:]
-    /// The state after the last entry that anybody has applied.
-    private var log: (state: ClusterState, index: LogIndex)?
+    private var log = LogReplay()
     /// When the last process of each node has ended.
     private var ends: [Int: Int64] = [:]
     /// When gossip was last held up.
@@ -71,7 +70,13 @@ final class PlannerChecker: Checker {
             troubledAt = world.time
         }
         keepView(of: node, process.published)
-        if process.summary.applied > log?.index ?? .zero { replay(process.engine, in: world) }
+        for entry in log.advance(to: process) ?? [] {
+            if case .failOver = entry.command.action { isAtRest = false }
+            guard let step = entry.command.step, entry.outcome == .job(step.id),
+                let decision = decisions.removeValue(forKey: step.id)
+            else { continue }
+            judge(step, decision, after: entry.before, at: entry.index, in: world)
+        }
     }
 
     func planned(_ step: Job, by node: SimNode, in world: World) {
@@ -98,24 +103,6 @@ final class PlannerChecker: Checker {
     }
 
     // MARK: The log
-
-    /// A turn may apply several entries, so the checker applies them again, one by one.
-    private func replay(_ engine: ClusterEngine, in world: World) {
-        defer { log = (engine.state, engine.applied) }
-        guard var (state, index) = log else { return }
-        for entry in engine.logEntries(from: index.next, through: engine.applied) {
-            guard entry.index == index.next else { return }
-            index = entry.index
-            guard case .command(let command) = entry.payload else { continue }
-            let before = state
-            let outcome = state.apply(command, at: index.rawValue)
-            if case .failOver = command.action { isAtRest = false }
-            guard let step = command.step, outcome == .job(step.id),
-                let decision = decisions.removeValue(forKey: step.id)
-            else { continue }
-            judge(step, decision, after: before, at: index, in: world)
-        }
-    }
 
     private func judge(
         _ step: Job, _ decision: Decision, after state: ClusterState, at index: LogIndex,
@@ -221,7 +208,7 @@ final class PlannerChecker: Checker {
             let count = census.copies(of: shard).count { $0 != node.id }
             return count < census.copyCount ? ("P1", "leaves \(count) copies") : nil
         }
-        guard goal == .copies else { return nil }
+        guard goal == .copies, !census.lacksCopyForMaintenance(shard) else { return nil }
         func lack(_ shard: Shard) -> Int {
             max(0, census.copyCount - census.staying(in: shard).count)
         }

@@ -103,6 +103,8 @@ package struct Fault: Hashable, Sendable {
         case install(Int, level: Int)
         /// An operator changes the spec, or steers the planner.
         case order(OperatorOrder, Int)
+        /// A script asks for a maintenance. The nodes that it kills are down for the duration.
+        case maintain(Int, ScriptScope, ScriptEnding)
     }
 
     /// Nanoseconds after the warm-up.
@@ -150,6 +152,7 @@ extension Fault.Action: CustomStringConvertible {
         case .crash(let node): "crash n\(node)"
         case .destroy(let node): "destroy n\(node)"
         case .order(let order, let value): "order \(order.rawValue) \(value)"
+        case .maintain(let node, let scope, let ending): "maintain n\(node) \(scope) \(ending)"
         case .restart(let node): "restart n\(node)"
         case .pause(let node): "pause n\(node)"
         case .stall(let node): "stall n\(node)"
@@ -221,6 +224,11 @@ extension Fault.Action: CustomStringConvertible {
         case ("order", 2, 0, 1):
             guard let order = OperatorOrder(rawValue: arguments[0]) else { return nil }
             self = .order(order, numbers[0])
+        case ("maintain", 3, 1, 0):
+            guard let scope = ScriptScope(rawValue: arguments[1]),
+                let ending = ScriptEnding(rawValue: arguments[2])
+            else { return nil }
+            self = .maintain(nodes[0], scope, ending)
         case ("fillkeys", 2, 1, 1): self = .fillKeys(nodes[0], leaving: numbers[0])
         case ("loss", 1, 0, 1): self = .loss(numbers[0])
         case ("lag", 1, 0, 1): self = .lag(numbers[0])

@@ -9,6 +9,8 @@ struct ThreadModel {
     private let hasManySlowCommands: Bool
     /// In permille of all commands.
     private let slowShare: Int
+    /// In permille of all replies.
+    private let preemptionShare: Int
     private var turnRandom: SplitMix64
     private var threadRandom: SplitMix64
     private var flushRandom: SplitMix64
@@ -17,7 +19,10 @@ struct ThreadModel {
         hasManySlowCommands = plan.hasManySlowCommands
         // With migrations more commands are slow, so that slots are paused while one runs. The
         // steps of open slots are short, and only many commands meet them.
-        slowShare = plan.clients.openSlots > 0 ? 8 : hasMigrations ? 100 : 30
+        let usualShare = plan.clients.openSlots > 0 ? 8 : hasMigrations ? 100 : 30
+        // A long stall is a failure, which may make any member the primary.
+        slowShare = plan.hasOnlyMaintenances ? 0 : usualShare
+        preemptionShare = plan.hasOnlyMaintenances ? 0 : 10
         turnRandom = streams.stream("turns")
         threadRandom = streams.stream("threads")
         flushRandom = streams.stream("flushes")
@@ -45,6 +50,6 @@ struct ThreadModel {
 
     /// The time for which a thread does not run before it sends a reply; usually nil.
     mutating func drawPreemption() -> Int64? {
-        flushRandom.chance(10) ? flushRandom.exponential(mean: 1_000_000_000) : nil
+        flushRandom.chance(preemptionShare) ? flushRandom.exponential(mean: 1_000_000_000) : nil
     }
 }

@@ -59,6 +59,7 @@ extension World {
             node.process = process
             openQuestions(at: node)
             startAutopilot(at: node)
+            startMaintenances(at: node)
             observeBacklog(of: node, process)
             observeEvictions(of: node, process)
             schedule(.thread(.expire), for: node, at: time)

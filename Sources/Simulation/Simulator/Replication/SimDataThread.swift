@@ -225,7 +225,7 @@ extension World {
         case .task(let task):
             let last = process.replicator.assignment
             if case .query(.weights(.cpu), _, _) = task {
-                load?.count(at: node, process, until: time)
+                autopilotRun.load?.count(at: node, process, until: time)
                 process.sampleProcessorTime(at: now)
             }
             process.driver.handle(task, at: now)

@@ -31,6 +31,7 @@ extension World {
         let isAlone = reference?.state.shards.contains(where: \.replicas.isEmpty) == true
         let refuses =
             storage.drawRefusal() && !hasMigrations && !(plan.clients.hasKeyJobs && isAlone)
+            || plan.hasOnlyMaintenances
         var change = SettingsChange(\.durability, .sync)
         change.set(\.withoutReplicas, to: refuses ? .refuse : .degrade)
         propose(.configure(change), at: nodes[0])

@@ -27,6 +27,8 @@ extension World {
         case .crash(let index): end(nodes[index], .powerLost)
         case .destroy(let index): destroy(nodes[index])
         case .order(let order, let value): give(order, value)
+        case .maintain(let index, let scope, let ending):
+            startScript(at: nodes[index], scope, ending, absence: fault.duration, number: number)
         case .restart(let index): leave(nodes[index], for: fault.duration)
         case .pause(let index): nodes[index].isPaused = nodes[index].isUp
         case .stall(let index): stall(.io, of: nodes[index], for: fault.duration)
@@ -110,7 +112,7 @@ extension World {
             start(nodes[index])
         case .restart, .drift, .jump, .failFlush, .reset, .copy, .join, .remove, .voting, .transfer,
             .meet, .gather, .handOver, .takeOver, .migrate, .cancel, .steer, .ambush, .stall,
-            .stallData, .hangKeys, .interrupt, .setLease, .destroy, .order:
+            .stallData, .hangKeys, .interrupt, .setLease, .destroy, .order, .maintain:
             break
         }
     }

@@ -21,7 +21,9 @@ extension World {
         addReplicas()
         promiseWrites()
         declareSpec()
+        prepareMaintenances()
         if violation == nil { goWrong() }
+        finishMaintenances()
         balanceLoad()
         if violation == nil { healCore() }
         if violation == nil { healAll() }

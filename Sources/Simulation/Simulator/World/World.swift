@@ -27,6 +27,8 @@ package struct RunCounters: Hashable, Sendable {
     package var ambushes = 0
     /// Steps that the planner has proposed.
     package var plannerSteps = 0
+    /// Nodes that scripts have killed under a maintenance.
+    package var maintainedNodes = 0
     /// Operations of clients.
     package var operations = 0
     /// Those of which nobody knows whether they were executed.
@@ -91,7 +93,7 @@ package final class World: @unchecked Sendable {
     var ambushes = Ambushes()
     var attacker: (any Attacker)?
     var messageClients: MessageClients?
-    var load: ZipfLoad?
+    var autopilotRun = AutopilotRun()
     /// Meetings of a scattered run that succeeded.
     var meetings: [Meeting] = []
     /// The nodes that an operator has tried to remove from a cluster of founders.

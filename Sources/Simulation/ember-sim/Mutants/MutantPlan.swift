@@ -63,6 +63,9 @@ enum MutantPlan {
             ["autopilot", "reshaping"]
         case .deadCopyCounted, .slotsGoToThinShard: ["reshaping", "autopilot"]
         case .loadLacksThreshold: ["balance"]
+        case .otherGrantsIgnored, .grantGuardIgnored, .nodesNotProbed, .coveredNodeReplaced,
+            .grantedBeforeHandover, .leaderGranted:
+            ["maintenance", "maintenance-faults"]
         default: scenarios(forKeys: mutant)
         }
     }

@@ -169,6 +169,39 @@ import Testing
         #expect(cluster.shape.count == shard.count && cluster.plan.isInShape)
     }
 
+    @Test func `a later maintenance does not keep the spare that an earlier one needs`() {
+        var cluster = cluster("ab ab", spares: "c", isSync: true)
+        let first = cluster.ask(.of(1))
+        cluster.run()
+        cluster.serve()
+        cluster.ask(.of(3))
+        // It shares a node with the second, so it cannot pass.
+        cluster.ask(.of(1, 3))
+        cluster.run()
+        #expect(cluster.history == ["add 4"])
+        cluster.end(first)
+        cluster.run()
+        cluster.serve()
+        #expect(cluster.statuses == [.granted, .waiting])
+    }
+
+    @Test func `the spare is kept while another copy is silent after its maintenance`() {
+        var cluster = cluster("ab", spares: "b", isSync: true)
+        let id = cluster.ask(.of(1))
+        cluster.run()
+        cluster.serve()
+        cluster.end(id)
+        guard case .membership(let release)? = cluster.plan.steps.first?.job else {
+            Issue.record("the shard keeps its surplus")
+            return
+        }
+        let answer = NodeMemory(byteCount: 0, limit: NodeMemory.Limit())
+        for node in [PlannedCluster.id(0), release.node] { cluster.readings.memory[node] = answer }
+        #expect(cluster.plan.steps.map(\.isReady) == [false])
+        for node in cluster.state.nodes { cluster.readings.memory[node.id] = answer }
+        #expect(cluster.plan.steps.map(\.isReady) == [true])
+    }
+
     @Test func `a spare does not help without a spec in auto`() {
         var cluster = cluster("ab", spares: "c", isSync: true)
         cluster.spec.shapeMode = .advise
