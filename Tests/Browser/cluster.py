@@ -21,9 +21,11 @@ class BusyCluster(Cluster):
         self.numbers = random.Random(1)
 
     def make_node(self, port, _):
-        zone = "eu-west-" + "abc"[self.ports.index(port) % 3]
+        number = self.ports.index(port) if port in self.ports else len(self.ports)
+        zone = "eu-west-" + "abc"[number % 3]
         # The browser takes the processors for seconds.
-        return Node(port=port, zone=zone, **with_token(), **LONG_TIMEOUTS)
+        return Node(port=port, zone=zone, host_label=f"host-{number + 1}", max_memory=32 << 20,
+                    **with_token(), **LONG_TIMEOUTS)
 
     def launch(self):
         super().launch()
@@ -48,8 +50,8 @@ class BusyCluster(Cluster):
         return super().is_healthy() and all(shard["in_sync_replica_ids"] for shard in self.shards())
 
     def shards(self):
-        """In the order of their slots."""
-        shards = self.get("/v1/shards")["shards"]
+        """Those with slots, in the order of these."""
+        shards = [shard for shard in self.get("/v1/shards")["shards"] if shard["slots"]]
         return sorted(shards, key=lambda shard: shard["slots"][0]["start"])
 
     def node(self, reference):

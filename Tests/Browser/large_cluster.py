@@ -39,7 +39,9 @@ def usage(number):
             "lag_bytes": 0}
     return {"node_id": name(number), "usage": {
         "key_count": 1_000_000 + number, "memory_bytes": 2**30, "connected_clients": 40,
-        "commands_total": int(time.time() * 9_000), "replicas": [link] * (number < SHARDS)}}
+        "commands_total": int(time.time() * 9_000), "errors_total": 0,
+        "duration_counts": [int(time.time() * rate) for rate in (8_000, 900, 100)],
+        "memory_limit_bytes": 2**30 + number * 2**23, "replicas": [link] * (number < SHARDS)}}
 
 
 DOCUMENTS = {
@@ -65,6 +67,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return self.stream()
         if path in DOCUMENTS:
             return self.reply("application/json", json.dumps(DOCUMENTS[path]()).encode())
+        if path.startswith("/v1/"):
+            return self.send_error(404)
         file = FILES / (path.rpartition("/")[2] or "index.html")
         types = {".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
         self.reply(types.get(file.suffix, "text/html"), file.read_bytes())

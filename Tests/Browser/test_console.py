@@ -51,19 +51,20 @@ class Console(Browser):
         self.press("Escape")
         self.wait("!$('dialog')")
 
-    def act(self, label, plan, within="body", **values):
+    def act(self, label, plan, within="body", confirmation=None, **values):
         """Makes a change in its dialog. Both commands there must have the plan that it shows."""
         self.click(label, within)
         for name, value in values.items():
             self.type(f"dialog [name={name}]", value)
-        self.see(plan, ".steps")
+        self.see(plan, "dialog .plan")
+        self.wait("!$('dialog .primary').disabled")
         emberctl, curl = self.run("$$('dialog pre').map((one) => one.textContent)")
         assert self.token not in emberctl + curl
         steps = self.shell(f"{curl} --fail-with-body --url-query dry_run=true")["plan"]
-        assert len(steps) == self.run("$$('.steps li').length"), curl
+        assert len(steps) == self.run("$$('dialog .steps li').length"), curl
         assert self.shell(f"{emberctl} --dry-run -o json")["plan"] == steps, emberctl
         self.screenshot("dialog-" + label.lower().replace(" ", "-"))
-        self.click(label, "dialog")
+        self.click(confirmation or label, "dialog")
         self.wait("!$('dialog')")
 
     def shell(self, command):
@@ -85,6 +86,7 @@ class Console(Browser):
         self.prefer("light")
         self.size(*NARROW)
         assert self.run("document.documentElement.scrollWidth <= innerWidth"), name
+        assert self.run("$$('.stacked .table').every((one) => one.scrollWidth <= one.clientWidth)")
         self.screenshot(f"{name}-narrow")
         self.size(*WIDE)
         text = self.run("document.body.innerText")
@@ -138,7 +140,14 @@ def test_overview(page, cluster):
     page.open("/", "Healthy")
     page.see(cluster.node(cluster.get("/v1/cluster")["leader_id"])["address"], ".verdict")
     page.wait("$$('.lag').length === 3 && $$('.member .tag').length === 6")
-    page.wait("$$('.reading strong').slice(0, 3).every((one) => parseFloat(one.textContent) > 0)")
+    # Nothing has failed yet, and redirects are no errors.
+    page.wait("$$('.reading strong').map((one) => Math.sign(parseFloat(one.textContent))).join()"
+              " === '1,1,0,1,1,1'")
+    usage = next(one["usage"] for one in cluster.get("/v1/nodes/stats")["nodes"]
+                 if one["node_id"] == cluster.shards()[0]["primary_id"])
+    percent = 100 * usage["memory_bytes"] / usage["memory_limit_bytes"]
+    assert abs(page.run("Number($('td [role=progressbar]').ariaValueNow)") - percent) < 3
+    page.see("of 32 MiB", "tbody tr")
     for shard in cluster.shards():
         color = page.run(f"$('td [href$=\"{shard['id']}\"] .swatch').classList[1]")
         for slot in shard["slots"][0].values():
@@ -156,6 +165,27 @@ def test_overview(page, cluster):
         page.portraits(measure)
 
 
+def test_charts(page, cluster):
+    assert page.run("import('/console/charts.js').then(({quantileOf}) => [0.25, 0.75, 1]"
+                    ".map((share) => quantileOf([[2], [0, 0, 2]], share)))") == [512, 3072, 4096]
+    page.open("/", "min ago")
+    with pytest.raises(Exception, match="unknown command"):
+        cluster.nodes[1].ask("NONSENSE")
+    page.see("Errors per second", ".chart.bad")
+    assert page.run("$$('.chart .line').every((line) => line.getBBox().y > 0)")
+
+
+def test_zones(page, cluster):
+    page.open("/zones", "6 hosts")
+    shown = page.run("$$('.tile').map((tile) => [tile.closest('.card'), tile.closest('.host'), tile]"
+                     ".map((part) => part.querySelector('h2, h3, a').textContent)"
+                     ".concat(tile.matches('.serving')))")
+    assert sorted(shown) == sorted(
+        [node["zone"], node["host_label"], node["address"], node["role"] == "primary"]
+        for node in cluster.get("/v1/nodes")["nodes"])
+    page.portraits("zones")
+
+
 def test_pages(page, cluster):
     shard = cluster.shards()[1]
     for name, path, text in (
@@ -163,6 +193,7 @@ def test_pages(page, cluster):
             ("node", f"/nodes/{shard['primary_id']}", "leader known"),
             ("shard", f"/shards/{shard['id']}", "takes over"),
             ("operations", "/operations", "Bootstrap"), ("events", "/events", "has joined"),
+            ("users", "/users", "watcher"),
             ("audit", "/audit", "POST /v1/tokens"), ("unknown", "/nodes/../users", "No such node")):
         page.open(path, text)
         page.portraits(name)
@@ -447,14 +478,103 @@ def test_handovers(page, cluster):
     cluster.await_health()
 
 
+def test_spare(page, cluster):
+    [node] = cluster.add_blank(1)
+    page.open("/nodes")
+    page.act("Add node", "Add node", address=node.address)
+    page.see("succeeded", ".title")
+    page.open("/", "1 spare")
+    page.see("3 of 3", ".verdict")
+    assert page.run("$$('.stacked tbody tr').length") == 3
+    page.run("$('.spares a').click()")
+    page.see("spare", ".title")
+    page.act("Remove node", "Remove node")
+    page.see("No such node")
+    end([cluster.nodes.pop()])
+
+
+def test_remedy(page, cluster):
+    replica = cluster.shards()[0]["replica_ids"][0]
+    cluster.call("PATCH", f"/v1/nodes/{replica}", {"promotion_rule": "must_not"})
+    page.open("/", "No promotable replica")
+    page.act("Change node", "Update node", ".problem")
+    assert cluster.node(replica)["promotion_rule"] == "neutral"
+
+
+def test_spec(page, cluster):
+    _, chosen, shard = cluster.shards()
+    successor = cluster.node(shard["replica_ids"][0])
+    zones = {f"eu-west-{letter}" for letter in "abc"} - {cluster.node(shard["primary_id"])["zone"]}
+    page.open("/spec", "has no spec")
+    page.act("Set a spec", "Store the spec", shape="advise", primaries="advise",
+             **{"replicas-per-shard": "1", "preferred-zones": ", ".join(zones)})
+    page.see(f"over to {successor['address']}", ".steps")
+    page.see("differs", "tbody tr:nth-child(4)")
+    page.see(f"The primary of {chosen['id'][:8]} stays")
+    page.portraits("spec")
+    page.open("/", "Steps advised")
+    page.act("Apply plan", "Hand", ".problem")
+    page.see("succeeded", ".title")
+    assert cluster.shards()[2]["primary_id"] == successor["id"]
+
+    # The form keeps what somebody else has changed since it was opened.
+    page.open("/spec", "There is nothing to do")
+    page.click("Change spec")
+    cluster.call("PUT", "/v1/cluster/spec", cluster.get("/v1/cluster/spec") | {"hold_ms": 7_000})
+    page.type("dialog [name=shards]", "4")
+    page.see("--shards 4", "dialog")
+    page.click("Change spec", "dialog")
+    page.see("needs 2 more nodes")
+    assert cluster.get("/v1/cluster/spec")["hold_ms"] == 7_000
+    cluster.call("DELETE", "/v1/cluster/spec")
+    page.see("has no spec")
+    cluster.await_health()
+
+
+def test_maintenances(page, cluster):
+    def statuses():
+        return [one["status"] for one in cluster.get("/v1/maintenances")["maintenances"]]
+
+    shard = cluster.shards()[1]
+    replica = cluster.node(shard["replica_ids"][0])
+    page.open(f"/nodes/{replica['id']}")
+    page.act("Safe to stop?", "It is safe", confirmation="Request maintenance", end="owner")
+    page.see("granted", ".title")
+    page.open("/maintenances", "1 node may stop")
+    host = cluster.node(shard["primary_id"])["host_label"]
+    page.act("Request maintenance", "It is not safe yet", scope=f"host:{host}")
+    page.see("waiting", ".title")
+    waiting, granted = cluster.get("/v1/maintenances")["maintenances"]
+    page.open("/maintenances", waiting["obstacles"][0]["message"])
+    page.portraits("maintenances")
+    page.act("Renew", "", "tbody tr:first-child")
+    assert cluster.get(f"/v1/maintenances/{granted['id']}")["expires_at"] > granted["expires_at"]
+    page.act("End", "", "tbody tr:nth-child(2)")
+    assert statuses() == ["cancelled", "granted"]
+    page.act("End", "", "tbody tr:first-child")
+    page.see("No maintenance is open")
+    assert statuses() == ["cancelled", "ended"]
+
+    cluster.configure(durability="sync")
+    page.click("Request maintenance")
+    page.type("dialog [name=scope]", f"zone:{replica['zone']}")
+    page.see("waiting would not help", "dialog")
+    assert page.run("$('dialog .primary').disabled")
+    page.screenshot("dialog-unsafe")
+    page.click("Override: stops writes", "dialog")
+    page.see("--override stops_writes", "dialog")
+    page.dismiss()
+    cluster.configure(durability="async")
+
+
 def test_hostile_text(page, cluster):
     node = cluster.node("self")
     cluster.call("PATCH", "/v1/nodes/self", {"zone": ATTACK})
     cluster.write([ATTACK])
     page.open("/", "Healthy")
     page.act("Pause failover", "Pause automatic", reason=ATTACK)
-    for path in ("/", "/nodes", f"/nodes/{node['id']}", f"/shards/{node['shard_id']}", "/audit",
-                 f"/slots/{slot_of(ATTACK)}", f"/key?name={ATTACK}"):
+    for path in ("/", "/nodes", "/zones", f"/nodes/{node['id']}", f"/shards/{node['shard_id']}",
+                 "/audit", f"/slots/{slot_of(ATTACK)}", f"/key?name={ATTACK}"):
         page.open(path, ATTACK)
         assert page.run("!$('main img') && document.title !== 'run'"), path
     page.see("string, ")
@@ -474,8 +594,11 @@ def test_dead_primary(page, cluster):
     until(lambda: page.painted(shard["slots"][0]["start"], ".bad > .shade"))
     page.portraits("incident")
     page.open("/?color=keys", "not reported")
-    page.act("Resume failover", "Resume automatic")
+    page.act("Resume failover", "Resume automatic", ".problem")
     page.see("Degraded", "h1")
+    page.see("has failed over")
+    page.wait("$$('.problem.warn strong').map((one) => one.textContent).join() === 'Node down'")
+    page.portraits("degraded")
 
     page.open("/operations?kind=failover", "process ended")
     page.run("$('td a').click()")
@@ -540,6 +663,9 @@ def test_500_nodes(page, cluster):
     print(f"500 nodes, 50 events a second: {rate:.1f} requests a second")
     assert rate < 5 and page.run("$$('*').length") < 2_000
     page.portraits("large")
+    page.open("/zones", "Show all 167 hosts")
+    page.see("1 down")
+    page.portraits("large-zones")
     page.open("/nodes?sort=-Keys", "1–50 of 500")
     page.see("10.0.1.249:6379", "tbody tr")
     page.type(".filter", "dead")

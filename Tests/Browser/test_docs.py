@@ -47,7 +47,9 @@ def test_pages(browser, node):
     names = [operation["operationId"] for item in contract["paths"].values()
              for operation in item.values() if "operationId" in operation]
     assert browser.run("document.querySelectorAll('nav a').length") == len(names)
-    browser.screenshot("overview")
+    assert browser.run("$('nav a').hash") == "#getCluster"
+    assert browser.run("$('.index a').hash") == "#listProblems"
+    browser.screenshot("docs-overview")
     for name in names + [f"schema/{name}" for name in contract["components"]["schemas"]]:
         browser.open(name)
         browser.run("for (let depth = 0; depth < 4; depth++)"
@@ -105,6 +107,10 @@ def test_token(browser):
     assert request["headers"]["Authorization"] == "Bearer secret-1", request
     kept = browser.run("$('.command').textContent + JSON.stringify([localStorage, sessionStorage])")
     assert "$EMBER_TOKEN" in kept and "secret-1" not in kept
+    browser.run("sessionStorage.token = 'of-the-console'")
+    browser.call("Page.reload")
+    browser.wait("$('h1') && $('#token').value === 'of-the-console'")
+    browser.run("sessionStorage.clear()")
     browser.type("#token", "")
 
 

@@ -34,7 +34,10 @@ export function loadCharts(ids) {
   return el(
     "div.charts",
     chart("Requests per second", rate, total("rate")),
-    chart("Latency, 99th percentile", latency, quantile(0.99), { median: quantile(0.5) }),
+    chart("Latency, 99th percentile", latency, quantile(0.99), {
+      median: quantile(0.5),
+      least: 1_000,
+    }),
     chart("Errors per second", rate, total("errorRate"), { isBad: true }),
     chart("Memory", bytes, total("memory_bytes"), { unit: 1_024 }),
     chart("Keys", compact, series(keys)),
@@ -65,11 +68,12 @@ function axisTop(peak, unit) {
   return scale * tops.find((top) => top * scale >= 1.1 * peak);
 }
 
-function chart(title, format, points, { median, isBad = false, unit = 1_000 } = {}) {
+/** The axis has room for `least`. Its labels are round in powers of `unit`. */
+function chart(title, format, points, { median, isBad = false, unit = 1_000, least = 0 } = {}) {
   const end = points.at(-1)?.time ?? 0;
   const span = SPANS.find((one) => one >= end - (points[0]?.time ?? 0)) ?? HISTORY_LIMIT;
   const peak = Math.max(0, ...points.map((point) => point.value));
-  const top = axisTop(peak, unit);
+  const top = axisTop(Math.max(peak, least), unit);
   const x = ({ time }) => WIDTH * (1 - (end - time) / span);
   const y = ({ value }) => HEIGHT * (1 - value / top);
   const index = pointer === null ? -1 : points.findIndex((point) => x(point) >= pointer * WIDTH);

@@ -133,7 +133,7 @@ function safety({ plan, blockers }) {
 
 /** `scope` is `zone:`, `host:` or `node:` and a name or an id. Without it the form asks for one. */
 export const startMaintenance = (scope) => ({
-  label: scope ? "Maintenance" : "Request maintenance",
+  label: scope ? "Safe to stop?" : "Request maintenance",
   confirmation: "Request maintenance",
   title: "Is it safe to stop these nodes?",
   startsOperation: true,

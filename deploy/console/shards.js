@@ -67,6 +67,7 @@ const shardColumns = (largest) => [
         "div.member",
         nodeLink(shard.primary_id),
         zoneTag(shard.primary),
+        el("span.muted.role", "primary"),
         shard.health !== "alive" && badge(shard.health),
       ),
   },
@@ -87,7 +88,7 @@ const shardColumns = (largest) => [
 ];
 
 /** Shards with a member in trouble come first, so that no page hides them. */
-function shardsTable() {
+function shardsTable(pageSize) {
   const isWell = (shard) => shard.members.every((node) => node.health === "alive");
   const text = (shard) =>
     [shard.id, ...shard.members.flatMap((node) => [node.address, node.zone, node.health])].join(
@@ -99,7 +100,7 @@ function shardsTable() {
   const largest = Math.max(0, ...shards.map(({ primary }) => primary?.usage?.memory_bytes ?? 0));
   const { spares } = cluster;
   return [
-    el("div.stacked", longTable(shardColumns(largest), shards, { text })),
+    el("div.stacked", longTable(shardColumns(largest), shards, { text, pageSize })),
     spares.length > 0 &&
       el(
         "div.spares",
@@ -114,7 +115,7 @@ function shardsTable() {
 
 const shardFilter = () => filterField("Filter by id, address, zone, health");
 
-export const shardsCard = () => card("Shards", { tools: shardFilter() }, shardsTable());
+export const shardsCard = () => card("Shards", { tools: shardFilter() }, shardsTable(8));
 
 export const shardsPage = () => [
   pageHead({

@@ -7,8 +7,6 @@ import { compareText } from "./model.js";
 import { hrefWith, route, setQuery } from "./route.js";
 import { empty, muted } from "./widgets.js";
 
-const PAGE_SIZE = 50;
-
 /**
  * A column has a `title` and makes its `cell` from a row. With `order`, a function from a row to a
  * number or a text, it can be sorted. `kind` is `number`, or `minor` to hide it on narrow screens,
@@ -40,16 +38,16 @@ export function table(columns, rows, { none = "None.", key = (row) => row.id, he
 }
 
 /** A table of many rows. The `filterField` searches the `text` of each. */
-export function longTable(columns, rows, { text, ...options }) {
+export function longTable(columns, rows, { text, pageSize = 50, ...options }) {
   const { filter = "", sort = "", page } = route().query;
   const terms = filter.toLowerCase().split(" ").filter(Boolean);
   const found = rows.filter((row) => terms.every((term) => text(row).toLowerCase().includes(term)));
   const order = columns.find(({ title }) => title === sort.replace(/^-/, ""))?.order;
   if (order) found.sort((a, b) => compare(order(a), order(b)) * (sort[0] === "-" ? -1 : 1));
-  const last = Math.max(0, Math.ceil(found.length / PAGE_SIZE) - 1);
+  const last = Math.max(0, Math.ceil(found.length / pageSize) - 1);
   const number = Math.min(Math.max(parseInt(page) || 0, 0), last);
-  const start = number * PAGE_SIZE;
-  const shown = found.slice(start, start + PAGE_SIZE);
+  const start = number * pageSize;
+  const shown = found.slice(start, start + pageSize);
   if (rows.length > 0) options.none = "Nothing matches the filter.";
   return [
     table(columns, shown, { ...options, head: (column) => sortingHead(column, sort) }),
