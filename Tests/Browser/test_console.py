@@ -542,13 +542,16 @@ def test_maintenances(page, cluster):
     page.see("granted", ".title")
     page.open("/maintenances", "1 node may stop")
     host = cluster.node(shard["primary_id"])["host_label"]
-    page.act("Request maintenance", "It is not safe yet", scope=f"host:{host}")
+    page.act("Request maintenance", "It is not safe now", scope=f"host:{host}")
     page.see("waiting", ".title")
     waiting, granted = cluster.get("/v1/maintenances")["maintenances"]
     page.open("/maintenances", waiting["obstacles"][0]["message"])
     page.portraits("maintenances")
-    page.act("Renew", "", "tbody tr:first-child")
-    assert cluster.get(f"/v1/maintenances/{granted['id']}")["expires_at"] > granted["expires_at"]
+    page.click("Renew", "tbody tr:first-child")
+    renewed = page.shell(page.wait("$('dialog pre')?.textContent") + " -o json")
+    page.click("Renew", "dialog")
+    page.wait("!$('dialog')")
+    assert cluster.get(f"/v1/maintenances/{granted['id']}")["expires_at"] > renewed["expires_at"]
     page.act("End", "", "tbody tr:nth-child(2)")
     assert statuses() == ["cancelled", "granted"]
     page.act("End", "", "tbody tr:first-child")
@@ -558,7 +561,9 @@ def test_maintenances(page, cluster):
     cluster.configure(durability="sync")
     page.click("Request maintenance")
     page.type("dialog [name=scope]", f"zone:{replica['zone']}")
-    page.see("waiting would not help", "dialog")
+    page.see("It is not safe now", "dialog")
+    page.click("Request maintenance", "dialog")
+    page.see("Waiting would not help", "dialog")
     assert page.run("$('dialog .primary').disabled")
     page.screenshot("dialog-unsafe")
     page.click("Override: stops writes", "dialog")

@@ -6,8 +6,7 @@
 // - `command(values)`: the arguments of `emberctl` for the same step, if it has a command.
 // - `refresh()`: reads what the request depends on, before each dry run.
 // - `confirmation`: the text of the button that confirms, if that is not the `label`.
-// - `verdict(plan)`: an element above the steps. The change then needs no step.
-// - `isTolerated(blocker)`: whether the change can be confirmed in spite of it.
+// - `verdict(plan, isRefused)`: an element above the steps. Any plan can then be confirmed.
 // - `pin(plan)`: changes to the request, so that the node does what was shown or refuses.
 // - `describe(plan, values)`: elements that show the plan, in place of its steps.
 // - `role`: the role that it needs, if that is not operator.

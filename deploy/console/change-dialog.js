@@ -1,5 +1,6 @@
 // The dialog of a change: a form, the plan of a dry run, and the same step as commands. The change
-// can be confirmed only while the plan is that of the form, and has no blocker.
+// can be confirmed only while the plan is that of the form, and has no blocker. A maintenance may
+// have some, because it waits for them.
 
 import { request, token, withQuery } from "./api.js";
 import { openDialog } from "./dialog.js";
@@ -124,8 +125,8 @@ class ChangeDialog {
   get canSubmit() {
     const plan = this.attempt?.plan;
     if (this.isSending || !plan) return false;
-    const { isTolerated = () => false, verdict } = this.action;
-    return plan.blockers.every(isTolerated) && (plan.plan.length > 0 || verdict !== undefined);
+    if (this.action.verdict) return !this.attempt.error?.problem?.blockers?.length;
+    return plan.blockers.length === 0 && plan.plan.length > 0;
   }
 
   get isDangerous() {
@@ -206,12 +207,13 @@ async function sendWithRetries(change) {
 
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
-function planView({ values, plan, error, remark }, { title, describe, verdict, isTolerated }) {
+function planView({ values, plan, error, remark }, { title, describe, verdict }) {
   const blockers = error?.problem?.blockers ?? plan?.blockers ?? [];
+  const isRefused = error?.problem?.blockers?.length > 0;
   return [
     remark && notice("info", remark),
     !plan && !error && muted("Asking the cluster…"),
-    plan && verdict?.(plan),
+    plan && verdict?.(plan, isRefused),
     plan?.plan.length === 0 &&
       blockers.length === 0 &&
       !verdict &&
@@ -224,7 +226,7 @@ function planView({ values, plan, error, remark }, { title, describe, verdict, i
         )),
     plan?.warnings.map((warning) => notice("warn", `${capitalized(warning)}.`)),
     blockers.map((one) =>
-      notice(isTolerated?.(one) ? "warn" : "bad", subjectLink(one.subject), `: ${one.message}`),
+      notice(verdict && !isRefused ? "warn" : "bad", subjectLink(one.subject), `: ${one.message}`),
     ),
     error && blockers.length === 0 && notice("bad", error.message),
   ];

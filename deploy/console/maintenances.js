@@ -118,17 +118,15 @@ function scopes() {
 
 const parsed = (scope) => scope.match(/^(\w+):(.*)/s).slice(1);
 
-/** A blocker without an override says only that the maintenance would wait. */
-const wouldWait = ({ override }) => !override;
-
-function safety({ plan, blockers }) {
-  if (blockers.length === 0) {
-    const when = plan.length === 0 ? "now" : "after these steps";
-    return notice("good", el("strong", `It is safe ${when}. `), "Stop nothing before the grant.");
+/** The blockers of a dry run may pass. Only the request itself tells whether waiting can help. */
+function safety({ plan, blockers }, isRefused) {
+  if (isRefused) return notice("bad", el("strong", "It is refused. "), "Waiting would not help.");
+  if (blockers.length > 0) {
+    const outlook = "A request waits in order, or is refused if waiting cannot help.";
+    return notice("warn", el("strong", "It is not safe now. "), outlook);
   }
-  return blockers.every(wouldWait)
-    ? notice("warn", el("strong", "It is not safe yet. "), "The maintenance would wait.")
-    : notice("bad", el("strong", "It is not safe, "), "and waiting would not help.");
+  const when = plan.length === 0 ? "now" : "after these steps";
+  return notice("good", el("strong", `It is safe ${when}. `), "Stop nothing before the grant.");
 }
 
 /** `scope` is `zone:`, `host:` or `node:` and a name or an id. Without it the form asks for one. */
@@ -173,11 +171,10 @@ export const startMaintenance = (scope) => ({
   command({ scope, owner, minutes, end }) {
     const [kind, name] = parsed(scope);
     const nodes = kind === "node" ? [nodeName(name)] : [`--${kind}`, name];
-    const flags = end === "restart" ? [] : ["--no-end-on-restart"];
+    const flags = end === "restart" ? [] : ["--keep-open"];
     return ["maintenance", "start", ...nodes, "--owner", owner, "--ttl", `${minutes}m`, ...flags];
   },
   verdict: safety,
-  isTolerated: wouldWait,
 });
 
 export function maintenanceActions({ id, scope, status, ttl_ms }) {
@@ -187,6 +184,7 @@ export function maintenanceActions({ id, scope, status, ttl_ms }) {
     title: `${label} the maintenance of ${scopeName(scope)}`,
     request: () => request,
     command: () => ["maintenance", label.toLowerCase(), id],
+    commandLacksReason: label === "Renew",
   });
   const afterEnd =
     status === "granted"
