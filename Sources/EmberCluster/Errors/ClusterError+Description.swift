@@ -12,6 +12,9 @@ extension ClusterError: CustomStringConvertible {
         case .slotQuarantined(let slot, let shard):
             "slot \(slot) was just taken from shard \(shard), which may still serve it"
         case .blocked(let blockers): blockers.map(\.message).joined(separator: "; ")
+        // Only `If-Match: *` fails with equal revisions.
+        case .preconditionFailed(expected: 0, actual: 0):
+            "it does not exist, and If-Match: * asks that it does; to create it, leave that out"
         case .preconditionFailed(let expected, let actual):
             "it was expected to be at \(expected) and is at \(actual); read it again"
         case .otherPrimary(let id): "the shard's primary is node \(id), not the expected one"

@@ -60,11 +60,6 @@ extension Problem {
                     BlockerCode(blocker.code), blocker.subject, blocker.message,
                     isOverridable: blocker.isOverridable)
             }
-        case .preconditionFailed(expected: 0, actual: 0):
-            // Only `If-Match: *` expects no revision of something that does not exist.
-            let advice = "leave the header out, or send If-Match: \"0\" to create it only once"
-            self.init(
-                .preconditionFailed, "It does not exist, and If-Match: * needs it; \(advice).")
         case .preconditionFailed, .otherPrimary: self.init(.preconditionFailed, detail)
         case .idempotencyKeyReused: self.init(.idempotencyKeyReused, detail)
         case .jobEnded: self.init(.operationEnded, detail)

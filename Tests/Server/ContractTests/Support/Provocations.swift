@@ -74,12 +74,7 @@ struct Provocation {
             openSlot()
             return ("slot:7", false)
         case .failoverDisabled, .failoverPaused:
-            configure(SettingsChange(\.failsOver, false))
-            let time = StubCluster.created
-            let pause = AutomationPause(
-                .failover, reason: "work", createdBy: "me", createdAt: time - 60_000,
-                expiresAt: time + 60_000)
-            cluster.apply(.automate(.pause(pause)))
+            stopFailovers()
             return (whole, true)
         case .joining:
             seal()
@@ -127,6 +122,15 @@ struct Provocation {
                 NodeReport.Failure(check: $0, message: "it fails", since: StubCluster.created - age)
             }
         }
+    }
+
+    private func stopFailovers() {
+        configure(SettingsChange(\.failsOver, false))
+        let time = StubCluster.created
+        let pause = AutomationPause(
+            .failover, reason: "work", createdBy: "me", createdAt: time - 60_000,
+            expiresAt: time + 60_000)
+        cluster.apply(.automate(.pause(pause)))
     }
 
     /// The replica is down under a maintenance.
