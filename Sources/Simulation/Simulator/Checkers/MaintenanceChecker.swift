@@ -39,7 +39,10 @@ final class MaintenanceChecker: Checker {
             process.summary.identity.cluster == world.cluster,
             let entries = log.advance(to: process)
         else { return }
-        for entry in entries { judge(entry, in: world) }
+        for entry in entries {
+            noteCopies(in: entry.after)
+            judge(entry, in: world)
+        }
         noteCopies(in: process.engine.state)
         checkService(in: world)
     }
@@ -99,8 +102,8 @@ final class MaintenanceChecker: Checker {
             if state.runningFailover(of: shard.id) != nil { fail("N2", "during a handover") }
             // A migration may have begun since the leader's plan. It waits for a replica.
             if tolerance == .none, state.settings.requiresReplicas, state.hasSlots(shard),
-                !shard.inSync.contains(where: {
-                    $0.node != shard.primary && covered[$0.node] == nil
+                !copies.contains(where: {
+                    $0.shard == shard.id && $0.node != shard.primary && covered[$0.node] == nil
                 })
             {
                 fail("N2", "and leaves its shard no replica in sync")
