@@ -6,7 +6,8 @@ import time
 
 from ember_client import AuthenticatedClient, models
 from ember_client.api.access import create_token, set_user
-from ember_client.api.cluster import bootstrap_cluster, get_spec, get_spec_plan, put_spec
+from ember_client.api.cluster import (
+    bootstrap_cluster, get_spec, get_spec_plan, put_spec, remove_spec)
 from ember_client.api.maintenances import (
     end_maintenance, list_maintenances, renew_maintenance, start_maintenance)
 from ember_client.api.nodes import add_node, get_node
@@ -71,7 +72,11 @@ run(start_failover, client, request)
 assert get_shard.sync(source.id, client=client).primary_id == source.replica_ids[0]
 assert refusal(start_failover.sync(client=client, body=request)).status == 412
 
-run(add_node, client, models.NodeAddition(address=newcomer, replica_of=addresses[0]))
+assert get_spec.sync(client=client).replicas_per_shard == 1
+request = models.NodeAddition(address=newcomer, replica_of=addresses[0])
+assert refusal(add_node.sync(client=client, body=request)).blockers[0].code == "contradicts_spec"
+remove_spec.sync(client=client)
+run(add_node, client, request)
 shard = get_shard.sync(newcomer, client=client)
 assert shard.id == get_shard.sync(addresses[0], client=client).id and len(shard.replica_ids) == 2
 assert get_node.sync(newcomer, client=client).id in shard.in_sync_replica_ids
@@ -89,7 +94,6 @@ assert list_maintenances.sync(client=client, open_=True).maintenances == [renewe
 assert expect(models.Maintenance, end_maintenance.sync(held.id, client=client)).status == "ended"
 assert refusal(renew_maintenance.sync(held.id, client=client)).code == "operation_ended"
 
-assert get_spec.sync(client=client).replicas_per_shard == 1
 put_spec.sync(client=client, body=models.Spec(shards=4, replicas_per_shard=0))
 plan = get_spec_plan.sync(client=client, wait="60s")
 assert isinstance(plan, models.SpecPlan) and plan.is_in_shape, plan
