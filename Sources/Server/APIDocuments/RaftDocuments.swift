@@ -144,12 +144,22 @@ public struct AutopilotWaitDocument: Codable, Hashable, Sendable {
 public struct VotingDocument: Codable, Hashable, Sendable {
     /// `auto`, `prefer` or `never`.
     public var voting: String
+
+    /// The body of `PUT /v1/nodes/{id}/voting`.
+    public init(voting: String) {
+        self.voting = voting
+    }
 }
 
 /// Request: who should lead. Without a target the leader chooses.
 public struct LeaderTransferDocument: Codable, Hashable, Sendable {
     /// A voter: its id, a unique prefix of that, its address, or `self`.
     public var target_node_id: String?
+
+    /// The body of `POST /v1/raft/transfer_leadership`.
+    public init(target_node_id: String? = nil) {
+        self.target_node_id = target_node_id
+    }
 }
 
 /// The present leader.

@@ -4,6 +4,11 @@ public import EmberCluster
 public struct SlotAssignmentsDocument: Codable, Hashable, Sendable {
     /// At least one. All of them are made, or none.
     public var assignments: [SlotAssignmentDocument]
+
+    /// The body of `PUT /v1/slots/assignments`.
+    public init(assignments: [SlotAssignmentDocument]) {
+        self.assignments = assignments
+    }
 }
 
 /// The slots that one shard gets.
@@ -14,6 +19,13 @@ public struct SlotAssignmentDocument: Codable, Hashable, Sendable {
     public var slots: [SlotRangeInput]
     /// The shard must still have this epoch.
     public var expected_shard_epoch: UInt64?
+
+    /// An item of `assignments`.
+    public init(shard_id: String, slots: [SlotRangeInput], expected_shard_epoch: UInt64? = nil) {
+        self.shard_id = shard_id
+        self.slots = slots
+        self.expected_shard_epoch = expected_shard_epoch
+    }
 }
 
 /// A slot range as requests may write it: `{"start":0,"end":100}`, `"0-100"`, `"7"` or `7`.

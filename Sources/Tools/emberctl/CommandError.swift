@@ -59,6 +59,13 @@ struct CommandError: Error, CustomStringConvertible {
         self.init("", status: status)
     }
 
+    /// The refusal of a plan.
+    init(blockers: [BlockerDocument]) {
+        self.init(
+            "the plan is blocked", details: blockers.map(\.message).withoutRepeats,
+            hint: blockers.lazy.compactMap(\.hint).first)
+    }
+
     init(_ problem: ProblemDocument) {
         let faults = problem.errors ?? []
         let detail = faults.reduce(problem.detail) {

@@ -25,9 +25,15 @@ struct Emberctl: ParsableCommand {
             CommandGroup(
                 name: "Changing",
                 subcommands: [
-                    FormationCommand.self, SpecCommand.self, NodeCommand.self, SlotsCommand.self,
+                    FormationCommand.self, SpecCommand.self, NodeCommand.self, ShardCommand.self,
+                    SlotsCommand.self,
                     RebalanceCommand.self, FailoverCommand.self, OperationCommand.self,
-                    ConfigCommand.self, PauseCommand.self, UpgradeCommand.self,
+                    ConfigCommand.self, PauseCommand.self, RaftCommand.self,
+                ]),
+            CommandGroup(
+                name: "Maintaining",
+                subcommands: [
+                    MaintenanceCommand.self, RollingRestartCommand.self, UpgradeCommand.self,
                 ]),
             CommandGroup(
                 name: "Declaring",
@@ -36,7 +42,7 @@ struct Emberctl: ParsableCommand {
                 name: "Data",
                 subcommands: [
                     KeysCommand.self, FunctionCommand.self, ImportCommand.self, Backup.self,
-                    Restore.self,
+                    Restore.self, SetAsideCommand.self,
                 ]),
             CommandGroup(
                 name: "Access",

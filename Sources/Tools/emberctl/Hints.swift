@@ -55,7 +55,8 @@ extension FaultDocument {
         "/repair_wait_ms": "--repair-wait, in milliseconds", "/hold_ms": "--hold, in milliseconds",
         "/balance/measure": "--balance-by", "/balance/threshold_percent": "--balance-threshold",
         "/balance/window_ms": "--balance-window, in milliseconds", "/modes/shape": "--shape",
-        "/modes/primaries": "--primaries", "/modes/load": "--load",
+        "/modes/primaries": "--primaries", "/modes/load": "--load", "/owner": "--owner",
+        "/host": "--host", "/zone": "--zone",
     ]
 
     /// The fault as the node words it.
@@ -83,6 +84,9 @@ extension String {
         "PUT /v1/cluster/spec": "'emberctl spec set'",
         "GET /v1/cluster/plan": "'emberctl spec plan'",
         "POST /v1/cluster/plan": "'emberctl spec apply'",
+        "GET /v1/set_aside": "'emberctl set-aside list'",
+        "GET /v1/maintenances": "'emberctl maintenance list'",
+        "PUT /v1/nodes/{id}/voting": "'emberctl raft voting'",
         "GET /v1/whoami": "'emberctl whoami'",
         "GET /v1/operations": "'emberctl operation list'",
         "GET /v1/nodes": "'emberctl node list'",

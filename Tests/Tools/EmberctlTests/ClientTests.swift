@@ -100,10 +100,13 @@ import Testing
             #"curl -s -X POST 'http://a:1/v1/drains?wait=60s' --json '{"node_id": "\#(id)"}'"#,
             "curl -s -X DELETE 'https://a:1/v1/nodes/\(id)'",
             "curl -s -X DELETE 'http://a:1/v1/cluster/join'", "timedatectl",
+            #"curl -s -X PATCH 'http://a:1/v1/nodes/ab' --json '{"promotion_rule": "neutral"}'"#,
+            "curl -s -X POST 'http://a:1/v1/cluster/plan'",
         ]
         #expect(
             lines.map(Remedy.command(for:)) == [
                 "emberctl node drain abababab", "emberctl node remove abababab", lines[2], lines[3],
+                "emberctl node set ab --promotion-rule neutral", "emberctl spec apply",
             ])
     }
 

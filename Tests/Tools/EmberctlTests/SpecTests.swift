@@ -22,8 +22,9 @@ struct SpecTests {
         #expect(try options.applied(to: Self.present) == expected)
     }
 
-    @Test func `the number of shards and the zones can be taken back`() throws {
-        let options = try SpecOptions.parse(["--shards", "any", "--preferred-zones", ""])
+    @Test(arguments: ["", "none"])
+    func `the number of shards and the zones can be taken back`(zones: String) throws {
+        let options = try SpecOptions.parse(["--shards", "any", "--preferred-zones", zones])
         let spec = try options.applied(to: Self.present)
         #expect(spec.shards == nil)
         #expect(spec.preferred_zones == [])

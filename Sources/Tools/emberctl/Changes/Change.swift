@@ -15,10 +15,17 @@ struct ChangeOptions: ParsableArguments {
     @Option(
         name: .customLong("override"),
         help: ArgumentHelp(
-            "Accepts the harm that blocks the plan: stops_writes, loses_keys or no_memory. May be "
-                + "repeated.", valueName: "harm"),
-        completion: .list(["stops_writes", "loses_keys", "no_memory"]))
+            "Accepts the harm that blocks the plan: stops_writes, stops_serving, loses_keys or "
+                + "no_memory. May be repeated.", valueName: "harm"),
+        completion: .list(["stops_writes", "stops_serving", "loses_keys", "no_memory"]))
     var overrides: [String] = []
+
+    /// The request with the harm that is accepted.
+    func overriding(_ request: APIRequest) -> APIRequest {
+        var request = request
+        if !overrides.isEmpty { request.query["override"] = overrides.joined(separator: ",") }
+        return request
+    }
 }
 
 /// A request that changes the cluster. It is planned with a dry run, shown, confirmed, and then
@@ -54,10 +61,7 @@ struct Change {
     func apply(
         with client: APIClient, _ options: ChangeOptions, output: OutputFormat
     ) throws -> APIResponse? {
-        var request = request
-        if !options.overrides.isEmpty {
-            request.query["override"] = options.overrides.joined(separator: ",")
-        }
+        var request = options.overriding(request)
         var confirmed: [StyledText]?
         // The lines shorten long lists of slots, so two plans can look the same.
         var confirmedSlots: [[SlotRangeDocument]] = []
@@ -150,9 +154,7 @@ struct Change {
         let last = isEmpty(plan) ? nothing : "This was a dry run. Nothing was changed."
         try output.print(plan) { plan.blockers.isEmpty ? lines + [last] : lines }
         guard !plan.blockers.isEmpty else { return false }
-        throw CommandError(
-            "the plan is blocked", details: plan.blockers.map(\.message),
-            hint: plan.blockers.lazy.compactMap(\.hint).first)
+        throw CommandError(blockers: plan.blockers)
     }
 }
 
@@ -170,11 +172,13 @@ extension PlanStepDocument {
             case .assignSlots?: "assign \(ranges) to \(name)"
             case .unassignSlots?: "take \(ranges) from \(name)"
             case .moveSlots?: "move \(ranges) to \(name)"
+            case .addReplica? where subject.hasPrefix("shard:"): "give \(name) a spare as a replica"
             case .addReplica?: "make \(name) a replica of \(shard)"
             case .replicate?:
                 "make \(name) a replica\(primary_address.map { " of \($0)" } ?? "")"
             case .importKeys?: "import the keys of \(name)"
             case .failOver?: "fail over \(name)"
+            case .transferLeadership?: "make \(name) the Raft leader"
             case .releaseReplica?: "make \(name) a spare"
             case .handOver?: "hand \(shard) over to \(name)"
             default: "\(Format.words(action)): \(name)"

@@ -42,7 +42,10 @@ struct Replication {
     func finish(_ node: NodeDocument) throws {
         if !follow.noWait {
             do {
-                try Interrupt.catching { try waitUntilInSync(node) }
+                try Interrupt.catching {
+                    try Self.waitUntilInSync(
+                        node, in: primary.shard_id, client, timeout: follow.timeout?.duration)
+                }
             } catch let error as CommandError where error.status == .interrupted {
                 Terminal.note("The copy goes on in the cluster. 'emberctl status' shows it.")
                 throw error
@@ -54,18 +57,21 @@ struct Replication {
         }
     }
 
-    private func waitUntilInSync(_ node: NodeDocument) throws {
+    /// Shows the progress of the copy meanwhile.
+    static func waitUntilInSync(
+        _ node: NodeDocument, in shardID: String, _ client: APIClient, timeout: Duration?
+    ) throws {
         let start = ContinuousClock.now
         let bar = ProgressBar()
         defer { bar.clear() }
-        let path = "/v1/shards/\(primary.shard_id)"
+        let path = "/v1/shards/\(shardID)"
         while true {
             let shard: ShardDocument = try client.get(path, query: ["consistency": "linearizable"])
             if shard.in_sync_replica_ids.contains(node.id) || shard.primary_id == node.id { return }
             guard shard.replica_ids.contains(node.id) else {
                 throw CommandError("\(node.address) has left the shard meanwhile")
             }
-            if let timeout = follow.timeout?.duration, ContinuousClock.now - start >= timeout {
+            if let timeout, ContinuousClock.now - start >= timeout {
                 throw CommandError(
                     "\(node.address) is not in sync after \(Format.duration(timeout))",
                     hint: "the copy goes on; 'emberctl status' shows it", status: .timedOut)

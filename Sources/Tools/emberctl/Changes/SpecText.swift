@@ -3,6 +3,9 @@
 import APIDocuments
 
 extension SpecDocument {
+    /// Whether the autopilot keeps the counts, and refuses orders against them.
+    var shapesByItself: Bool { modes?.shape == "auto" }
+
     /// By the names of their options. A field that is left to its default has no value.
     var fields: [(name: String, value: String?)] {
         func time(_ milliseconds: Int64?) -> String? {

@@ -7,6 +7,11 @@ extension TopologyNodeDocument {
     var address: String { Endpoint.authority(host, resp_port) }
 }
 
+extension ShardDocument {
+    /// Whether it is one node that serves nothing.
+    var isSpare: Bool { slot_count == 0 && replica_ids.isEmpty }
+}
+
 extension TopologyDocument {
     func node(withID id: String) -> TopologyNodeDocument? { nodes.first { $0.id == id } }
 

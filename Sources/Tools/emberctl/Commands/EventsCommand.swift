@@ -45,9 +45,10 @@ struct EventsCommand: ParsableCommand {
         let stream = try EventStream(client)
         let past = try stream.history(limit: types == nil ? tail : EventStream.historyLimit)
             .filter(isShown).suffix(tail)
-        for event in past { try show(event, of: stream, client) }
+        var operations = OperationCache(client: client)
+        for event in past { try show(event, of: stream, &operations) }
         if follow {
-            try stream.follow { if isShown($0) { try show($0, of: stream, client) } }
+            try stream.follow { if isShown($0) { try show($0, of: stream, &operations) } }
         } else if past.isEmpty {
             options.output.say("This node has seen no such events since its start.")
         }
@@ -61,31 +62,52 @@ struct EventsCommand: ParsableCommand {
         }
     }
 
-    private func show(_ event: EventDocument, of stream: EventStream, _ client: APIClient) throws {
+    private func show(
+        _ event: EventDocument, of stream: EventStream, _ operations: inout OperationCache
+    ) throws {
         guard options.output == .table else {
             return Terminal.write(try JSONText.line(event) + "\n")
         }
         // The columns are fixed, because later events are not known yet.
         let padding = String(repeating: " ", count: max(20 - event.type.count, 0))
         let type = StyledText(event.type, event.style)
-        let text = event.summary { stream.addresses[$0] ?? Format.id($0) }
-        let step = step(of: event, client).map { " (\($0))" } ?? ""
-        Terminal.print("\(event.time, .dim)  \(type)\(padding)  \(text)\(step)")
+        let operation = operations.subject(of: event)
+        let text = event.summary(kind: operation?.title) { stream.addresses[$0] ?? Format.id($0) }
+        let reason = (event.old == nil ? operation?.reason : nil).map { " (\($0))" } ?? ""
+        Terminal.print("\(event.time, .dim)  \(type)\(padding)  \(text)\(reason)")
+    }
+}
+
+/// Reads the operations of events, because only they have the kind and the reason.
+private struct OperationCache {
+    private static let countLimit = 1_000
+
+    private let client: APIClient
+    private var known: [String: OperationDocument?] = [:]
+
+    init(client: APIClient) {
+        self.client = client
     }
 
-    /// The kind and the reason of a step of the autopilot, for its first event. Only its operation
-    /// has them. A node that does not answer must not hold up the events.
-    private func step(of event: EventDocument, _ client: APIClient) -> String? {
-        guard EventType(rawValue: event.type) == .operationChanged, event.old == nil,
-            let id = event.subject?.split(separator: ":").last,
-            let operation = try? client.pinned(to: client.endpoint, retryTimeout: .zero)
-                .get("/v1/operations/\(APIRequest.escape(String(id)))", as: OperationDocument.self)
+    /// Asks once for each operation: a node that does not answer must not hold up the events.
+    mutating func subject(of event: EventDocument) -> OperationDocument? {
+        guard event.isAboutOperation, let id = event.subject?.split(separator: ":").last
         else { return nil }
-        return operation.reason.map { "\(operation.title): \($0)" }
+        let path = "/v1/operations/\(APIRequest.escape(String(id)))"
+        if let operation = known[path] { return operation }
+        if known.count >= Self.countLimit { known = [:] }
+        let operation = try? client.pinned(to: client.endpoint, retryTimeout: .zero)
+            .get(path, as: OperationDocument.self)
+        known.updateValue(operation, forKey: path)
+        return operation
     }
 }
 
 extension EventDocument {
+    fileprivate var isAboutOperation: Bool {
+        [.operationChanged, .operationProgressed].contains(EventType(rawValue: type))
+    }
+
     fileprivate var style: Style {
         switch EventType(rawValue: type) {
         case .gap?: .red
@@ -95,8 +117,10 @@ extension EventDocument {
         }
     }
 
-    /// - Parameter name: Names a node by its id.
-    fileprivate func summary(name: (String) -> String) -> String {
+    /// - Parameters:
+    ///   - kind: Of the operation that the event is about, if it is known.
+    ///   - name: Names a node by its id.
+    fileprivate func summary(kind: String?, name: (String) -> String) -> String {
         let parts = (subject ?? "").split(separator: ":", maxSplits: 1).map(String.init)
         let id = parts.last ?? ""
         func change(_ form: (String) -> String) -> String {
@@ -115,6 +139,8 @@ extension EventDocument {
         case .slotsChanged?: "\(Format.slots(slots)): \(change(shard))"
         case .leaderChanged?: change(name)
         case .clusterChanged?: change(Format.id)
+        case .operationChanged?, .operationProgressed?:
+            "\(kind ?? "operation") \(Format.operationID(id)): \(change(Format.words))"
         default: "\(id): \(change(Format.words))"
         }
     }

@@ -3,9 +3,12 @@ import ArgumentParser
 
 struct NodeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "node", abstract: "Lists, adds, drains and removes nodes.",
+        commandName: "node", abstract: "Lists, adds, drains, replaces and removes nodes.",
         discussion: "A member goes by its id, the first digits of that, or its Redis address.",
-        subcommands: [List.self, Add.self, Replicate.self, Set.self, Drain.self, Remove.self])
+        subcommands: [
+            List.self, Show.self, Logs.self, Add.self, Replicate.self, Set.self, Drain.self,
+            Replace.self, Remove.self, CancelJoin.self,
+        ])
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Lists the members.")
@@ -138,7 +141,7 @@ struct NodeCommand: ParsableCommand {
 
     struct Set: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Marks a node as leaving, or takes that back.",
+            abstract: "Changes a node's zone or promotion rule, or marks it as leaving.",
             discussion: """
                 A cluster with a spec gives the role of a leaving node to a spare, and gives that \
                 node nothing. 'emberctl wait --in-shape' returns when it can be removed.
@@ -153,23 +156,48 @@ struct NodeCommand: ParsableCommand {
             }
         }
 
+        enum PromotionRule: String, ExpressibleByArgument, CaseIterable {
+            case neutral
+            case prefer
+            case preferNot = "prefer_not"
+            case mustNot = "must_not"
+        }
+
         @Argument(help: "Its id or address.") var node: String
-        @Flag var mark: Mark
+        @Flag var mark: Mark?
+
+        @Option(help: "Its zone; with '' the node says that itself.") var zone: String?
+
+        @Option(help: ArgumentHelp("Whether it should become a primary.", valueName: "rule"))
+        var promotionRule: PromotionRule?
 
         @OptionGroup var change: ChangeOptions
         @OptionGroup var options: GlobalOptions
 
+        func validate() throws {
+            guard mark != nil || zone != nil || promotionRule != nil else {
+                throw ValidationError("Say what to change, such as --leaving or --promotion-rule.")
+            }
+        }
+
         func run() throws {
             let client = try options.client()
             let member = try client.node(named: node)
-            let body = NodeDescriptionDocument(is_leaving: mark == .leaving)
+            let body = NodeDescriptionDocument(
+                zone: zone, promotion_rule: promotionRule?.rawValue,
+                is_leaving: mark.map { $0 == .leaving })
             var update = Change(try APIRequest("PATCH", "/v1/nodes/\(member.id)", json: body))
-            let word = mark == .leaving ? "leaving" : "staying"
-            update.describe = { _, _ in ["mark \(member.address) as \(word)"] }
+            let name = member.address
+            let steps: [StyledText?] = [
+                zone.map { "set the zone of \(name) to \($0.isEmpty ? "its own" : $0)" },
+                promotionRule.map { "set the promotion rule of \(name) to \($0.rawValue)" },
+                mark.map { "mark \(name) as \($0)" },
+            ]
+            update.describe = { _, _ in steps.compactMap { $0 } }
             guard let reply = try update.apply(with: client, change, output: options.output)
             else { return }
             try options.output.print(reply.decode(NodeDocument.self)) {
-                ["\(member.address) is \(word)."]
+                ["\(name) is \(mark.map { "\($0)" } ?? "changed")."]
             }
         }
     }

@@ -48,7 +48,7 @@ struct OperationCommand: ParsableCommand {
                         Format.duration(from: operation.created_at, to: $0)
                     }
                     table.add([
-                        StyledText(operation.id), StyledText(operation.title),
+                        StyledText(Format.operationID(operation.id)), StyledText(operation.title),
                         operation.styledState,
                         StyledText(Format.duration(from: operation.created_at)),
                         StyledText(took ?? "-"), StyledText(operation.detail(in: topology)),

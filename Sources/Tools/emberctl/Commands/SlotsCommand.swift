@@ -4,7 +4,8 @@ import EmberCluster
 
 struct SlotsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "slots", abstract: "Moves slots between shards.", subcommands: [Move.self])
+        commandName: "slots", abstract: "Shows slots, and moves them between shards.",
+        subcommands: [List.self, Top.self, Move.self, Assign.self, Unassign.self])
 
     struct Move: ParsableCommand {
         static let configuration = CommandConfiguration(

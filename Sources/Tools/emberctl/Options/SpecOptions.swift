@@ -31,7 +31,8 @@ struct SpecOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Where primaries should be, separated by commas; '' for anywhere.", valueName: "zones"))
+            "Where primaries should be, separated by commas; 'none' for anywhere.",
+            valueName: "zones"))
     var preferredZones: String?
 
     @Option(
@@ -89,7 +90,10 @@ struct SpecOptions: ParsableArguments {
         spec.replicas_per_shard = replicas
         if let shards { spec.shards = shards.count }
         spec.failure_domain = failureDomain ?? spec.failure_domain
-        spec.preferred_zones = preferredZones.map(Context.split) ?? spec.preferred_zones
+        if let preferredZones {
+            // `spec show` prints this word for no zones.
+            spec.preferred_zones = preferredZones == "none" ? [] : Context.split(preferredZones)
+        }
         spec.repair_wait_ms = milliseconds(repairWait) ?? spec.repair_wait_ms
         spec.hold_ms = milliseconds(hold) ?? spec.hold_ms
         spec.balance = SpecBalanceDocument(

@@ -6,6 +6,24 @@ enum Format {
     /// The first digits of the id of a node or a shard. Every command takes them for the whole.
     static func id(_ id: String) -> String { String(id.prefix(8)) }
 
+    /// The last digits of the id of an operation. Its first ones are the time, which many share.
+    static func operationID(_ id: String) -> String { String(id.suffix(8)) }
+
+    /// `9,999`, `12.3k`, `123M`: at most five columns.
+    static func short(_ number: Int) -> String {
+        guard number >= 10_000 else { return count(number) }
+        var (tenths, units) = (number / 100, ["k", "M", "G", "T", "P", "E"][...])
+        while tenths >= 10_000 { (tenths, units) = (tenths / 1_000, units.dropFirst()) }
+        return "\(tenths / 10)\(tenths < 1_000 ? ".\(tenths % 10)" : "")\(units[units.startIndex])"
+    }
+
+    /// The text with `…` in place of its middle, if it is too long. Names differ at their ends.
+    static func cut(_ text: String, to width: Int) -> String {
+        guard text.count > width else { return text }
+        let end = min(width / 2, 5)
+        return "\(text.prefix(width - 1 - end))…\(text.suffix(end))"
+    }
+
     /// `1,234,567`.
     static func count(_ number: some BinaryInteger) -> String {
         var text = ""
@@ -71,5 +89,13 @@ enum Format {
     /// Fills the text up at its start.
     static func padded(_ text: String, to width: Int, with filler: Character = " ") -> String {
         String(repeating: filler, count: max(width - text.count, 0)) + text
+    }
+}
+
+extension [String] {
+    /// Each text once, where it comes first.
+    var withoutRepeats: [String] {
+        var seen: Set<String> = []
+        return filter { seen.insert($0).inserted }
     }
 }

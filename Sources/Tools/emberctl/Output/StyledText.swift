@@ -68,6 +68,28 @@ struct StyledText: ExpressibleByStringInterpolation, Hashable, Sendable {
         return cut
     }
 
+    /// Breaks the text between words. Further lines are indented by two more than the first.
+    func wrapped(width: Int) -> [StyledText] {
+        guard self.width > width else { return [self] }
+        var words: [StyledText] = [""]
+        for span in spans {
+            let parts = span.text.split(separator: " ", omittingEmptySubsequences: false)
+            for (index, part) in parts.enumerated() {
+                if index > 0 { words.append("") }
+                words[words.count - 1].spans.append(Span(text: String(part), style: span.style))
+            }
+        }
+        let indent = String(repeating: " ", count: words.prefix { $0.width == 0 }.count + 2)
+        return words.dropFirst().reduce(into: [words[0]]) { lines, word in
+            let longer: StyledText = "\(lines[lines.count - 1]) \(word)"
+            if longer.width <= width {
+                lines[lines.count - 1] = longer
+            } else {
+                lines.append("\(indent)\(word)")
+            }
+        }
+    }
+
     func rendered(inColor: Bool) -> String {
         spans.map { span in
             guard inColor, span.style != .plain, !span.text.isEmpty else { return span.text }

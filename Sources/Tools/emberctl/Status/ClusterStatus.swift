@@ -10,29 +10,95 @@ struct ClusterStatus: Codable {
     var statistics: [NodeStatisticsDocument]
     /// Those that run.
     var operations: [OperationDocument]
+    /// Those that wait or are granted.
+    var maintenances: [MaintenanceDocument] = []
+    /// Nil without a spec, or if the leader could not say.
+    var plan: SpecPlanDocument?
+    /// By node id. Nil unless an earlier reading was there to compare with.
+    var requests_per_second: [String: Int]?
+}
+
+/// The nodes' counters of commands at one time.
+struct CommandCounts {
+    let time: ContinuousClock.Instant
+    private let totals: [String: UInt64]
+
+    init(_ statistics: [NodeStatisticsDocument], at time: ContinuousClock.Instant) {
+        self.time = time
+        let pairs = statistics.compactMap { node in
+            node.usage.map { (node.node_id, $0.commands_total) }
+        }
+        totals = Dictionary(pairs) { first, _ in first }
+    }
+
+    /// Commands a second. A node that has restarted meanwhile is left out.
+    func rates(since earlier: CommandCounts) -> [String: Int] {
+        let seconds = max((time - earlier.time) / Duration.seconds(1), 0.001)
+        return totals.reduce(into: [:]) { rates, node in
+            guard let before = earlier.totals[node.key], before <= node.value else { return }
+            rates[node.key] = Int(min(Double(node.value - before) / seconds, 1e15).rounded())
+        }
+    }
 }
 
 extension ClusterStatus {
     /// More problems or operations would push the table off the screen.
     private static let listLimit = 8
+    /// The least time between the two readings that a rate is taken from.
+    private static let rateInterval = Duration.milliseconds(250)
 
     /// Needs one node, and no leader. What that node must ask others for may be missing.
-    init(asking client: APIClient) throws {
+    ///
+    /// - Parameters:
+    ///   - counts: Those of the last round, which are replaced.
+    ///   - needsRates: Whether to read the counters twice if there was no such round.
+    init(asking client: APIClient, counts: inout CommandCounts?, needsRates: Bool) throws {
         shards = try client.topology().shards
         let summary: ClusterDocument = try client.get("/v1/cluster")
         cluster = summary
         nodes = try client.list("/v1/nodes", \NodeListDocument.nodes)
         let hasty = client.pinned(to: client.endpoint, retryTimeout: .zero)
+        func read() -> (statistics: [NodeStatisticsDocument], counts: CommandCounts) {
+            // A silent node delays the reply, but the others have answered at once.
+            let time = ContinuousClock.now
+            let all = (try? hasty.list("/v1/nodes/stats", \NodeStatisticsListDocument.nodes)) ?? []
+            return (all, CommandCounts(all, at: time))
+        }
+        let earlier = counts ?? (needsRates ? read().counts : nil)
         problems = try? hasty.list("/v1/cluster/problems", \FindingListDocument.problems)
-        statistics = (try? hasty.list("/v1/nodes/stats", \NodeStatisticsListDocument.nodes)) ?? []
-        operations = summary.active_operations.prefix(Self.listLimit).compactMap { operation in
+        let active = summary.active_operations.filter { !$0.isMaintenance }
+        operations = active.prefix(Self.listLimit).compactMap { operation in
             try? hasty.get("/v1/operations/\(operation.id)", as: OperationDocument.self)
+        }
+        if active.count < summary.active_operations.count {
+            maintenances = (try? hasty.maintenances(openOnly: true)) ?? []
+        }
+        if summary.leader_id != nil, (try? hasty.spec()) != nil {
+            var request = APIRequest("GET", SpecCommand.planPath)
+            request.timeout = .seconds(2)
+            plan = try? hasty.specPlan(request)
+        }
+        if counts == nil, let earlier {
+            try Interrupt.sleep(earlier.time + Self.rateInterval - .now)
+        }
+        let latest = read()
+        statistics = latest.statistics
+        counts = latest.counts
+        requests_per_second = earlier.map(latest.counts.rates(since:))
+    }
+
+    /// By node id.
+    var usage: [String: NodeUsageDocument] {
+        Dictionary(statistics.compactMap { node in node.usage.map { (node.node_id, $0) } }) {
+            first, _ in first
         }
     }
 
-    var lines: [StyledText] {
-        let sections = [[cluster.verdict] + reasons, table.lines, [leadership] + activity]
-        return Array(sections.joined(separator: [""]))
+    /// - Parameter width: Of the screen, in columns.
+    func lines(width: Int) -> [StyledText] {
+        let head = ([cluster.verdict] + reasons).flatMap { $0.wrapped(width: width) }
+        let foot = ([load, leadership] + autopilot + activity).flatMap { $0.wrapped(width: width) }
+        return Array([head, StatusTable(self).lines(width: width), foot].joined(separator: [""]))
     }
 
     private var reasons: [StyledText] {
@@ -62,79 +128,51 @@ extension ClusterStatus {
         return "Raft leader: \(leader.address). Voters: \(voters), of which \(tolerance) may fail."
     }
 
-    private var activity: [StyledText] {
-        let hidden = cluster.active_operations.count - operations.count
-        let lines: [StyledText] = operations.filter(\.isRunning).map {
-            "\($0.title, .cyan) \($0.id): \($0.progress.summary)"
+    /// Keys and memory are those of the primaries that have answered.
+    private var load: StyledText {
+        let usage = usage
+        let primaries = shards.filter { $0.slot_count > 0 }.compactMap { usage[$0.primary_id] }
+        let rate = requests_per_second.map { Format.count($0.values.reduce(0, +)) } ?? "-"
+        let keys = Format.count(primaries.reduce(0) { $0 + $1.key_count }, "key")
+        let used = Format.bytes(primaries.reduce(0) { $0 + $1.memory_bytes })
+        let start: StyledText = "Load: \(rate) requests/s. \(keys) in \(used)"
+        let percents = primaries.compactMap(\.memoryPercent)
+        guard percents.count == primaries.count, let fullest = percents.max() else {
+            return "\(start)."
         }
+        let limit = Format.bytes(primaries.reduce(0) { $0 + ($1.memory_limit_bytes ?? 0) })
+        return "\(start) of \(limit); fullest shard \(fullest)%."
+    }
+
+    private var autopilot: [StyledText] {
+        guard let plan else { return [] }
+        guard !plan.is_in_shape else { return ["Spec: \("in shape", .green)."] }
+        let steps = plan.steps.isEmpty ? "" : ", \(Format.count(plan.steps.count, "step")) to go"
+        let reason = plan.reasons.first.map { ": \($0.inOurTerms)" } ?? ""
+        return ["Spec: \("not in shape", .yellow)\(steps)\(reason)."]
+    }
+
+    private var activity: [StyledText] {
+        var lines: [StyledText] = operations.filter(\.isRunning).map { operation in
+            let reason = operation.reason.map { ", because \($0)" } ?? ""
+            let id = Format.operationID(operation.id)
+            return "\(operation.title, .cyan) \(id): \(operation.progress.summary)\(reason)"
+        }
+        for maintenance in maintenances.reversed().prefix(Self.listLimit) {
+            let scope = maintenance.scope.text { id in
+                nodes.first { $0.id == id }?.shownAddress ?? Format.id(id)
+            }
+            let reason = maintenance.reasons.first.map { ": \($0)" } ?? ""
+            let state: StyledText = "\(maintenance.styledStatus) for \(maintenance.owner)\(reason)"
+            lines.append("\("maintenance", .cyan) \(maintenance.shortID): \(scope), \(state)")
+        }
+        let hidden = cluster.active_operations.count - lines.count
         return hidden > 0 ? lines + ["and \(Format.count(hidden, "more operation"))"] : lines
     }
+}
 
-    /// The shards in the order of their slots, each with its primary first.
-    private var table: Table {
-        var table = Table(
-            [
-                "SHARD", "SLOTS", "NODE", "ADDRESS", "ROLE", "ZONE", "STATE", "LAG", "KEYS",
-                "MEMORY",
-            ], rightAligned: ["LAG", "KEYS", "MEMORY"])
-        let usage = Dictionary(
-            statistics.compactMap { node in node.usage.map { (node.node_id, $0) } }
-        ) { first, _ in first }
-        let shardsByID = Dictionary(shards.map { ($0.id, $0) }) { first, _ in first }
-        var previous = ""
-        for node in nodes.sorted(by: { precedes($0, $1, shardsByID) }) {
-            let shard = shardsByID[node.shard_id]
-            let link = shard.flatMap { usage[$0.primary_id] }?.replicas
-                .first { $0.node_id == node.id }
-            let isFirst = node.shard_id != previous
-            previous = node.shard_id
-            table.add([
-                StyledText(isFirst ? Format.id(node.shard_id) : ""),
-                StyledText(isFirst ? Format.slots(shard?.slots ?? [], limit: 2) : ""),
-                StyledText(Format.id(node.id)), StyledText(node.shownAddress),
-                StyledText(node.role),
-                StyledText(node.zone.isEmpty ? "-" : node.zone), Self.state(of: node, link),
-                Self.lag(link),
-                StyledText(usage[node.id].map { Format.count($0.key_count) } ?? "-"),
-                Self.memory(usage[node.id]),
-            ])
-        }
-        return table
-    }
-
-    private func precedes(
-        _ left: NodeDocument, _ right: NodeDocument, _ shards: [String: ShardDocument]
-    ) -> Bool {
-        func rank(_ node: NodeDocument) -> (Int, String, Int, String, UInt16) {
-            let shard = shards[node.shard_id]
-            let start = shard?.slots.first?.start
-            // Shards without slots come last, in the order of their primaries' addresses.
-            let name =
-                start == nil ? nodes.first { $0.id == shard?.primary_id }?.address ?? "" : ""
-            return (start ?? .max, name, node.role == "primary" ? 0 : 1, node.host, node.resp_port)
-        }
-        return rank(left) < rank(right)
-    }
-
-    private static func state(of node: NodeDocument, _ link: LinkedReplicaDocument?) -> StyledText {
-        guard node.health == "alive", let link, link.link != "connected" else {
-            return node.styledHealth
-        }
-        return StyledText(link.link, .yellow)
-    }
-
-    private static func lag(_ link: LinkedReplicaDocument?) -> StyledText {
-        guard let link, link.link == "connected", let lag = link.lag_ms else { return "-" }
-        return StyledText(Format.duration(.milliseconds(lag)), lag >= 1_000 ? .yellow : .plain)
-    }
-
-    private static func memory(_ usage: NodeUsageDocument?) -> StyledText {
-        guard let usage else { return "-" }
-        let used = Format.bytes(usage.memory_bytes)
-        guard let limit = usage.memory_limit_bytes, limit >= 100 else { return StyledText(used) }
-        let percent = usage.memory_bytes / (limit / 100)
-        return StyledText("\(used) (\(percent)%)", percent >= 90 ? .yellow : .plain)
-    }
+extension ActiveOperationDocument {
+    fileprivate var isMaintenance: Bool { kind == OperationKind.maintenance.rawValue }
 }
 
 extension ClusterDocument {
@@ -144,7 +182,7 @@ extension ClusterDocument {
             (part == whole ? "" : "\(Format.count(part)) of ") + Format.count(whole, noun)
         }
         let facts = [
-            Format.count(shard_count, "shard"),
+            Format.count(serving_shard_count, "shard"),
             share(nodes.alive, of: node_count, "node") + " alive",
             share(slots_served, of: slots_assigned + slots_unassigned, "slot") + " served",
         ]
@@ -153,11 +191,10 @@ extension ClusterDocument {
 
     /// The reasons for the verdict, each once. Two conditions do not count for it.
     var failedConditions: [String] {
-        var seen: Set<String> = []
-        return conditions.filter {
+        conditions.filter {
             !$0.is_ok && !["tolerates_failure", "automation_enabled"].contains($0.type)
         }
-        .map(\.message).filter { seen.insert($0).inserted }
+        .map(\.message).withoutRepeats
     }
 }
 

@@ -37,6 +37,14 @@ struct ProblemsCommand: ParsableCommand {
 
 /// The nodes propose `curl` commands. These lack the user's credentials, and show no plan.
 enum Remedy {
+    /// Requests without an id or a body.
+    private static let plainCommands = [
+        "GET nodes": "node list", "GET cluster/spec": "spec show", "GET cluster/plan": "spec plan",
+        "POST cluster/plan": "spec apply", "GET cluster/feature_level": "upgrade status",
+        "DELETE cluster/pauses/failover": "pause end",
+        "DELETE cluster/pauses/autopilot": "pause end autopilot",
+    ]
+
     /// The `emberctl` command that does the same, or else the line as it is.
     static func command(for line: String) -> String {
         // curl -s [-X METHOD] 'URL' [--json 'BODY']
@@ -88,11 +96,20 @@ enum Remedy {
         case ("GET", "operations", ""):
             return "operation show \(id)"
         case ("GET", "raft", ""):
-            return "node list"
+            return "raft status"
         case ("GET", "shards", "replication"):
-            return "status --watch"
+            return "shard show \(id)"
+        case ("PATCH", "nodes", ""):
+            return read(NodeDescriptionDocument.self)?.promotion_rule.map {
+                "node set \(id) --promotion-rule \($0)"
+            }
+        case ("PUT", "slots", ""):
+            return read(SlotAssignmentsDocument.self)?.assignments.first.map {
+                let slots = $0.slots.map(\.range.description).joined(separator: ",")
+                return "slots assign \(slots) --to \(short($0.shard_id))"
+            }
         default:
-            return nil
+            return plainCommands["\(method) \(path.joined(separator: "/"))"]
         }
     }
 }

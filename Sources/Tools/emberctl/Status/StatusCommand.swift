@@ -16,6 +16,8 @@ struct StatusCommand: ParsableCommand {
 
     @OptionGroup var options: GlobalOptions
 
+    private var width: Int { Terminal.size(of: STDOUT_FILENO).columns }
+
     func validate() throws {
         guard interval.duration >= .milliseconds(100) else {
             throw ValidationError("--interval must be at least 100ms.")
@@ -25,21 +27,25 @@ struct StatusCommand: ParsableCommand {
     func run() throws {
         let client = try options.client()
         guard !watch else { return try keepShowing(client) }
-        let status = try ClusterStatus(asking: client)
-        try options.output.print(status) { status.lines }
+        var counts: CommandCounts?
+        // A script gets the counters, and no delay.
+        let status = try ClusterStatus(
+            asking: client, counts: &counts, needsRates: options.output == .table)
+        try options.output.print(status) { status.lines(width: width) }
         guard status.cluster.health == "healthy" else { throw CommandError(.unhealthy) }
     }
 
     /// Goes on while no node answers, because that is when an operator watches.
     private func keepShowing(_ client: APIClient) throws {
         var shown: [StyledText] = []
+        var counts: CommandCounts?
         while true {
             do {
-                let status = try ClusterStatus(asking: client)
+                let status = try ClusterStatus(asking: client, counts: &counts, needsRates: true)
                 if options.output == .json {
                     Terminal.write(try JSONText.line(status) + "\n")
                 } else {
-                    show(status.lines, after: &shown)
+                    show(status.lines(width: width - 1), after: &shown)
                 }
             } catch let error as CommandError where error.status == .unavailable {
                 if options.output == .json {

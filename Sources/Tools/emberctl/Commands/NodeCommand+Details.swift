@@ -1,0 +1,91 @@
+// The commands of `emberctl node` that are about one process.
+
+import APIDocuments
+import ArgumentParser
+
+extension NodeCommand {
+    struct Show: ParsableCommand {
+        /// With `-o json` it is the output. A node that does not answer has only `node`.
+        private struct Report: Encodable {
+            var node: NodeDocument
+            var version: VersionDocument?
+            var health: HealthReportDocument?
+        }
+
+        static let configuration = CommandConfiguration(
+            abstract: "Shows a member's labels, its release, and its checks that fail.")
+
+        @Argument(help: "Its id or address.") var node: String
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let member = try client.node(named: node)
+            let hasty = client.pinned(to: client.endpoint, retryTimeout: .zero)
+            let report = Report(
+                node: member, version: try? hasty.get("/v1/nodes/\(member.id)/version"),
+                health: try? hasty.get("/v1/nodes/\(member.id)/health"))
+            let role = "\(member.role) of shard \(Format.id(member.shard_id))"
+            var fields: [OperationText.Field] = [
+                ("Id", "\(member.id)"), ("Address", "\(member.shownAddress)"),
+                ("State", member.styledHealth), ("Release", "\(report.version?.version ?? "-")"),
+                ("Role", "\(role)\(member.is_leaving == true ? ", leaving" : "")"),
+                ("Zone", "\(member.zone.isEmpty ? "-" : member.zone)"),
+                ("Host", "\(member.host_label ?? member.host)"),
+                ("Promotion", "\(member.promotion_rule)"), ("Voting", "\(member.voting)"),
+            ]
+            for check in report.health?.checks ?? [] where !check.is_ok {
+                fields.append((check.is_advisory ? "Notice" : "Not ready", "\(check.message)"))
+            }
+            try options.output.print(report) { Table.fields(fields) }
+        }
+    }
+
+    struct Logs: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Prints the recent log of a member. It needs the role admin.")
+
+        @Argument(help: "Its id or address.") var node: String
+
+        @Option(
+            name: [.customShort("n"), .long],
+            help: ArgumentHelp("How many lines to show.", valueName: "count"))
+        var tail = 50
+
+        @OptionGroup var options: GlobalOptions
+
+        func validate() throws {
+            guard tail > 0 else { throw ValidationError("--tail must be at least 1.") }
+        }
+
+        func run() throws {
+            let client = try options.client()
+            let path = "/v1/nodes/\(try client.node(named: node).id)/logs"
+            let lines = Array(
+                try client.list(path, \LogLineListDocument.lines, limit: tail).reversed())
+            try options.output.print(lines) { lines.map { StyledText($0.text) } }
+        }
+    }
+
+    struct CancelJoin: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Stops a node's attempts to join another cluster.",
+            discussion: "It is no member there yet, so name its own API with --endpoints.")
+
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let entry = try options.client()
+            guard entry.endpoints.count == 1 else {
+                throw CommandError("name that one node with --endpoints", status: .usage)
+            }
+            var withdrawal = Change(APIRequest("DELETE", "/v1/cluster/join"))
+            withdrawal.describe = { _, _ in ["cancel the join of \(entry.endpoint)"] }
+            withdrawal.whenEmpty = "Nothing to do: this node joins no other cluster."
+            guard try withdrawal.apply(with: entry, change, output: options.output) != nil
+            else { return }
+            try options.output.print(entry.node(named: "self")) { ["The join is cancelled."] }
+        }
+    }
+}

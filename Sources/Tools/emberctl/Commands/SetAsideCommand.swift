@@ -1,0 +1,59 @@
+import APIDocuments
+import ArgumentParser
+
+struct SetAsideCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "set-aside", abstract: "Lists and removes the data that a node has set aside.",
+        discussion: "A node deletes no keys or writes that no other node is known to hold.",
+        subcommands: [List.self, Remove.self])
+
+    struct List: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Lists a node's entries, with their files in its data directory.")
+
+        @Argument(help: "Its id or address.") var node: String
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let member = try client.node(named: node)
+            let items = try client.list(
+                "/v1/set_aside", \SetAsideListDocument.items, query: ["node_id": member.id])
+            var table = Table(["ID", "REASON", "SIZE", "FILES"], rightAligned: ["SIZE"])
+            for item in items {
+                table.add(plain: [
+                    item.id, item.reason, Format.bytes(item.size_bytes),
+                    item.files.joined(separator: " "),
+                ])
+            }
+            try options.output.print(items) {
+                items.isEmpty ? ["\(member.address) has set nothing aside."] : table.lines
+            }
+        }
+    }
+
+    struct Remove: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Deletes the files of an entry for good.")
+
+        @Argument(help: "Its id or address.") var node: String
+        @Argument(help: "The entry.") var id: String
+
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let member = try client.node(named: node)
+            let path = "/v1/set_aside/\(APIRequest.escape(id))"
+            var removal = Change(APIRequest("DELETE", path, query: ["node_id": member.id]))
+            removal.describe = { _, _ in ["delete the files of \(id) at \(member.address)"] }
+            removal.whenEmpty = "Nothing to do: \(member.address) has no such entry."
+            // The files are no part of the topology, which If-Match compares.
+            removal.bind = { _, _ in }
+            guard try removal.apply(with: client, change, output: options.output) != nil
+            else { return }
+            try options.output.print(["id": id]) { ["The files are deleted."] }
+        }
+    }
+}

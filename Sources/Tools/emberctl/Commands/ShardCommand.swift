@@ -1,0 +1,149 @@
+import APIDocuments
+import ArgumentParser
+
+struct ShardCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "shard", abstract: "Shows, verifies and removes shards.",
+        discussion: "A shard goes by its id, the first digits of that, or one of its nodes.",
+        subcommands: [Show.self, Verify.self, Remove.self])
+
+    struct Show: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Shows how far the replicas of a shard are, as its primary sees them.")
+
+        @Argument(help: "The shard, or a node of it.") var shard: String
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let shard = try client.shard(named: self.shard).shard
+            let state: ShardReplicationDocument = try client.get(
+                "/v1/shards/\(shard.id)/replication")
+            try options.output.print(state) {
+                let topology = try client.topology()
+                var table = Table(
+                    ["REPLICA", "LINK", "IN SYNC", "BEHIND"], rightAligned: ["BEHIND"])
+                for replica in state.replicas {
+                    table.add(plain: [
+                        topology.name(ofNode: replica.node_id), replica.link,
+                        shard.in_sync_replica_ids.contains(replica.node_id) ? "yes" : "no",
+                        replica.lag_bytes.map { Format.bytes($0) } ?? "-",
+                    ])
+                }
+                let limit = Format.bytes(state.backlog_limit_bytes)
+                return Table.fields([
+                    ("Id", "\(shard.id)"), ("Slots", "\(Format.slots(shard.slots, limit: 6))"),
+                    ("Primary", "\(topology.name(ofNode: state.primary_id))"),
+                    ("Backlog", "\(Format.bytes(state.backlog_bytes)) of \(limit)"),
+                ]) + (state.replicas.isEmpty ? [] : [""] + table.lines)
+            }
+        }
+    }
+
+    struct Verify: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Compares the replicas with their primary, and exits with 1 if one differs.",
+            discussion: "It compares keys, values and expiry times, while clients go on.")
+
+        @Argument(help: "The shard, or a node of it.") var shard: String
+
+        @Option(help: ArgumentHelp("When to give up.", valueName: "duration"))
+        var timeout = TimeSpan(.seconds(600))
+
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let id = try client.shard(named: shard).shard.id
+            var request = APIRequest("POST", "/v1/shards/\(id)/verify")
+            request.needsKey = false
+            request.timeout = timeout.duration
+            let result: ShardComparisonDocument = try client.send(request).decode()
+            try options.output.print(result) {
+                let topology = try client.topology()
+                let lines = result.replicas.map { replica -> StyledText in
+                    let name = topology.name(ofNode: replica.node_id)
+                    if let failure = replica.failure {
+                        return "\(name) was not compared: \(failure)"
+                    }
+                    let slots = Format.slots(replica.different_slots)
+                    return replica.different_slots.isEmpty
+                        ? "\(name) has the same \(Format.count(result.key_count, "key"))."
+                        : "\(name) \("differs", .red) in the slots \(slots)."
+                }
+                return lines.isEmpty ? ["The shard has no replicas."] : lines
+            }
+            guard result.is_equal else { throw CommandError(.failure) }
+        }
+    }
+
+    struct Remove: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Moves the slots of a shard to the others, and removes its nodes.",
+            discussion: "If the spec has a number of shards, that is lowered by one.")
+
+        @Argument(help: "The shard, or a node of it.") var shard: String
+
+        @OptionGroup var steps: ProcedureOptions
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let shard = try client.shard(named: self.shard).shard
+            let members = try (shard.replica_ids + [shard.primary_id]).map(client.node(named:))
+            var procedure = Procedure(client, steps, output: options.output)
+            if shard.slot_count > 0 { try addEmptying(of: shard, members, to: &procedure) }
+            procedure.addRemoval(of: members)
+            try procedure.run(saying: "Shard \(Format.id(shard.id)) is removed. Stop its nodes.")
+        }
+
+        private func addEmptying(
+            of shard: ShardDocument, _ members: [NodeDocument], to procedure: inout Procedure
+        ) throws {
+            let topology = try procedure.client.topology()
+            let remaining = topology.shards.count { $0.slot_count > 0 } - 1
+            guard remaining > 0 else { throw CommandError("no other shard has slots") }
+            let spec = try procedure.client.spec()
+            guard let spec, let count = spec.document.shards else {
+                return try addMove(of: shard, in: topology, to: &procedure)
+            }
+            guard count == remaining || count == remaining + 1 else {
+                throw CommandError(
+                    "the number of shards is \(remaining + 1), and the spec says \(count)",
+                    hint: "let it get there first; 'emberctl spec plan' shows how far it is")
+            }
+            var lowered = spec.document
+            lowered.shards = remaining
+            var update = try APIRequest("PUT", SpecCommand.path, json: lowered)
+            update.headers["If-Match"] = spec.tag
+            let changes = lowered.changes(from: spec.document)
+            guard spec.document.shapesByItself else {
+                try addMove(of: shard, in: topology, to: &procedure)
+                return procedure.add(changes) { [update] in try $0.send(update) }
+            }
+            let marks: [StyledText] = members.map { "mark \($0.address) as leaving" }
+            procedure.add(marks + changes) { [update] procedure in
+                try procedure.withAutopilotPaused {
+                    for member in members { try procedure.markAsLeaving(member) }
+                    try procedure.send(update)
+                }
+            }
+            procedure.add(["wait until the autopilot has moved the slots"]) {
+                try $0.waitForRelease(of: members)
+            }
+        }
+
+        /// Shards without slots get none.
+        private func addMove(
+            of shard: ShardDocument, in topology: TopologyDocument, to procedure: inout Procedure
+        ) throws {
+            let empty = topology.shards.filter { $0.slot_count == 0 }.map(\.id)
+            let body = RebalanceRequestDocument(excluded_shard_ids: [shard.id] + empty)
+            let request = try APIRequest("POST", "/v1/rebalances", json: body)
+            let plan = try procedure.check(request)
+            let moves = MovePlan(client: procedure.client).lines(of: plan, in: topology)
+            let warnings: [StyledText] = plan.warnings.map { "\("warning:", .yellow) \($0)" }
+            procedure.add(moves + warnings) { try $0.complete(request) }
+        }
+    }
+}

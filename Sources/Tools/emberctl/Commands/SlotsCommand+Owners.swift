@@ -1,0 +1,149 @@
+// The commands of `emberctl slots` that move no keys.
+
+import APIDocuments
+import ArgumentParser
+import EmberCluster
+
+extension SlotsCommand {
+    struct List: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Lists the ranges of slots with their owners.")
+
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let ranges = try client.list("/v1/slots", \SlotListDocument.ranges)
+            try options.output.print(ranges) {
+                let topology = try client.topology()
+                var table = Table(["SLOTS", "SHARD", "PRIMARY"])
+                for range in ranges {
+                    table.add(plain: [
+                        Format.slots([SlotRangeDocument(start: range.start, end: range.end)]),
+                        range.shard_id.map(Format.id) ?? "-",
+                        range.primary_id.map(topology.name(ofNode:)) ?? "-",
+                    ])
+                }
+                return table.lines
+            }
+        }
+    }
+
+    struct Top: ParsableCommand {
+        enum Measure: String, ExpressibleByArgument, CaseIterable {
+            case keys
+            case memory
+            case traffic
+
+            var order: SlotOrder {
+                switch self {
+                case .keys: .keyCount
+                case .memory: .memoryBytes
+                case .traffic: .bytesPerSecond
+                }
+            }
+        }
+
+        static let configuration = CommandConfiguration(
+            abstract: "Lists the slots with the most keys, memory or traffic.")
+
+        @Option(help: ArgumentHelp("The order.", valueName: "measure")) var by = Measure.memory
+
+        @Option(help: ArgumentHelp("The most that are shown.", valueName: "count"))
+        var limit = 10
+
+        @OptionGroup var options: GlobalOptions
+
+        func validate() throws {
+            guard limit > 0 else { throw ValidationError("--limit must be at least 1.") }
+        }
+
+        func run() throws {
+            let slots = try options.client().list(
+                "/v1/slots/stats", \SlotStatisticsListDocument.slots,
+                query: ["order_by": by.order.rawValue], limit: limit)
+            let titles = ["SLOT", "KEYS", "MEMORY", "TRAFFIC"]
+            var table = Table(titles, rightAligned: Set(titles))
+            for slot in slots {
+                table.add(plain: [
+                    "\(slot.slot)", Format.count(slot.key_count), Format.bytes(slot.memory_bytes),
+                    Format.bytes(slot.bytes_per_second) + "/s",
+                ])
+            }
+            try options.output.print(slots) { table.lines }
+        }
+    }
+
+    struct Assign: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Gives slots that have no owner to a shard. No keys move.")
+
+        @Argument(
+            help: "Slots and ranges of them; by default all that have no owner.",
+            transform: SlotSet.parse)
+        var ranges: SlotSet?
+
+        @Option(help: ArgumentHelp("The shard that gets them, or a node of it.", valueName: "node"))
+        var to: String
+
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let slots = try ranges ?? SlotSet(documents: client.topology().unassigned_slots)
+            guard !slots.isEmpty else {
+                throw CommandError(
+                    "all slots have an owner",
+                    hint: "'emberctl slots move' moves some with their keys")
+            }
+            let assignment = SlotAssignmentDocument(
+                shard_id: try client.shard(named: to).shard.id,
+                slots: slots.ranges.map { SlotRangeInput($0) })
+            let body = SlotAssignmentsDocument(assignments: [assignment])
+            try Change(APIRequest("PUT", "/v1/slots/assignments", json: body))
+                .changeOwners(with: client, change, output: options.output)
+        }
+    }
+
+    struct Unassign: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Takes slots from their shards, so that nobody serves them.",
+            discussion: "Their keys stay behind. On another shard the slots start empty.")
+
+        @Argument(
+            help: "Slots and ranges of them; by default all of --from.", transform: SlotSet.parse)
+        var ranges: SlotSet?
+
+        @Option(help: ArgumentHelp("Only from this shard, or a node of it.", valueName: "node"))
+        var from: String?
+
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var options: GlobalOptions
+
+        func validate() throws {
+            guard ranges != nil || from != nil else {
+                throw ValidationError("Name slots, or a shard with --from.")
+            }
+        }
+
+        func run() throws {
+            let client = try options.client()
+            var request = APIRequest("DELETE", "/v1/slots/assignments")
+            request.query["slots"] = ranges?.ranges.map(\.description).joined(separator: ",")
+            request.query["shard_id"] = try from.map { try client.shard(named: $0).shard.id }
+            try Change(request).changeOwners(with: client, change, output: options.output)
+        }
+    }
+}
+
+extension Change {
+    fileprivate func changeOwners(
+        with client: APIClient, _ options: ChangeOptions, output: OutputFormat
+    ) throws {
+        guard let reply = try apply(with: client, options, output: output) else { return }
+        let result: AssignedSlotsDocument = try reply.decode()
+        let (assigned, all) = (Format.count(result.slots_assigned), Format.count(HashSlot.count))
+        try output.print(result) { ["\(assigned) of \(all) slots have an owner."] }
+    }
+}

@@ -1,0 +1,277 @@
+import APIDocuments
+import ArgumentParser
+import Glibc
+
+struct MaintenanceCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "maintenance", abstract: "Asks the cluster when nodes may stop.",
+        discussion: "A maintenance goes by its id, or by a unique beginning or end of that.",
+        subcommands: [
+            List.self, Check.self, Run.self, Start.self, Show.self, Renew.self, End.self,
+        ],
+        defaultSubcommand: List.self)
+
+    /// The nodes that are to stop.
+    struct Scope: ParsableArguments {
+        @Argument(help: ArgumentHelp("Ids or addresses of nodes.", valueName: "node"))
+        var nodes: [String] = []
+
+        @Option(help: "All nodes with this host label.") var host: String?
+        @Option(help: "All nodes of this zone.") var zone: String?
+
+        func validate() throws {
+            guard [!nodes.isEmpty, host != nil, zone != nil].count(where: { $0 }) == 1 else {
+                throw ValidationError("Name either nodes, a --host or a --zone.")
+            }
+        }
+
+        func document(_ client: APIClient) throws -> MaintenanceRequestDocument {
+            let ids = try nodes.map { try client.node(named: $0).id }
+            return MaintenanceRequestDocument(
+                nodes: ids.isEmpty ? nil : ids, host: host, zone: zone)
+        }
+    }
+
+    struct List: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Lists the maintenances that wait or are granted, the newest first.")
+
+        @Flag(help: "Also those that are over.") var all = false
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let maintenances = try client.maintenances(openOnly: !all)
+            try options.output.print(maintenances) {
+                guard !maintenances.isEmpty else { return ["No maintenances."] }
+                let topology = try client.topology()
+                var table = Table(["ID", "STATUS", "AGE", "SCOPE", "OWNER"], rightAligned: ["AGE"])
+                for item in maintenances {
+                    table.add([
+                        "\(item.shortID)", item.styledStatus,
+                        "\(Format.duration(from: item.created_at))",
+                        "\(item.scope.text(in: topology))", "\(item.owner)",
+                    ])
+                }
+                return table.lines
+            }
+        }
+    }
+
+    struct Check: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Says whether it is safe to stop nodes now, and exits with 1 if not.",
+            discussion: "It reserves nothing, so somebody else may stop a node a moment later.")
+
+        @OptionGroup var scope: Scope
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let body = try scope.document(client)
+            let plan = try client.dryRun(APIRequest("POST", MaintenanceRequest.path, json: body))
+            let isSafe = plan.plan.isEmpty && plan.blockers.isEmpty
+            try options.output.print(plan) {
+                let topology = try client.topology()
+                let name = MaintenanceScopeDocument(body).text(in: topology)
+                let verdict = isSafe ? StyledText("safe", .green) : StyledText("not safe", .red)
+                var lines: [StyledText] = ["It is \(verdict) to stop \(name) now."]
+                for blocker in plan.blockers { lines.append("  \(blocker.message.inOurTerms)") }
+                if !plan.plan.isEmpty { lines.append("A maintenance would first:") }
+                for step in plan.plan { lines.append("  \(step.line(in: topology))") }
+                return lines + plan.warnings.map { "\("warning:", .yellow) \($0)" }
+            }
+            guard isSafe else { throw CommandError(.failure) }
+        }
+    }
+
+    struct Start: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Asks for a maintenance, and waits until its nodes may stop.",
+            discussion: "It ends when its nodes have restarted and are in sync, or after the --ttl."
+        )
+
+        @OptionGroup var scope: Scope
+
+        @Option(help: "Who holds it; by default you. The same owner and scope get the same one.")
+        var owner: String?
+
+        @Flag(help: "It does not end when its nodes have restarted.") var keepOpen = false
+        @Flag(help: "Returns at once, also if it is not granted yet.") var noWait = false
+
+        @OptionGroup var holding: SessionOptions
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            var body = try scope.document(client)
+            body.owner = owner
+            body.ttl_ms = Int64(holding.ttl.duration.milliseconds)
+            body.end_on_restart = !keepOpen
+            let request = MaintenanceRequest(body: body, options: change)
+            guard try request.review(with: client, output: options.output) else { return }
+            var maintenance = try request.send(with: client)
+            let id = maintenance.shortID
+            if !noWait {
+                let session = MaintenanceSession(client: client, options: holding)
+                session.hold(maintenance)
+                do {
+                    maintenance = try Interrupt.catching(session.waitForGrant)
+                } catch var error as CommandError where error.status != .failure {
+                    error.hint = "it stays in the queue; 'emberctl maintenance end \(id)' ends it"
+                    throw error
+                }
+            }
+            try options.output.print(maintenance) { maintenance.outcome }
+        }
+    }
+
+    struct Run: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Runs a command when nodes may stop, and waits until they are back.",
+            discussion: """
+                  emberctl maintenance run 10.0.0.2:6379 -- ssh 10.0.0.2 ./upgrade
+
+                It renews the maintenance while the command runs, ends it when the nodes are in \
+                sync, and exits with the code of the command.
+                """)
+
+        @OptionGroup var scope: Scope
+
+        @Argument(parsing: .postTerminator, help: "The program and its arguments, after --.")
+        var command: [String] = []
+
+        @Option(help: "Who holds it; by default the name of this machine and this process.")
+        var owner: String?
+
+        @Flag(help: "Also waits for new processes, if the command returns before the nodes stop.")
+        var expectRestart = false
+
+        @OptionGroup var holding: SessionOptions
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var options: GlobalOptions
+
+        /// Two runs with one owner would share a maintenance, and the first would end it.
+        private static var uniqueOwner: String {
+            var name = [UInt8](repeating: 0, count: 65)
+            _ = name.withUnsafeMutableBytes {
+                $0.bindMemory(to: CChar.self).baseAddress.map { gethostname($0, 64) }
+            }
+            return "\(String(decoding: name.prefix { $0 != 0 }, as: UTF8.self))/\(getpid())"
+        }
+
+        func validate() throws {
+            guard !command.isEmpty else { throw ValidationError("Give the command after --.") }
+        }
+
+        func run() throws {
+            let client = try options.client()
+            var body = try scope.document(client)
+            body.owner = owner ?? Self.uniqueOwner
+            body.ttl_ms = Int64(holding.ttl.duration.milliseconds)
+            // The command may restart a node more than once.
+            body.end_on_restart = false
+            let request = MaintenanceRequest(body: body, options: change)
+            guard try request.review(with: client, output: options.output) else { return }
+            let session = MaintenanceSession(client: client, options: holding)
+            var used: MaintenanceDocument?
+            var code: Int32 = 0
+            do {
+                try Interrupt.catching {
+                    session.hold(try request.send(with: client))
+                    let granted = try session.waitForGrant()
+                    let boots = expectRestart ? try client.nodesThroughLeader() : []
+                    options.output.say("Maintenance \(granted.shortID) is granted.")
+                    let codes = try session.run(1, limit: 1, under: granted) { _ in
+                        let child = try ChildProcess(
+                            command, variables: ["MAINTENANCE_ID": granted.id],
+                            output: options.output)
+                        used = granted
+                        return child
+                    }
+                    code = codes[0] ?? 0
+                    if code != 0 { Terminal.note("The command has failed with \(code).") }
+                    try session.waitForNodes(
+                        of: granted, after: code == 0 ? boots.boots(of: granted) : [:])
+                    try options.output.print(session.end(granted)) {
+                        ["The nodes are in sync, and the maintenance has ended."]
+                    }
+                }
+            } catch let error as CommandError {
+                session.abandon(keeping: used)
+                guard code != 0 else { throw error }
+                error.report()
+            }
+            if code != 0 { Glibc.exit(code) }
+        }
+    }
+
+    struct Show: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Shows one maintenance, and why it waits.")
+
+        @Argument(help: "The maintenance.") var id: String
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let maintenance = try client.maintenance(named: id)
+            try options.output.print(maintenance) { try maintenance.lines(in: client.topology()) }
+        }
+    }
+
+    struct Renew: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Lets the time of a maintenance begin again. It does not ask.")
+
+        @Argument(help: "The maintenance.") var id: String
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let renewed: MaintenanceDocument =
+                try client.send(client.maintenance(named: id).renewal).decode()
+            try options.output.print(renewed) { renewed.outcome }
+        }
+    }
+
+    struct End: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Ends a maintenance.")
+
+        @Argument(help: "The maintenance.") var id: String
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let maintenance = try client.maintenance(named: id)
+            var end = Change(APIRequest("DELETE", maintenance.path))
+            end.describe = { _, topology in
+                ["end the maintenance of \(maintenance.scope.text(in: topology))"]
+            }
+            end.whenEmpty = "Nothing to do: the maintenance is over."
+            // Its grant and its renewals change it. The order holds all the same.
+            end.bind = { _, _ in }
+            guard let reply = try end.apply(with: client, change, output: options.output)
+            else { return }
+            try options.output.print(reply.decode(MaintenanceDocument.self)) {
+                ["The maintenance has ended."]
+            }
+        }
+    }
+}
+
+extension MaintenanceDocument {
+    fileprivate var outcome: [StyledText] {
+        let state: StyledText = "Maintenance \(shortID) is \(styledStatus)"
+        guard isGranted else {
+            return ["\(state). Do not stop its nodes."] + reasons.map { "  \($0.inOurTerms)" }
+        }
+        return [
+            "\(state) until \(expires_at ?? "-").",
+            "  Renew it:  emberctl maintenance renew \(shortID)",
+            "  End it:    emberctl maintenance end \(shortID)",
+        ]
+    }
+}

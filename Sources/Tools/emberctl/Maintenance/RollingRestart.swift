@@ -1,0 +1,237 @@
+import APIDocuments
+import HostSystem
+
+/// One run of `emberctl rolling-restart`.
+///
+/// It asks for the maintenances of all waves at the start. The cluster then hands shards over to
+/// nodes that have restarted, and spreads no primaries between two waves. These maintenances have
+/// one owner, and are all the state that `--resume` needs: a wave is done if its own has `ended`.
+final class RollingRestart {
+    /// The plan or the result. With `-o json` it is the output.
+    private struct Report: Encodable {
+        var owner: String
+        /// Node ids.
+        var waves: [[String]]
+        /// Nodes that an earlier run has restarted.
+        var skipped_node_count: Int
+    }
+
+    private static let ownerPrefix = "rolling-restart-"
+
+    private let command: RollingRestartCommand
+    private let client: APIClient
+    private let session: MaintenanceSession
+    private var report: Report
+    private var nodes: [NodeDocument]
+    /// The ids of the nodes that are left. One that joins meanwhile is new, and needs no restart.
+    private var pending: Set<String>
+    /// The maintenances that an earlier run has left open, the oldest first.
+    private let inherited: [MaintenanceDocument]
+
+    private var output: OutputFormat { command.options.output }
+
+    init(_ command: RollingRestartCommand, client: APIClient) throws {
+        self.command = command
+        self.client = client
+        session = MaintenanceSession(client: client, options: command.holding)
+        try client.topology()
+        nodes = try client.nodesThroughLeader()
+        let all = try client.maintenances(openOnly: false)
+            .filter { $0.owner.hasPrefix(Self.ownerPrefix) }
+        if !command.resume { try Self.checkStart(nodes, all) }
+        let fresh = Self.ownerPrefix + RFC3339.string(milliseconds: NodeClock.wallMilliseconds())
+        guard let owner = command.resume ? all.first?.owner : fresh else {
+            throw CommandError("there is no rolling restart to resume", hint: "leave out --resume")
+        }
+        let own = all.filter { $0.owner == owner }
+        let done = own.filter {
+            $0.status == MaintenanceStatus.ended.rawValue && $0.granted_at != nil
+        }
+        pending = Set(nodes.map(\.id)).subtracting(done.flatMap(\.nodes))
+        inherited = own.filter(\.isOpen).reversed()
+        report = Report(owner: owner, waves: [], skipped_node_count: nodes.count - pending.count)
+    }
+
+    private static func checkStart(_ nodes: [NodeDocument], _ earlier: [MaintenanceDocument]) throws
+    {
+        if let open = earlier.first(where: \.isOpen) {
+            throw CommandError(
+                "\(open.owner) is not finished",
+                hint: "if it runs no longer, add --resume, or cancel the maintenances of "
+                    + "'emberctl maintenance list' with 'emberctl operation cancel'")
+        }
+        let down = nodes.filter { $0.health != "alive" }
+        guard down.isEmpty else {
+            throw CommandError(
+                "not all nodes are alive", details: down.map { "\($0.shownAddress) is down" },
+                hint: "start or remove them first; if a rolling restart has failed, add --resume",
+                status: .unhealthy)
+        }
+    }
+
+    // MARK: Planning
+
+    /// Shows the waves and asks. Returns whether they are to be run.
+    func review() throws -> Bool {
+        let waves = try plan(after: inherited.filter(\.isGranted).map(\.nodes))
+        report.waves = waves
+        guard !waves.isEmpty else {
+            try output.print(report) { ["Nothing to do: \(report.owner) has restarted all nodes."] }
+            return false
+        }
+        var lines = try lines(of: waves)
+        // The maintenances of an earlier run would be in the way of a dry run.
+        if inherited.isEmpty {
+            let blockers = try waves.flatMap { try request(for: $0).plan(with: client).blockers }
+            for message in blockers.map(\.message).withoutRepeats {
+                lines.append("\("warning:", .yellow) not possible now: \(message.inOurTerms)")
+            }
+        }
+        guard !command.change.dryRun else {
+            try output.print(report) { lines + ["This was a dry run. Nothing was changed."] }
+            return false
+        }
+        for line in lines { output.say(line) }
+        if !command.change.yes { try Terminal.confirm("Apply this plan?") }
+        return true
+    }
+
+    private func lines(of waves: [[String]]) throws -> [StyledText] {
+        var table = Table(["WAVE", "NODE", "ADDRESS", "ROLE", "ZONE", "RAFT"])
+        for (index, wave) in waves.enumerated() {
+            for node in nodes where wave.contains(node.id) {
+                table.add(plain: [
+                    "\(index + 1)", Format.id(node.id), node.shownAddress, node.role,
+                    node.zone.isEmpty ? "-" : node.zone, node.raft_role == "voter" ? "voter" : "-",
+                ])
+            }
+        }
+        let handovers = Format.count(try planner().handoverCount(of: waves), "handover")
+        let size = "\(Format.count(pending.count, "node")) in \(Format.count(waves.count, "wave"))"
+        var lines = table.lines + ["restart \(size), with \(handovers)"]
+        if report.skipped_node_count > 0 {
+            let skipped = Format.count(report.skipped_node_count, "node")
+            lines.append("skip \(skipped) that \(report.owner) has restarted")
+        }
+        return [StyledText("Plan:", .bold)] + lines.map { "  \($0)" }
+    }
+
+    /// The waves that are left. They begin with those that are granted, and then the nodes that are
+    /// down, which other waves may have to wait for.
+    private func plan(after granted: [[String]]) throws -> [[String]] {
+        let first = Set(granted.joined())
+        let down = nodes.filter { $0.health != "alive" && !first.contains($0.id) }.map(\.id)
+            .filter(pending.contains)
+        let rest = try planner(without: first.union(down)).waves
+        return (granted + [down] + rest).filter { !$0.isEmpty }
+    }
+
+    private func planner(without earlier: Set<String> = []) throws -> WavePlanner {
+        let settings = try client.get("/v1/cluster/config", as: ClusterConfigDocument.self).values
+        let needsReplica =
+            settings["durability"]?.description == "sync"
+            && settings["sync_without_replicas"]?.description == "refuse"
+            && command.change.overrides.allSatisfy { !$0.hasPrefix("stops_") }
+        let serving = Set(nodes.filter { $0.slot_count > 0 }.map(\.shard_id))
+        let members = nodes.map { node in
+            WavePlanner.Node(
+                id: node.id, shard: serving.contains(node.shard_id) ? node.shard_id : nil,
+                zone: node.zone, isPrimary: node.role == "primary",
+                isVoter: node.raft_role == "voter",
+                mayTakeOver: node.promotion_rule != "must_not",
+                isDone: !pending.contains(node.id) || earlier.contains(node.id))
+        }
+        return WavePlanner(members, requiredMembers: needsReplica ? 2 : 1)
+    }
+
+    private func request(for wave: [String]) -> MaintenanceRequest {
+        let body = MaintenanceRequestDocument(
+            nodes: wave, owner: report.owner,
+            ttl_ms: Int64(command.holding.ttl.duration.milliseconds), end_on_restart: false)
+        return MaintenanceRequest(body: body, options: command.change)
+    }
+
+    // MARK: Running
+
+    func run() throws {
+        let (start, planned) = (ContinuousClock.now, report.waves)
+        report.waves = []
+        var used: MaintenanceDocument?
+        do {
+            try Interrupt.catching {
+                for maintenance in inherited where !maintenance.isGranted {
+                    session.hold(maintenance)
+                }
+                session.cancel()
+                used = inherited.first(where: \.isGranted)
+                try enqueue(planned)
+                while !session.held.isEmpty {
+                    let wave = try session.waitForGrant()
+                    used = wave
+                    try restart(wave)
+                    try replanIfNeeded(after: wave)
+                    try session.end(wave)
+                    used = nil
+                }
+            }
+        } catch let error as CommandError {
+            session.abandon(keeping: used)
+            if used != nil || pending.count < nodes.count {
+                Terminal.note("The rolling restart has stopped. Add --resume to go on with it.")
+            }
+            throw error
+        }
+        try output.print(report) {
+            let count = Format.count(report.waves.joined().count, "node")
+            let waves = Format.count(report.waves.count, "wave")
+            return ["Restarted \(count) in \(waves), in \(Format.duration(.now - start))."]
+        }
+    }
+
+    /// If the cluster refuses a wave, no node has restarted yet. The request of a wave that is open
+    /// already returns its maintenance.
+    private func enqueue(_ waves: [[String]]) throws {
+        for wave in waves { session.hold(try request(for: wave).send(with: client)) }
+    }
+
+    private func restart(_ wave: MaintenanceDocument) throws {
+        nodes = try client.nodesThroughLeader()
+        let members = nodes.filter { wave.nodes.contains($0.id) }
+        let number = "\(report.waves.count + 1) of \(report.waves.count + session.held.count)"
+        output.say("Wave \(number): restarting \(Format.count(members.count, "node")).")
+        let codes = try session.run(members.count, limit: command.parallel ?? .max, under: wave) {
+            try ChildProcess(
+                ["/bin/sh", "-c", command.exec], variables: members[$0].variables, output: output)
+        }
+        let failures = codes.filter { $0.value != 0 }.sorted { $0.key < $1.key }
+        guard failures.isEmpty else {
+            throw CommandError(
+                "the command has failed",
+                details: failures.map { "\(members[$0.key].address): exit code \($0.value)" })
+        }
+        try session.waitForNodes(of: wave, after: members.boots(of: wave))
+        pending.subtract(wave.nodes)
+        report.waves.append(wave.nodes)
+    }
+
+    /// Voters and the members of shards may have changed, so that a wave would never be granted.
+    private func replanIfNeeded(after wave: MaintenanceDocument) throws {
+        nodes = try client.nodesThroughLeader()
+        let planner = try planner()
+        let later = session.held.filter { $0.id != wave.id }
+        guard !later.allSatisfy({ $0.isOpen && planner.allows($0.nodes) }) else { return }
+        output.say("The cluster has changed, and so have the waves that are left.")
+        session.cancel(except: wave)
+        try enqueue(plan(after: []))
+    }
+}
+
+extension NodeDocument {
+    /// A node that the command starts would take names with `EMBER_` for its settings.
+    fileprivate var variables: [String: String] {
+        [
+            "NODE_ID": id, "NODE_ADDRESS": address, "NODE_HOST": host, "NODE_PORT": "\(resp_port)",
+            "NODE_HOST_LABEL": host_label ?? host, "NODE_ZONE": zone,
+        ]
+    }
+}

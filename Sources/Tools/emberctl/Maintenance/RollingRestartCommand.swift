@@ -1,0 +1,40 @@
+import APIDocuments
+import ArgumentParser
+
+struct RollingRestartCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "rolling-restart",
+        abstract: "Restarts all nodes with your command, in the fewest waves that are safe.",
+        discussion: """
+              emberctl rolling-restart --exec 'ssh $NODE_HOST sudo systemctl restart ember-node'
+
+            The command runs once for each node, and must stop no other node. It gets NODE_ID, \
+            NODE_ADDRESS, NODE_HOST, NODE_PORT, NODE_HOST_LABEL and NODE_ZONE. A wave is one \
+            maintenance. It ends when its nodes run as new processes and are in sync.
+            """)
+
+    @Option(help: ArgumentHelp("Restarts one node; /bin/sh runs it.", valueName: "command"))
+    var exec: String
+
+    @Option(
+        help: ArgumentHelp(
+            "The most commands at a time; by default a whole wave.", valueName: "count"))
+    var parallel: Int?
+
+    @Flag(help: "Goes on with the last rolling restart, and skips the waves that it has finished.")
+    var resume = false
+
+    @OptionGroup var holding: SessionOptions
+    @OptionGroup var change: ChangeOptions
+    @OptionGroup var options: GlobalOptions
+
+    func validate() throws {
+        guard parallel ?? 1 > 0 else { throw ValidationError("--parallel must be at least 1.") }
+    }
+
+    func run() throws {
+        let restart = try RollingRestart(self, client: options.client())
+        guard try restart.review() else { return }
+        try restart.run()
+    }
+}
