@@ -103,6 +103,15 @@ struct CoverageTests {
         #expect(Set(known).symmetricDifference(covered + Self.forOtherPrograms).sorted() == [])
     }
 
+    @Test func `only the words after two dashes are the command of a maintenance`() throws {
+        let run = try MaintenanceCommand.Run.parse(["--zone", "a", "--", "ssh", "-o", "x"])
+        #expect(run.scope.nodes == nil)
+        #expect(run.command == ["ssh", "-o", "x"])
+        #expect(throws: (any Error).self) {
+            try MaintenanceCommand.Run.parse(["a", "b", "--", "c"])
+        }
+    }
+
     @Test func `emberctl takes each of these commands`() {
         for (line, _) in Self.commands {
             #expect(throws: Never.self, "emberctl \(line)") {

@@ -67,7 +67,10 @@ extension NodeCommand {
             in topology: TopologyDocument
         ) throws {
             if old.health == "alive", old.address == address.text {
-                throw CommandError("\(old.address) cannot replace itself", status: .usage)
+                throw CommandError(
+                    "\(old.address) cannot replace itself",
+                    hint: "if it has replaced a member at that address, name that one by its id",
+                    status: .usage)
             }
             if old.health != "alive", old.role == "primary", !shard.isSpare {
                 throw CommandError(

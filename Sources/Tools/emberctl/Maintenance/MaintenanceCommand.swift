@@ -13,22 +13,22 @@ struct MaintenanceCommand: ParsableCommand {
 
     /// The nodes that are to stop.
     struct Scope: ParsableArguments {
-        @Argument(help: ArgumentHelp("Ids or addresses of nodes.", valueName: "node"))
-        var nodes: [String] = []
+        @Argument(help: ArgumentHelp("Ids or addresses, separated by commas.", valueName: "nodes"))
+        var nodes: String?
 
         @Option(help: "All nodes with this host label.") var host: String?
         @Option(help: "All nodes of this zone.") var zone: String?
 
         func validate() throws {
-            guard [!nodes.isEmpty, host != nil, zone != nil].count(where: { $0 }) == 1 else {
+            guard [nodes != nil, host != nil, zone != nil].count(where: { $0 }) == 1 else {
                 throw ValidationError("Name either nodes, a --host or a --zone.")
             }
         }
 
         func document(_ client: APIClient) throws -> MaintenanceRequestDocument {
-            let ids = try nodes.map { try client.node(named: $0).id }
+            let ids = try nodes.map(Context.split)?.map { try client.node(named: $0).id }
             return MaintenanceRequestDocument(
-                nodes: ids.isEmpty ? nil : ids, host: host, zone: zone)
+                nodes: ids, host: host, zone: zone)
         }
     }
 
