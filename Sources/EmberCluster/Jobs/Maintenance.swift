@@ -50,6 +50,8 @@ package struct Maintenance: Identifiable, Hashable, Sendable {
     package let nodes: [NodeID]
 
     package var id: JobID { job.id }
+    /// The owner of the order, or else the client that has asked.
+    package var owner: String { order.owner.isEmpty ? job.createdBy : order.owner }
     package var isOpen: Bool { job.status == .running }
 
     package var status: Status {

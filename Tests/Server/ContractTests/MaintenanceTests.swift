@@ -77,6 +77,9 @@ import Testing
             let made = try await api.send(.post(path + "?override=stops_serving", body)).json()
             #expect(made["overrides"]?.strings == ["stops_writes", "stops_serving"])
             #expect(made["owner"]?.string == "rest:127.0.0.1")
+            // Two scripts on one machine must not share a maintenance.
+            let other = try await api.send(.post(path + "?override=stops_serving", body)).json()
+            #expect(other["id"]?.string != made["id"]?.string)
         }
     }
 

@@ -17,7 +17,7 @@ extension FindingRules {
             return Finding(
                 .underMaintenance, of: "operation:\(maintenance.id)",
                 since: maintenance.record.grant?.time,
-                "\(maintenance.order.owner) has a maintenance of \(names(absent))",
+                "\(maintenance.owner) has a maintenance of \(names(absent))",
                 remedy: "wait until the work is done, and the nodes are back in sync",
                 [.request(method: "GET", path: "/v1/maintenances/\(maintenance.id)")])
         }
@@ -28,7 +28,7 @@ extension FindingRules {
             Finding(
                 .maintenanceExpired, of: "operation:\(maintenance.id)",
                 since: maintenance.job.endedAt,
-                "the maintenance of \(maintenance.order.owner) has expired, and "
+                "the maintenance of \(maintenance.owner) has expired, and "
                     + "\(names(nodes.map(\.id))) did not come back",
                 remedy: "ask its owner, and start the nodes; they count as failed now",
                 [.request(method: "GET", path: "/v1/maintenances/\(maintenance.id)")])

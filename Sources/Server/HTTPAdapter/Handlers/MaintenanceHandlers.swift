@@ -11,9 +11,8 @@ import HostSystem
 extension ControlHandlers {
     func startMaintenance(_ request: HTTPRequest) async throws -> Change {
         let wait = try wait(request.query("wait"))
-        let author = origin(of: request)
         let change = try await service.submit(
-            .maintenance(order(in: request, by: author)), createdBy: author, waiting: .zero)
+            .maintenance(order(in: request)), createdBy: origin(of: request), waiting: .zero)
         return change.then { job throws(ClusterError) in
             try await service.waitForGrant(of: job.id, within: wait)
         }.replying { maintenance in
@@ -77,9 +76,7 @@ extension ControlHandlers {
     }
 
     /// The service checks the limits of the fields.
-    private func order(
-        in request: HTTPRequest, by author: String
-    ) throws(Problem) -> MaintenanceOrder {
+    private func order(in request: HTTPRequest) throws(Problem) -> MaintenanceOrder {
         let body = try request.json(MaintenanceRequestDocument.self)
         var order: MaintenanceOrder
         switch (body.nodes, body.host, body.zone) {
@@ -96,7 +93,7 @@ extension ControlHandlers {
         guard body.owner != "" else {
             throw Problem(fault: "must not be empty; leave it out for the default", at: "/owner")
         }
-        order.owner = body.owner ?? author
+        order.owner = body.owner ?? ""
         order.timeToLive = body.ttl_ms.map { .milliseconds($0) } ?? order.timeToLive
         order.endsOnRestart = body.end_on_restart ?? order.endsOnRestart
         return order
@@ -108,7 +105,7 @@ extension MaintenanceDocument {
         let (job, order) = (maintenance.job, maintenance.order)
         let accepted = MaintenanceOrder.Tolerance.allCases.filter { $0 <= order.tolerance }
         self.init(
-            id: job.id.description, status: maintenance.status.rawValue, owner: order.owner,
+            id: job.id.description, status: maintenance.status.rawValue, owner: maintenance.owner,
             scope: MaintenanceScopeDocument(order.scope),
             nodes: maintenance.nodes.filter { state.nodes[$0] != nil }.map(\.description),
             ttl_ms: order.timeToLive.wholeMilliseconds, end_on_restart: order.endsOnRestart,
