@@ -24,7 +24,7 @@ package struct MaintenancePlan: Hashable, Sendable {
     }
 
     /// The nodes to stop, ascending.
-    package let nodes: [NodeID]
+    package private(set) var nodes: [NodeID]
     /// Empty while there are obstacles, so that no client is redirected in vain.
     package fileprivate(set) var steps: [Step] = []
     package fileprivate(set) var obstacles: [Obstacle] = []
