@@ -153,11 +153,11 @@ extension BootstrapManifest {
     ) -> Bool {
         var spread = PrimarySpread(over: scope, nameCount: nameCount)
         for (shard, members) in shards.enumerated() {
-            let replicas = members.indices.dropFirst().map { (id: $0, site: sites[members[$0]]) }
+            let replicas = members.dropFirst().map { sites[$0] }
             spread.add(shard: shard, primary: sites[members[0]], successors: replicas)
         }
         let handovers = spread.handovers()
-        for handover in handovers { shards[handover.shard].swapAt(0, handover.successor) }
+        for handover in handovers { shards[handover.shard].swapAt(0, 1 + handover.successor) }
         return !handovers.isEmpty
     }
 }

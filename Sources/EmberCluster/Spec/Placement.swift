@@ -61,9 +61,11 @@ package struct PrimarySpread {
         case zones, hosts
     }
 
-    /// A shard gets another primary. The caller chooses both numbers.
+    /// A shard gets another primary.
     package struct Handover {
+        /// The number with which the shard was added.
         package let shard: Int
+        /// The position of the new primary among the shard's successors.
         package let successor: Int
         fileprivate let source: Int
         fileprivate let target: Int
@@ -83,12 +85,13 @@ package struct PrimarySpread {
     }
 
     /// Counts the primary of a shard. Only the `successors` may take over from it.
-    package mutating func add(shard: Int, primary: Site, successors: [(id: Int, site: Site)]) {
+    package mutating func add(shard: Int, primary: Site, successors: [Site]) {
         let source = name(of: primary)
         counts[source] += 1
-        for (id, site) in successors where scope == .zones || site.zone == primary.zone {
+        for (position, site) in successors.enumerated()
+        where scope == .zones || site.zone == primary.zone {
             options[source].append(
-                Handover(shard: shard, successor: id, source: source, target: name(of: site)))
+                Handover(shard: shard, successor: position, source: source, target: name(of: site)))
         }
     }
 

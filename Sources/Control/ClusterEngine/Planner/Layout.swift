@@ -13,10 +13,7 @@ struct Layout {
         }
 
         let node: ClusterNode
-        /// Numbers that stand for names, so that they can index arrays.
-        let zone: Int
-        let host: Int
-        let domain: Int
+        let site: Site
         let status: Status
         /// For how long it has been alive without a doubt; nil if it is not.
         let aliveFor: Duration?
@@ -29,6 +26,7 @@ struct Layout {
         var isTouched = false
 
         var id: NodeID { node.id }
+        var domain: Int { site.domain }
         /// Whether it counts as a member of the shard to come.
         var isStaying: Bool { status != .lost && !node.isLeaving }
         /// Whether it can be given a role.
@@ -169,7 +167,7 @@ private struct Census {
     private let view: ClusterView
     private let spec: ClusterSpec
     private let time: Instant
-    private var numbers: [String: Int] = [:]
+    private var sites: SiteTable
     /// Lost members whose address a newcomer has taken over. That one replaces them.
     private let predecessors: Set<NodeID>
     private let maintenances: [NodeID: Maintenance.Status]
@@ -178,6 +176,7 @@ private struct Census {
         self.view = view
         self.spec = spec
         time = now
+        sites = SiteTable(failureDomain: spec.failureDomain)
         let newcomers = view.state.formation.newcomers.filter {
             view.state.nodes[$0.id] != nil && view.health(of: $0.id).isPresent
         }
@@ -185,7 +184,7 @@ private struct Census {
         maintenances = view.state.maintenanceStatuses
     }
 
-    var nameCount: Int { numbers.count }
+    var nameCount: Int { sites.nameCount }
 
     /// Empty for the shard of a node that has not arrived.
     mutating func members(
@@ -211,13 +210,11 @@ private struct Census {
         let age = view.members[node.id]?.since.duration(to: time) ?? spec.repairWait
         var isLost = age >= wait && !predecessors.contains(node.id) && maintenance != .granted
         if Mutant.coveredNodeReplaced.isPlanted { isLost = age >= wait }
-        let (zone, host) = (number(of: node.zone), number(of: node.host))
         let isWhole = node.id == shard.primary ? hasKeys(shard) : view.isInSync(node.id, in: shard)
         var isCopy = health == .alive && isWhole
         if Mutant.deadCopyCounted.isPlanted { isCopy = isWhole }
         return Layout.Member(
-            node: node, zone: zone, host: host,
-            domain: spec.failureDomain == .zone && !node.zone.isEmpty ? zone : host,
+            node: node, site: sites.site(of: node),
             status: health.isPresent ? .up : isLost ? .lost : .away,
             aliveFor: health == .alive ? age : nil,
             inSync: isCopy ? shard.inSync.first { $0.node == node.id } : nil,
@@ -229,11 +226,6 @@ private struct Census {
         let isFirst = shard.inSync.contains(InSyncMember(node: shard.primary, boot: .none))
         return (isFirst || view.isInSync(shard.primary, in: shard))
             && view.state.outage(of: shard)?.kind != .unserved
-    }
-
-    private mutating func number(of name: String) -> Int {
-        if numbers[name] == nil { numbers[name] = numbers.count }
-        return numbers[name, default: 0]
     }
 }
 

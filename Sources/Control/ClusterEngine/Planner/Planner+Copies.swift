@@ -194,7 +194,7 @@ extension Planner {
                 !peers.contains { $0.domain == member.domain },
                 !crowded.contains { separates(member, $0) }, member.inSync != nil,
                 !lacking.contains { separates(member, $0) }, member.node.promotion != .mustNot,
-                !peers.contains { $0.host == member.host },
+                !peers.contains { $0.site.host == member.site.host },
                 spec.preferredZones.contains(member.node.zone),
             ]
             let domainSize = others.count { $0.members.contains { $0.domain == member.domain } }
@@ -241,15 +241,14 @@ extension Planner {
         for index in lacking where layout.groups[index].stayingCount < copyCount {
             for member in layout.groups[index].staying { plenty[member.domain] += 1 }
         }
-        var members = group.staying
+        var members = group.staying.map(\.site)
         if Mutant.spareIgnoresDomain.isPlanted { members = [] }
         var best: (position: Int, rank: (Int, Int, Int, Int, Int))?
         for (position, spare) in layout.spares.enumerated()
         where spare.isUsable && !excluded.contains(spare.id) {
+            let overlap = spare.site.overlap(with: members)
             let rank = (
-                members.count { $0.domain == spare.domain },
-                spare.node.promotion == .mustNot ? 1 : 0,
-                members.count { $0.host == spare.host } + members.count { $0.zone == spare.zone },
+                overlap.domain, spare.node.promotion == .mustNot ? 1 : 0, overlap.rest,
                 spare.isTouched ? 1 : 0, -plenty[spare.domain]
             )
             if best.map({ rank < $0.rank }) ?? true, fits(spare, group) { best = (position, rank) }

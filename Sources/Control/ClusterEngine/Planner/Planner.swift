@@ -42,10 +42,7 @@ struct Planner {
         layout = Layout(view, spec, at: now)
     }
 
-    /// The members that a shard should have. With `sync`, one without a replica takes no writes.
-    var copyCount: Int {
-        1 + max(spec.replicasPerShard, view.state.settings.requiresReplicas ? 1 : 0)
-    }
+    var copyCount: Int { view.state.copyCount(by: spec) }
 
     var wholeCluster: String { "cluster:\(view.state.id)" }
 
