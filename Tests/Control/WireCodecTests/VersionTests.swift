@@ -101,8 +101,8 @@ import WireSpecimens
         state.settings = ClusterSettings()
         state.automation = ClusterState(id: cluster).automation
         state.skippedFailovers = OrderedTable()
-        (state.pausedSlots, state.jobRecords.migrations) = (OrderedTable(), OrderedTable())
-        (state.openSlots, state.jobRecords.keyJobs) = (OrderedTable(), OrderedTable())
+        (state.pausedSlots, state.openSlots) = (OrderedTable(), OrderedTable())
+        state.jobRecords = ClusterState(id: cluster).jobRecords
         (state.outages, state.failoverEstimates) = (OrderedTable(), OrderedTable())
         state.access = AccessState()
         state.audit = AuditLog()

@@ -220,7 +220,7 @@ import Testing
         #expect(cluster.history == [])
         cluster.end(id)
         cluster.run()
-        #expect(cluster.history.prefix(2) == ["add 4", "remove 1"])
+        #expect(cluster.history.filter { !$0.hasPrefix("hand") } == ["add 4", "remove 1"])
     }
 
     @Test func `the log gives its nodes no slots, no shard and no handover`() {
