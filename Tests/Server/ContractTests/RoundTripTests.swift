@@ -13,6 +13,7 @@ import Testing
         ("/v1/cluster/config", #"{"max_lag_ms":2000,"parameters":{"maxmemory":"100"}}"#),
         ("/v1/users/app", #"{"role":"viewer","passwords":["a","b"],"rules":["allkeys","+GET"]}"#),
         ("/v1/users/open", #"{"is_enabled":false,"needs_password":false}"#),
+        ("/v1/users/idle", #"{"rules":["-@all"]}"#),
         ("/v1/users/default", #"{"role":"admin","needs_password":false,"rules":["+@read"]}"#),
         (
             "/v1/functions/queue",

@@ -96,7 +96,7 @@ extension ClusterService {
         named name: String, to fields: UserFields, isReplacing: Bool
     ) async throws(ClusterError) -> PlannedChange<AccessOutcome> {
         try await changeUser(named: name) { user throws(ClusterError) in
-            let hashes = user.passwordHashes
+            let (hashes, rules) = (user.passwordHashes, user.rules)
             if isReplacing {
                 let revision = user.revision
                 user = User(name: name)
@@ -112,6 +112,11 @@ extension ClusterService {
                 user.passwordHashes = hashes
             }
             fields.apply(to: &user)
+            // No rules mean the same as their normal form, so neither replaces the other.
+            let none = [[], RuleSet(stored: []).rules]
+            if user.revision > 0, none.contains(rules), none.contains(user.rules) {
+                user.rules = rules
+            }
         }
     }
 
