@@ -15,10 +15,7 @@ package struct MaintenanceProspect: Hashable, Sendable {
         let isShaping =
             state.automation.spec?.shapeMode == .auto
             && state.pause(of: .autopilot, at: view.wallMilliseconds) == nil
-        var spareCount = state.nodes.count { node in
-            isShaping && !nodes.contains(node.id) && !node.isLeaving && node.promotion != .mustNot
-                && view.health(of: node.id).isPresent && state.isSpare(node.id)
-        }
+        var spareCount = isShaping ? view.spareCount(beside: nodes) : 0
         let remedy =
             isShaping ? "start a spare" : "give it another replica, or a spare and a spec in auto"
         let shards = Set(nodes.compactMap { state.nodes[$0]?.shard }).sorted()
@@ -47,6 +44,26 @@ package struct MaintenanceProspect: Hashable, Sendable {
                 + "votes away with PUT /v1/nodes/{id}/voting"
             blockers.append(
                 MaintenanceOrder.Tolerance.outage.blocker(of: "cluster:\(state.id)", message))
+        }
+    }
+}
+
+extension ClusterView {
+    /// The spares that these nodes can count on. Some may be under another maintenance now, or be
+    /// the surplus replicas that it has needed.
+    fileprivate func spareCount(beside nodes: Set<NodeID>) -> Int {
+        let granted = state.nodesUnderMaintenance
+        let replicaCount = max(
+            state.automation.spec?.replicasPerShard ?? 0, state.settings.requiresReplicas ? 1 : 0)
+        return state.shards.reduce(0) { sum, shard in
+            let members = ([shard.primary] + shard.replicas).compactMap { state.nodes[$0] }
+            if members.contains(where: { nodes.contains($0.id) }) { return sum }
+            let usableCount = members.count { node in
+                !node.isLeaving && node.promotion != .mustNot
+                    && (health(of: node.id).isPresent || granted[node.id] != nil)
+            }
+            let needed = state.isSpare(shard.primary) ? 0 : 1 + replicaCount
+            return sum + max(0, usableCount - needed)
         }
     }
 }

@@ -169,6 +169,18 @@ import Testing
         #expect(cluster.shape.count == shard.count && cluster.plan.isInShape)
     }
 
+    @Test(arguments: [1, 4])
+    func `a request waits for a spare that another maintenance has`(number: Int) {
+        var cluster = cluster("ab ab", spares: "c", isSync: true)
+        cluster.ask(.of(number))
+        cluster.run()
+        cluster.serve()
+        cluster.kill(number)
+        #expect(cluster.statuses == [.granted])
+        #expect(cluster.refusals(of: .of(3)) == [])
+        #expect(cluster.refusals(of: .of(2, 3)) == [.stopsWrites])
+    }
+
     @Test func `a later maintenance does not keep the spare that an earlier one needs`() {
         var cluster = cluster("ab ab", spares: "c", isSync: true)
         let first = cluster.ask(.of(1))
