@@ -27,9 +27,9 @@ extension ControlHandlers {
         }
     }
 
-    func listMaintenances(
-        _ request: HTTPRequest, _ reading: Reading
-    ) throws(Problem) -> HTTPResponse {
+    func listMaintenances(_ request: HTTPRequest, _ reading: Reading) throws(Problem)
+        -> HTTPResponse
+    {
         let isOpenOnly = try request.listQuery("consistency", "open").flag("open")
         let state = reading.view.state
         let found = isOpenOnly ? state.openMaintenances : state.maintenances
