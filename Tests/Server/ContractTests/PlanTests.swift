@@ -67,7 +67,7 @@ struct PlanTests {
             #expect(
                 lines == [
                     "replicate 7012 b 7011", "replicate 7013 a 7014", "assign_slots 7011 a",
-                    "assign_slots 7014 b",
+                    "assign_slots 7014 b", "put_spec cluster:\(state.id)",
                 ])
             let silent = JoinTarget(host: "127.0.0.1", respPort: 7_017, busPort: 17_017).address
             api.cluster.follow { $0.reports[silent] = .some(nil) }
