@@ -55,6 +55,7 @@ struct CoverageTests {
         "operation acknowledge a": "acknowledgeFailover",
         "config": "getConfig",
         "config set a=1": "updateConfig",
+        "apply -f a": "replaceConfig",
         "pause list": "listPauses getPause",
         "pause start": "pauseAutomation",
         "pause end": "resumeAutomation",

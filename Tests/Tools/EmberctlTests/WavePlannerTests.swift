@@ -69,7 +69,9 @@ struct WavePlannerTests {
             let voters = ids.indices.filter { mask >> $0 & 1 == 1 }.map { ids[$0] }
             let result = plan(cluster(shards: 3, size: 2, voters: voters))
             #expect(result.waves.count == 3)
-            #expect(result.handovers == (voters.allSatisfy { $0.hasSuffix(".0") } ? 4 : 3))
+            // Each wave has a voter, so a primary is in the first or a replica in the last.
+            let haveOneRole = Set(voters.map(\.last)).count == 1
+            #expect(result.handovers == (haveOneRole ? 4 : 3))
         }
     }
 

@@ -82,7 +82,6 @@ extension NodeCommand {
             }
             var withdrawal = Change(APIRequest("DELETE", "/v1/cluster/join"))
             withdrawal.describe = { _, _ in ["cancel the join of \(entry.endpoint)"] }
-            withdrawal.whenEmpty = "Nothing to do: this node joins no other cluster."
             guard try withdrawal.apply(with: entry, change, output: options.output) != nil
             else { return }
             try options.output.print(entry.node(named: "self")) { ["The join is cancelled."] }

@@ -4,7 +4,6 @@ import APIDocuments
 struct StatusTable {
     /// Replicas report ten times a second, so a small lag says nothing.
     private static let shownLagMin: Int64 = 1_000
-    private static let zoneWidthLimit = 14
 
     private let status: ClusterStatus
     private let usage: [String: NodeUsageDocument]
@@ -30,15 +29,15 @@ struct StatusTable {
     }
 
     /// A table that is too wide loses the ids. If that is not enough, it keeps them, and cuts the
-    /// addresses.
+    /// addresses and the zones.
     func lines(width: Int) -> [StyledText] {
         func excess(_ rows: [StyledText]) -> Int { (rows.map(\.width).max() ?? 0) - width }
         var rows = self.rows()
-        let overhang = excess(rows)
-        if overhang > 0 { rows = self.rows(hasIDs: false) }
+        if excess(rows) > 0 { rows = self.rows(hasIDs: false) }
         if excess(rows) > 0 {
             let longest = status.nodes.map(\.shownAddress.count).max() ?? 0
-            rows = self.rows(addressWidth: max(longest - overhang, "ADDRESS".count))
+            let room = longest - max(excess(self.rows(zoneWidth: 8)), 0)
+            rows = self.rows(addressWidth: max(room, "ADDRESS".count), zoneWidth: 8)
         }
         var rest = rows.dropFirst()
         return groups.reduce(into: [rows[0]]) { lines, group in
@@ -47,7 +46,9 @@ struct StatusTable {
         }
     }
 
-    private func rows(hasIDs: Bool = true, addressWidth: Int = .max) -> [StyledText] {
+    private func rows(hasIDs: Bool = true, addressWidth: Int = .max, zoneWidth: Int = 16)
+        -> [StyledText]
+    {
         let titles = ["NODE", "ADDRESS", "ROLE", "ZONE", "STATE", "REQ/S", "KEYS", "MEMORY"]
         var table = Table(
             Array(titles.dropFirst(hasIDs ? 0 : 1)), rightAligned: ["REQ/S", "KEYS", "MEMORY"])
@@ -56,7 +57,7 @@ struct StatusTable {
             let cells: [StyledText] = [
                 "\(Format.id(node.id))", "\(Format.cut(node.shownAddress, to: addressWidth))",
                 "\(spares.contains(node.shard_id) ? "spare" : node.role)",
-                "\(node.zone.isEmpty ? "-" : Format.cut(node.zone, to: Self.zoneWidthLimit))",
+                "\(node.zone.isEmpty ? "-" : Format.cut(node.zone, to: zoneWidth))",
                 state(of: node), "\(status.requests_per_second?[node.id].map(Format.short) ?? "-")",
                 "\(usage[node.id].map { Format.short($0.key_count) } ?? "-")",
                 Self.memory(usage[node.id]),
