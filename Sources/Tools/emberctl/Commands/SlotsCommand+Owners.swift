@@ -97,12 +97,27 @@ extension SlotsCommand {
                     "all slots have an owner",
                     hint: "'emberctl slots move' moves some with their keys")
             }
+            try waitForFormerOwner(of: slots, client)
             let assignment = SlotAssignmentDocument(
                 shard_id: try client.shard(named: to).shard.id,
                 slots: slots.ranges.map { SlotRangeInput($0) })
             let body = SlotAssignmentsDocument(assignments: [assignment])
             try Change(APIRequest("PUT", "/v1/slots/assignments", json: body))
                 .changeOwners(with: client, change, output: options.output)
+        }
+
+        /// Slots that were just taken from a shard block the plan until its lease is over.
+        private func waitForFormerOwner(of slots: SlotSet, _ client: APIClient) throws {
+            let deadline = ContinuousClock.now + client.retryTimeout
+            while ContinuousClock.now < deadline {
+                let held = try client.list(
+                    "/v1/slots", \SlotListDocument.ranges, query: ["state": "unassigned"]
+                )
+                .filter { $0.quarantine_shard_id != nil }
+                .map { SlotRangeDocument(start: $0.start, end: $0.end) }
+                if SlotSet(documents: held).intersection(slots).isEmpty { return }
+                try Interrupt.sleep(.milliseconds(100))
+            }
         }
     }
 

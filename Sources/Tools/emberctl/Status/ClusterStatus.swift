@@ -96,7 +96,8 @@ extension ClusterStatus {
 
     /// - Parameter width: Of the screen, in columns.
     func lines(width: Int) -> [StyledText] {
-        let head = ([cluster.verdict] + reasons).flatMap { $0.wrapped(width: width) }
+        let verdict = cluster.verdict(shardCount: shards.count { $0.slot_count > 0 })
+        let head = ([verdict] + reasons).flatMap { $0.wrapped(width: width) }
         let foot = ([load, leadership] + autopilot + activity).flatMap { $0.wrapped(width: width) }
         return Array([head, StatusTable(self).lines(width: width), foot].joined(separator: [""]))
     }
@@ -176,13 +177,14 @@ extension ActiveOperationDocument {
 }
 
 extension ClusterDocument {
-    var verdict: StyledText {
+    /// - Parameter shardCount: The shards with slots. The document counts only those that serve.
+    func verdict(shardCount: Int) -> StyledText {
         let style: Style = health == "healthy" ? .green : health == "degraded" ? .yellow : .red
         func share(_ part: Int, of whole: Int, _ noun: String) -> String {
             (part == whole ? "" : "\(Format.count(part)) of ") + Format.count(whole, noun)
         }
         let facts = [
-            Format.count(serving_shard_count, "shard"),
+            Format.count(shardCount, "shard"),
             share(nodes.alive, of: node_count, "node") + " alive",
             share(slots_served, of: slots_assigned + slots_unassigned, "slot") + " served",
         ]

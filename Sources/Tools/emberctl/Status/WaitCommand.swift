@@ -45,7 +45,9 @@ struct WaitCommand: ParsableCommand {
                 }
                 if !isUnhealthy {
                     guard inShape else {
-                        return try options.output.print(cluster) { [cluster.verdict] }
+                        return try options.output.print(cluster) {
+                            [cluster.verdict(shardCount: cluster.serving_shard_count)]
+                        }
                     }
                     let plan = try client.specPlan(request(SpecCommand.planPath, until: deadline))
                     if plan.is_in_shape {
