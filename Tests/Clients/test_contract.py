@@ -63,7 +63,9 @@ def test_schemathesis_finds_no_difference(phases, role, tmp_path, pytestconfig):
         node = cluster.nodes[0]
         if role == "admin":
             options += ["--header", f"Authorization: Bearer {node.token}"]
-        # An operation that goes on, so that links lead to one.
+        # An operation and a maintenance that go on, so that links lead to them.
+        cluster.post("/v1/maintenances?override=stops_serving",
+                     {"nodes": [cluster.nodes[2].address], "ttl_ms": 3_600_000})
         cluster.begin_migration(range(10), cluster.nodes[1].shard_id, cutover="manual")
         assert run_visibly(
             "schemathesis", "--config-file", CONTRACT.with_name("schemathesis.toml"), "run",

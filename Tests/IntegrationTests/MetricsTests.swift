@@ -54,8 +54,13 @@ extension RealProcesses {
             try await withBusyNode { client in
                 let metrics = try await client.get("/metrics").text
                 // This node has no certificate. `TLSCluster` scrapes one that has.
-                let missing = asked.subtracting(["ember_tls_certificate_expires_in_seconds"])
-                    .filter { !metrics.contains("# TYPE \($0) ") }
+                // It has no other node that could be down either.
+                let exempt = [
+                    "ember_tls_certificate_expires_in_seconds", "ember_maintenance_node_down",
+                ]
+                let missing = asked.subtracting(exempt).filter {
+                    !metrics.contains("# TYPE \($0) ")
+                }
                 #expect(missing.isEmpty)
             }
         }
