@@ -130,6 +130,11 @@ extension ClusterState {
         return ids.lazy.compactMap { granted[$0] }.first.map { .conflictingJob($0) }
     }
 
+    /// The import that would fail, or begin again, if the node stopped.
+    package func runningImport(on node: NodeID) -> Job? {
+        jobs.first { $0.status == .running && $0.importOrder?.node == node }
+    }
+
     /// The job that is giving the shard another primary.
     package func runningFailover(of shard: ShardID) -> Job? {
         jobs.first { job in

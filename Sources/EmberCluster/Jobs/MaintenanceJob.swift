@@ -213,8 +213,11 @@ extension MaintenanceUpdate: JobUpdate {
 }
 
 extension ClusterState {
-    /// New jobs do not change the revision, and may be about to give a node slots to serve.
+    /// New jobs do not change the revision, and may be about to give a node work.
     fileprivate func refusal(ofGranting maintenance: Maintenance) -> ClusterError? {
+        if let job = maintenance.nodes.lazy.compactMap(runningImport).first {
+            return .conflictingJob(job.id)
+        }
         guard maintenance.order.tolerance < .outage else { return nil }
         if Mutant.grantGuardIgnored.isPlanted { return nil }
         if Mutant.grantedBeforeHandover.isPlanted { return nil }

@@ -54,7 +54,7 @@ extension ClusterService {
                 try await replicate(id, from: primary)
             }
         case .setVoting(let id, let preference):
-            return PlannedChange { view throws(ClusterError) in
+            return reviewed { view throws(ClusterError) in
                 try Self.planVoting(of: id, to: preference, in: view)
             } commit: { () throws(ClusterError) in
                 try await setVoting(of: id, to: preference)
@@ -110,8 +110,7 @@ extension ClusterService {
         PlannedChange(plan: plan) { () throws(ClusterError) in
             // The plan asks other nodes, which a client without the role must not cause.
             try authorize(command.requiredRole)
-            try await review(plan)
-            try await commit(command)
+            try await commit(command, plannedBy: plan)
         }
     }
 

@@ -84,6 +84,19 @@ import Testing
         #expect(cluster.hasLease(0) && cluster.hasLease(1))
     }
 
+    @Test func `a shard spares no replica while one is under maintenance`() throws {
+        let cluster = try lopsided(seed: 4)
+        let replica = try #require(replicas(of: 0, in: cluster)?.first)
+        let job = Job(
+            id: JobID(high: 1, low: 1), kind: .maintenance(MaintenanceOrder(.nodes([replica]))),
+            createdAt: 1, createdBy: "t")
+        _ = cluster.answer(0, .propose(.createJob(job)))
+        let grant = MaintenanceUpdate.grant([InSyncMember(node: replica, boot: .none)], at: 1)
+        expectChange(cluster.answer(0, .propose(.updateJob(job.id, .maintenance(grant)))))
+        cluster.run(for: .seconds(60))
+        #expect(replicas(of: 1, in: cluster) == [])
+    }
+
     @Test func `replicas stay while failovers are paused, or when they shall not migrate`() throws {
         let pause = AutomationPause(
             .failover, reason: "r", createdBy: "t", createdAt: 1_700_000_000_000,

@@ -93,6 +93,19 @@ import Testing
         #expect(plan(configuration([1, 2, 3], [4]), four).step == nil)
     }
 
+    @Test func `fewer voters keep the quorum that granted maintenances rely on`() {
+        var five = nodes(5)
+        for position in [1, 2] { five[position].maintenance = .granted }
+        five[4].isLeaving = true
+        #expect(converged(configuration([1, 2, 3, 4, 5]), five).voters.contains(RaftID(4)))
+        // Node 6 is not ready to take the vote of node 5, and four voters would need three.
+        var six = nodes(6)
+        for position in [1, 2] { six[position].maintenance = .granted }
+        six[4].preference = .never
+        six[5].isCaughtUp = false
+        #expect(plan(configuration([1, 2, 3, 4, 5], [6]), six).step == nil)
+    }
+
     @Test func `without anybody to replace it a dead voter stays`() {
         var three = nodes(3)
         three[2].aliveFor = nil

@@ -13,11 +13,15 @@ extension ClusterEngine {
             state.shards.contains(where: { $0.replicas.count > barrier })
         else { return false }
         let serving = Set(state.slots.runs.map(\.shard))
+        // A node under maintenance may be gone at any moment, and is expected back.
+        let granted = state.nodesUnderMaintenance
         let views = state.shards.map { shard in
             ReplicaMigration.View(
                 shard: shard, hasSlots: serving.contains(shard.id),
                 isSteady: isSteady(shard, at: now),
-                hasReplica: !shard.replicas.allSatisfy(isLost), ready: readySuccessors(of: shard))
+                hasReplica: shard.replicas.contains { !isLost($0) || granted[$0] != nil },
+                ready: shard.replicas.contains { granted[$0] != nil }
+                    ? [] : readySuccessors(of: shard))
         }
         guard
             let move = controllers.replicas.nextMove(

@@ -92,7 +92,7 @@ package struct VoterPlan: Equatable, Sendable {
         }
         let voters = planner.nextVoters
         waits = planner.waits(for: voters)
-        guard planner.hasQuorum(voters) else {
+        guard planner.hasQuorum(voters), planner.outlastsGrants(voters) else {
             waits.append(.quorum)
             return
         }
@@ -164,11 +164,17 @@ private struct VoterChoice {
             .max { ($0.aliveFor ?? .zero, $1.id) < ($1.aliveFor ?? .zero, $0.id) }?.id
     }
 
-    func hasQuorum(_ voters: [RaftID]) -> Bool {
-        let alive = voters.count { id in
-            candidates[id].map { $0.isInContact && $0.deadFor == nil } ?? false
+    /// - Parameter afterStops: Whether the nodes under maintenance count as down.
+    func hasQuorum(_ voters: [RaftID], afterStops: Bool = false) -> Bool {
+        let alive = voters.compactMap { candidates[$0] }.count {
+            $0.isInContact && $0.deadFor == nil && !(afterStops && $0.maintenance == .granted)
         }
         return alive >= voters.count / 2 + 1
+    }
+
+    /// Whether these voters keep the quorum that the grants of maintenances have relied on.
+    func outlastsGrants(_ voters: [RaftID]) -> Bool {
+        hasQuorum(voters, afterStops: true) || !hasQuorum(current.voters, afterStops: true)
     }
 
     // MARK: Choice
@@ -181,12 +187,15 @@ private struct VoterChoice {
     private func spread(
         _ pool: [Candidate], to count: Int, beside chosen: [Candidate]
     ) -> [Candidate] {
+        let isShrinking = current.voters.count > target
         var chosen = chosen
         var rest = pool.filter { candidate in !chosen.contains { $0.id == candidate.id } }
         while chosen.count < count {
             let ranks = rest.map { candidate in
                 [
-                    isFailed(candidate) ? 1 : 0, candidate.preference == .prefer ? 0 : 1,
+                    isFailed(candidate) ? 1 : 0,
+                    isShrinking && candidate.maintenance == .granted ? 1 : 0,
+                    candidate.preference == .prefer ? 0 : 1,
                     chosen.count { $0.zone == candidate.zone },
                     chosen.count { $0.shard == candidate.shard },
                     chosen.count { $0.isReplica == candidate.isReplica } > target / 2 ? 1 : 0,

@@ -120,11 +120,15 @@ private struct Assessment {
     }
 
     mutating func run() {
-        // One script could end its maintenance while the other one stops the node.
+        // One script could end its maintenance while the other one stops the node. The nearest one
+        // is named, so that the obstacles of a long queue do not change with each end.
         let own = Set(plan.nodes)
-        for other in ahead {
+        for other in ahead.reversed() {
             guard let shared = other.nodes.first(where: own.contains) else { continue }
             return obstruct(shared, .conflictingJob(other.id))
+        }
+        for node in plan.nodes {
+            if let job = state.runningImport(on: node) { obstruct(node, .conflictingJob(job.id)) }
         }
         let impact = Impact(stopping: gone, in: view)
         // A shard that is getting its first slots shows only when the moves are through.
@@ -223,7 +227,7 @@ private struct Assessment {
     /// Why the first of the other nodes cannot stand in, as the end of a clause.
     private func cause(among members: [NodeID], in shard: Shard? = nil) -> String {
         for node in members {
-            if let other = ahead.first(where: { $0.nodes.contains(node) }) {
+            if let other = ahead.last(where: { $0.nodes.contains(node) }) {
                 let verb = other.status == .granted ? "is under" : "waits for"
                 return ": node \(node.short) \(verb) maintenance \(other.id)"
             } else if absent.contains(node) {

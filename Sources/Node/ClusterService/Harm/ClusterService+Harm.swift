@@ -60,14 +60,34 @@ extension ClusterService {
         _ command: ClusterCommand, taking node: NodeID,
         plannedBy plan: (ClusterView) throws(ClusterError) -> ChangePlan
     ) async throws(ClusterError) {
-        var attemptsLeft = 3
-        while true {
+        try await commit(command) { () throws(ClusterError) in
             let view = view
             // `redis-cli --cluster` forgets failed nodes, and resets those that it has emptied.
             let isLiveCopy =
                 view.state.role(of: node) == .replica && view.health(of: node).isPresent
             try await review(plan, in: view, implying: isLiveCopy ? [] : [.losesKeys])
-            let condition = checksHarm ? view.state.condition(onShardOfReplica: node) : nil
+            return view.state.conditionOnGrants ?? view.state.condition(onShardOfReplica: node)
+        }
+    }
+
+    /// Commits an entry unless its plan names harm, also to a maintenance granted meanwhile.
+    func commit(
+        _ command: ClusterCommand, plannedBy plan: PlannedChange<Void>.Plan
+    ) async throws(ClusterError) {
+        try await commit(command) { () throws(ClusterError) in
+            let view = try await planningView()
+            try await review(plan, in: view)
+            return view.state.conditionOnGrants
+        }
+    }
+
+    /// - Parameter check: Reviews the change, and returns the condition that it has relied on.
+    private func commit(
+        _ command: ClusterCommand, after check: () async throws(ClusterError) -> Precondition?
+    ) async throws(ClusterError) {
+        var attemptsLeft = 3
+        while true {
+            let condition = checksHarm ? try await check() : nil
             do {
                 try await commit(command.expecting(condition))
                 return
@@ -95,11 +115,11 @@ extension ChangePlan {
         for harm in harms { add(harm) }
         // A grant has relied on the members and the settings that this step may change.
         let granted = Set(view.state.nodesUnderMaintenance.keys)
-        guard !granted.isEmpty, harms.allSatisfy({ $0.code == nil }) else { return }
+        guard !granted.isEmpty, !harms.contains(where: { $0.code == .stopsWrites }) else { return }
         let stopped = Impact(of: step, stopping: granted, in: view, memory: memory)
         for harm in stopped.harms(
             since: Impact(of: baseline, stopping: granted, in: view, memory: memory))
-        where harm.code != nil {
+        where harm.code == .stopsWrites {
             let message = "with the nodes under maintenance stopped, \(harm.message)"
             add(Harm(code: harm.code, subject: harm.subject, message: message))
         }
@@ -155,6 +175,12 @@ extension ClusterError {
 }
 
 extension ClusterState {
+    /// That no maintenance has been granted since; nil if none waits.
+    fileprivate var conditionOnGrants: Precondition? {
+        guard openMaintenances.contains(where: { $0.status == .waiting }) else { return nil }
+        return Precondition(cluster: id, subject: .topology, revisions: [revision])
+    }
+
     /// That the shard keeps its members; nil if the node is no replica.
     fileprivate func condition(onShardOfReplica node: NodeID) -> Precondition? {
         guard let shard = nodes[node].flatMap({ shards[$0.shard] }), shard.primary != node else {

@@ -74,11 +74,18 @@ extension ClusterService {
         var reports: [(id: JobID, obstacles: [JobObstacle])] = []
         for (maintenance, draft) in drafts {
             var plan = draft
+            var failure: ClusterError?
             if draft.obstacles.isEmpty {
                 plan = MaintenancePlan(for: maintenance, in: latest, readings: readings)
-                if try await advance(maintenance, by: plan, in: latest) { return true }
+                do {
+                    if try await advance(maintenance, by: plan, in: latest) { return true }
+                } catch {
+                    // A step that goes on failing must not hold up the other maintenances.
+                    if case .preconditionFailed = error { throw error }
+                    failure = error
+                }
             }
-            let obstacles = latest.obstacles(of: plan)
+            let obstacles = latest.obstacles(of: plan, after: failure)
             if maintenance.status == .waiting, obstacles != maintenance.job.obstacles {
                 reports.append((maintenance.id, obstacles))
             }
@@ -152,8 +159,13 @@ extension ClusterView {
     }
 
     /// Why a maintenance waits, for its record.
-    fileprivate func obstacles(of plan: MaintenancePlan) -> [JobObstacle] {
+    ///
+    /// - Parameter failure: The error of its last step.
+    fileprivate func obstacles(of plan: MaintenancePlan, after failure: ClusterError?)
+        -> [JobObstacle]
+    {
         var found = plan.obstacles.map { (node: $0.node, error: $0.error) }
+        if let failure, let node = plan.nodes.first { found.append((node, failure)) }
         for case .handOver(let order) in plan.steps {
             guard case .failed(let error)? = failedHandover(of: order.shard, within: .max)?.status,
                 let primary = order.expectedPrimary

@@ -116,6 +116,18 @@ import Testing
         #expect(cluster.plan(of: id, readings).obstacles.count == 1)
     }
 
+    @Test func `the node that runs an import waits for its end`() {
+        var cluster = cluster("ab")
+        let id = cluster.ask(.of(1))
+        let order = ImportOrder(from: .file("dump.rdb"), by: PlannedCluster.id(1), boot: 1)
+        guard case .job(let job) = cluster.start(.keyImport(order)) else {
+            Issue.record("no import has begun")
+            return
+        }
+        #expect(cluster.plan(of: id).obstacles.map(\.error) == [.conflictingJob(job)])
+        #expect(cluster.grant(id, at: cluster.state.revision) == .refused(.conflictingJob(job)))
+    }
+
     // MARK: Voters
 
     @Test func `the quorum counts the voters of other maintenances as gone`() {
