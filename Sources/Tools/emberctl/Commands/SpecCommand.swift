@@ -47,8 +47,9 @@ struct SpecCommand: ParsableCommand {
                 changes = wanted.changes(from: present?.document)
                 try request.setBody(wanted)
             }
-            update.bind = { request, plan in
-                request.headers["If-Match"] = present?.tag ?? "\"\(plan.based_on_revision)\""
+            update.bind = { request, _ in
+                // Without a spec the revision is 0. The dry run may have seen one that is newer.
+                request.headers["If-Match"] = present?.tag ?? "\"0\""
             }
             update.describe = { plan, topology in
                 changes

@@ -192,8 +192,9 @@ struct MaintenanceCommand: ParsableCommand {
                     }
                     code = codes[0] ?? 0
                     if code != 0 { Terminal.note("The command has failed with \(code).") }
-                    try session.waitForNodes(
-                        of: granted, after: code == 0 ? boots.boots(of: granted) : [:])
+                    // `ssh HOST reboot` often fails, because the reboot closes its connection.
+                    if code != 0, expectRestart { throw CommandError("the nodes may still stop") }
+                    try session.waitForNodes(of: granted, after: boots.boots(of: granted))
                     try options.output.print(session.end(granted)) {
                         ["The nodes are in sync, and the maintenance has ended."]
                     }
