@@ -37,7 +37,7 @@ extension RealProcesses {
             }
             let rules = try names(/- alert: (\w+)/, in: "/deploy/prometheus/alerts.yml")
             let cases = try names(
-                /\n +- \{ labels: '\{alertname="(\w+)"/,
+                /\n +- . labels: '.alertname="(\w+)"/,
                 in: "/Tests/IntegrationTests/Fixtures/alerts-test.yml")
             #expect(rules == cases && rules.count > 20)
         }

@@ -86,10 +86,7 @@ struct Node {
 
         let tokenWatch = Task { try? await tokens.watch() }
         defer { tokenWatch.cancel() }
-        let work = [
-            Task { await service.resumeImports() }, Task { await service.runAutopilot() },
-            Task { await service.runMaintenances() },
-        ]
+        let work = startLoops(of: service)
         let audit = Task { await service.flushAudit() }
         defer { audit.cancel() }
         await waitForShutdown(of: service, reloading: runtime, certificates)
@@ -102,6 +99,14 @@ struct Node {
         await runtime.stop()
         guard lost == 0 else { throw UnwrittenKeys(byteCount: lost) }
         log.info("stopped")
+    }
+
+    /// The service's own work, which ends before the node hands over.
+    private func startLoops(of service: ClusterService) -> [Task<Void, Never>] {
+        [
+            Task { await service.resumeImports() }, Task { await service.runAutopilot() },
+            Task { await service.runMaintenances() },
+        ]
     }
 
     /// Where there is no plain port, the node's address already has the one with TLS.

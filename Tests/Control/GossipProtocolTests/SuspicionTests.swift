@@ -49,8 +49,8 @@ import Testing
         conversation.run(for: .milliseconds(300), answering: [3, 4, 5])
         #expect(conversation.core.report(of: node(2))?.incarnation == Incarnation(5))
         #expect(conversation.core.health(of: node(2)) == .dead)
-        let told = conversation.takePackets().filter { $0.to != 2 }.flatMap(\.packet.rumors)
-        #expect(!told.contains { $0.subject == node(2) && $0.incarnation == Incarnation(5) })
+        let sent = conversation.takePackets().filter { $0.to != 2 }.flatMap(\.packet.rumors)
+        #expect(!sent.contains { $0.subject == node(2) && $0.incarnation == Incarnation(5) })
         conversation.hear(from: 3, [suspect(2, by: 4, boot: 2)])
         #expect(conversation.core.health(of: node(2)) == .suspect)
     }

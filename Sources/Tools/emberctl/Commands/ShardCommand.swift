@@ -116,6 +116,8 @@ struct ShardCommand: ParsableCommand {
             lowered.shards = remaining
             var update = try APIRequest("PUT", SpecCommand.path, json: lowered)
             update.headers["If-Match"] = spec.tag
+            // A refusal must come before the first change.
+            _ = try procedure.check(update)
             let changes = lowered.changes(from: spec.document)
             guard spec.document.shapesByItself else {
                 try addMove(of: shard, in: topology, to: &procedure)

@@ -93,7 +93,7 @@ struct MaintenanceCommand: ParsableCommand {
 
         @OptionGroup var scope: Scope
 
-        @Option(help: "Who holds it; by default you. The same owner and scope get the same one.")
+        @Option(help: "Its holder. With one, the same request again gets the same maintenance.")
         var owner: String?
 
         @Flag(help: "It does not end when its nodes have restarted.") var keepOpen = false
