@@ -43,7 +43,8 @@ extension Planner {
         var member = group.members.remove(at: position)
         let remaining = group.isServing ? group.copies : []
         // Gossip notices a death late, so only the copies that have answered count.
-        let answering = group.members.count { $0.inSync != nil && hasReading($0) }
+        var answering = group.members.count { $0.inSync != nil && hasReading($0) }
+        if Mutant.deadCopyCounted.isPlanted { answering = group.copies.count }
         var isSafe = !group.isServing || answering >= copyCount
         if Mutant.removedBeforeSuccessor.isPlanted { isSafe = true }
         let isReady = isSafe && !group.isChanging && !member.isTouched
