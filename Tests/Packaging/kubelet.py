@@ -192,12 +192,20 @@ class Pod:
                 elif has_passed:
                     active = {"livenessProbe", "readinessProbe"}
 
+    def execute(self, command):
+        with open(FOLDER / f"pods/{self.name}.log", "a") as log:
+            subprocess.run(["bash", FOLDER / f"pods/{self.name}.exec", *command], check=False,
+                           stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
     def stop(self):
+        """`preStop` counts against the grace period, and its failure changes nothing."""
+        deadline = time.monotonic() + self.spec["terminationGracePeriodSeconds"]
         if self.process.poll() is None:
-            time.sleep(self.container["lifecycle"]["preStop"]["sleep"]["seconds"])
+            if lifecycle := self.container.get("lifecycle"):
+                self.execute(lifecycle["preStop"]["exec"]["command"])
             subprocess.run(["pkill", "-TERM", "--parent", str(self.process.pid)], check=False)
         try:
-            self.process.wait(self.spec["terminationGracePeriodSeconds"])
+            self.process.wait(max(2, deadline - time.monotonic()))
         except subprocess.TimeoutExpired:
             self.process.kill()
         self.report(False)

@@ -4,6 +4,5 @@ description: A store that speaks the Redis Cluster protocol, with an HTTP contro
 type: application
 version: 0.7.0
 appVersion: 0.7.0
-# The pods use the `sleep` action of `preStop`.
 kubeVersion: ">=1.30.0-0"
 keywords: [redis, redis-cluster, key-value, raft]

@@ -9,15 +9,26 @@ image:
   pullSecrets: []
 
 # The cluster that the first pods found. It has shards * (1 + replicasPerShard) founders, so these
-# two never change after the install. Use `nodes` to grow and to shrink.
+# two never change after the install. Use the next three to grow and to shrink.
 founding:
   shards: 3
   replicasPerShard: 1
 
-# The number of pods. null: as many as there are founders.
-nodes: null
-# To lower `nodes`, first remove the last pods from the cluster, and then name them here.
-removedPods: []
+# The shape that the cluster keeps. It has shards * (1 + replicasPerShard) + spares pods.
+# null: as in `founding`.
+shards: null
+replicasPerShard: null
+# Pods without a role, which take the place of one that is lost.
+spares: 0
+
+# Other fields of the spec, by their options in deploy/docs/spec.md, such as `preferred-zones: a,b`.
+# A field that you take out here keeps its value in the cluster.
+spec: {}
+
+maintenance:
+  # Before a pod stops, it asks for a maintenance. For so long it is not replaced, and other pods
+  # of its shard wait for it. Make it longer than a restart of a pod takes.
+  ttl: 5m
 
 # Node settings by their names in deploy/docs/reference/settings.md, such as `io-threads: 2`.
 settings: {}

@@ -65,8 +65,17 @@ labels:
 {{ mul .Values.founding.shards (add1 .Values.founding.replicasPerShard) }}
 {{- end }}
 
+{{- define "ember.shards" -}}
+{{ .Values.shards | default .Values.founding.shards | int }}
+{{- end }}
+
+{{- /* `default` would take 0 for no value. */}}
+{{- define "ember.replicasPerShard" -}}
+{{ kindIs "invalid" .Values.replicasPerShard | ternary .Values.founding.replicasPerShard .Values.replicasPerShard | int }}
+{{- end }}
+
 {{- define "ember.nodeCount" -}}
-{{ .Values.nodes | default (include "ember.founderCount" .) | int }}
+{{ mul (include "ember.shards" .) (include "ember.replicasPerShard" . | add1) | add .Values.spares }}
 {{- end }}
 
 {{- /* The values that the founders' settings follow from. The StatefulSet records them. */}}
@@ -74,7 +83,7 @@ labels:
 founding.shards={{ .Values.founding.shards }},founding.replicasPerShard={{ .Values.founding.replicasPerShard }},clusterDomain={{ .Values.clusterDomain }}
 {{- end }}
 
-{{- /* What the nodes and the test pod share. */}}
+{{- /* What the nodes, the hooks and the test pod share. */}}
 
 {{- define "ember.podSpec" -}}
 # A service named `ember` would set variables such as EMBER_PORT, which are settings.
@@ -119,4 +128,14 @@ volumeMounts:
   - {name: tls, mountPath: /etc/ember/tls, readOnly: true}
   {{- end }}
   - {name: tmp, mountPath: /tmp}
+{{- end }}
+
+{{- /* A container whose emberctl calls the Service. */}}
+{{- define "ember.clientContainer" -}}
+{{ include "ember.container" . }}
+env:
+  {{- include "ember.clientEnv" (list . (include "ember.host" .)) | trim | nindent 2 }}
+resources:
+  requests: {cpu: 10m, memory: 64Mi}
+  limits: {memory: 64Mi}
 {{- end }}

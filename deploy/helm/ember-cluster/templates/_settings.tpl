@@ -22,7 +22,7 @@
 {{- include "ember.env" $settings }}
 {{- end }}
 
-{{- /* The settings of a node. Nothing here depends on `nodes`, so scaling restarts no pod. */}}
+{{- /* The settings of a node. Nothing here depends on the shape, so scaling restarts no pod. */}}
 {{- define "ember.nodeEnv" -}}
 {{- $name := include "ember.name" . }}
 {{- $domain := include "ember.domain" . }}
@@ -63,7 +63,7 @@
 {{- end }}
 
 {{- range $key, $value := .Values.settings }}
-{{- if or (hasKey $fixed $key) (hasSuffix "-port" $key) (eq $key "zone") }}
+{{- if or (hasKey $fixed $key) (hasSuffix "-port" $key) (has $key (list "zone" "host-label")) }}
 {{- fail (printf "settings.%s: the chart sets this itself; see values.yaml" $key) }}
 {{- end }}
 {{- $_ := set $settings $key $value }}

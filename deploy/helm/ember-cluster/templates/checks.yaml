@@ -20,33 +20,32 @@ only in `helm install` and `helm upgrade`.
 {{- end }}
 {{- end }}
 
-{{- if and .Release.IsInstall (lt $nodes $founders) (not .Values.removedPods) }}
-{{- fail (printf "nodes is %d, but the cluster forms only when all %d founders run; raise nodes or lower founding.shards" $nodes $founders) }}
+{{- if .Values.nodes }}
+{{- fail "`nodes` is gone; set it to null, and give shards, replicasPerShard and spares as `emberctl status` shows them" }}
+{{- end }}
+
+{{- if and .Release.IsInstall (lt $nodes $founders) }}
+{{- if not (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name)) }}
+{{- fail (printf "these values make %d pods, but the cluster forms only when all %d founders run; lower founding.shards or founding.replicasPerShard" $nodes $founders) }}
+{{- end }}
 {{- end }}
 
 {{- if gt $founders 128 }}
-{{- fail "a cluster has at most 128 founders; lower founding.shards, and set `nodes` for the rest" }}
-{{- end }}
-
-{{- range until $nodes }}
-{{- $pod := printf "%s-%d" $name . }}
-{{- if has $pod $.Values.removedPods }}
-{{- fail (printf "%s is in removedPods, and would run; delete its claim data-%s, and take it off the list" $pod $pod) }}
-{{- end }}
+{{- fail "a cluster has at most 128 founders; lower founding.shards, and set `shards` for the rest" }}
 {{- end }}
 
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $founded := dig "annotations" "ember-cluster/founding" "" .metadata }}
 {{- if and $founded (ne $founded (include "ember.founding" $)) }}
-{{- fail (printf "the founders of a cluster never change; keep %s, and set `nodes` to grow or to shrink" $founded) }}
+{{- fail (printf "the founders of a cluster never change; keep %s, and set `shards` or `replicasPerShard` to grow or to shrink" $founded) }}
 {{- end }}
 
-{{- $members := list }}
-{{- range untilStep $nodes (int .spec.replicas) 1 }}
-{{- $pod := printf "%s-%d" $name . }}
-{{- if not (has $pod $.Values.removedPods) }}{{ $members = append $members $pod }}{{ end }}
+{{- /* `kubectl scale` does not change this number, so a pod that it has stopped may come back. */}}
+{{- $members := dig "annotations" "ember-cluster/pods" $nodes .metadata | int }}
+{{- range untilStep $members $nodes 1 }}
+{{- $claim := printf "data-%s-%d" $name . }}
+{{- if lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $claim }}
+{{- fail (printf "the claim %s is of a removed node, which would stay out of the cluster; delete the claim, and upgrade again" $claim) }}
 {{- end }}
-{{- if $members }}
-{{- fail (printf "nodes=%d would stop %s, which may hold keys and votes. To keep them, set nodes=%d. To shrink, run `emberctl node drain` and `emberctl node remove` for each, and name them in removedPods" $nodes (join ", " $members) (int .spec.replicas)) }}
 {{- end }}
 {{- end }}

@@ -9,7 +9,7 @@ spec:
       {{- include "ember.selector" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    # The nodes and the test pod of this release reach all ports.
+    # The nodes, the hooks and the test pod of this release reach all ports.
     - from:
         - podSelector:
             matchLabels:

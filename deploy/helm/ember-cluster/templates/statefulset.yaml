@@ -6,6 +6,7 @@ metadata:
   {{- include "ember.metadata" (list . $name) | nindent 2 }}
   annotations:
     ember-cluster/founding: {{ include "ember.founding" . | quote }}
+    ember-cluster/pods: {{ include "ember.nodeCount" . | quote }}
 spec:
   serviceName: {{ $name }}-nodes
   replicas: {{ include "ember.nodeCount" . }}
@@ -39,8 +40,8 @@ spec:
             matchLabels:
               {{- include "ember.selector" $ | nindent 14 }}
         {{- end }}
-      # At SIGTERM a primary hands its shard over, drains its clients and flushes its keys.
-      terminationGracePeriodSeconds: 60
+      # `preStop` takes up to 20 s of it. At SIGTERM a node drains its clients and flushes its keys.
+      terminationGracePeriodSeconds: 80
       containers:
         - name: ember-node
           {{- include "ember.container" . | nindent 10 }}
@@ -49,7 +50,9 @@ spec:
           command:
             - bash
             - -c
-            - EMBER_ZONE=${POD_ZONE:-${POD_HOST:0:63}} exec ember-init ember-node
+            - >-
+              export EMBER_HOST_LABEL=${POD_HOST:0:63};
+              EMBER_ZONE=${POD_ZONE:-$EMBER_HOST_LABEL} exec ember-init ember-node
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_HOST, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
@@ -82,9 +85,15 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2
-          # The Service stops sending new clients before the node stops taking them.
           lifecycle:
-            preStop: {sleep: {seconds: 3}}
+            preStop:
+              exec:
+                command:
+                  - bash
+                  - -c
+                  - {{ .Files.Get "files/pre-stop.sh" | toYaml | indent 18 | trim }}
+                  - pre-stop.sh
+                  - {{ .Values.maintenance.ttl }}
           resources: {{ .Values.resources | default dict | toJson }}
   volumeClaimTemplates:
     - apiVersion: v1

@@ -11,10 +11,5 @@ spec:
   restartPolicy: Never
   containers:
     - name: emberctl
-      {{- include "ember.container" . | nindent 6 }}
+      {{- include "ember.clientContainer" . | nindent 6 }}
       command: [emberctl, wait, --healthy, --timeout, 2m]
-      env:
-        {{- include "ember.clientEnv" (list . (include "ember.host" .)) | trim | nindent 8 }}
-      resources:
-        requests: {cpu: 10m, memory: 64Mi}
-        limits: {memory: 64Mi}

@@ -1,0 +1,26 @@
+# shellcheck shell=bash
+set -euo pipefail
+#
+# The `preStop` of a node: pre-stop.sh TTL
+#
+# Asks for a maintenance, and returns within 20 s. Kubernetes stops the pod whatever the answer is.
+
+owner=pod/$POD_NAME
+
+# A grant after the restart would move primaries in vain, and keep others waiting until it expires.
+withdraw() { # owner
+    emberctl maintenance list |
+        awk -v owner="$1" '$2 == "waiting" && $NF == owner { print $1 }' |
+        xargs --no-run-if-empty --max-args 1 emberctl maintenance end --yes
+}
+export -f withdraw
+
+# The Service stops sending new clients before the node stops taking them.
+sleep 3 &
+status=0
+timeout --signal KILL 17 emberctl maintenance start self --owner "$owner" --ttl "$1" \
+    --timeout 16s --yes || status=$?
+((status == 0)) || timeout --signal KILL 3 bash -c 'withdraw "$0"' "$owner" || true
+wait
+# Kubernetes shows a failure and its output as an event of the pod.
+exit "$status"

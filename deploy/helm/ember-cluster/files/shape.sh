@@ -1,0 +1,67 @@
+# shellcheck shell=bash
+set -euo pipefail
+#
+# The hooks of the chart: shape.sh shrink|set NAME DOMAIN PODS OPTION…
+#
+# The pods are NAME-0.DOMAIN and so on. The options are those of `emberctl spec set`. Both steps can
+# be repeated, and Helm's `--timeout` limits them.
+
+step=$1 name=$2 domain=$3 pod_count=$4
+spec=("${@:5}")
+
+# Prints the address, role, slot count and health of the members whose pods stay, or go.
+members() { # stay|go
+    emberctl node list | awk -v fate="$1" -v count="$pod_count" -v pattern="^$name-[0-9]+[.]" \
+        -v start=$((${#name} + 2)) '
+        $2 ~ pattern && (int(substr($2, start)) < count) == (fate == "stay") {
+            print $2, $4, $6, $8
+        }'
+}
+
+# Runs before Kubernetes stops the highest pods, whatever they hold.
+shrink() {
+    local leaving address role slot_count
+    if ! leaving=$(members go); then
+        # Argo CD also runs this before the install. An upgrade may also be what mends a cluster.
+        getent hosts "$name-$pod_count.$domain" >/dev/null || return 0
+        echo "$name-$pod_count must leave the cluster before it stops, and no node answers" >&2
+        return 1
+    fi
+    [[ -n $leaving ]] || return 0
+    # A spec that is refused must leave no marks. They come first, because they choose the shards
+    # that are emptied.
+    emberctl spec set "${spec[@]}" --dry-run >/dev/null
+    while read -r address _; do emberctl node set "$address" --leaving --yes; done <<<"$leaving"
+    emberctl spec set "${spec[@]}" --yes
+    while [[ -n $leaving ]]; do
+        while read -r address role slot_count _; do
+            # The removal is refused while the node still has replicas, or its vote is needed.
+            [[ $role != primary,leaving || $slot_count != 0 ]] ||
+                emberctl node remove "$address" --yes || true
+        done <<<"$leaving"
+        emberctl spec plan || true
+        sleep 2
+        until leaving=$(members go); do sleep 2; done
+    done
+}
+
+# Waits for all pods, so that the planner can choose among all their zones.
+set_spec() {
+    local staying level address role
+    until staying=$(members stay) && (($(grep -c ' alive$' <<<"$staying") >= pod_count)); do
+        echo "waiting for $pod_count members"
+        sleep 2
+    done
+    level=$(emberctl upgrade status -o json | grep -oE '"level" *: *[0-9]+')
+    if ((${level##*:} < 7)); then
+        echo "a spec needs feature level 7; run 'emberctl upgrade finalize', and upgrade again"
+        return
+    fi
+    # A shrink that was given up has left its marks.
+    while read -r address role _; do
+        [[ $role != *,leaving ]] || emberctl node set "$address" --staying --yes
+    done <<<"$staying"
+    emberctl spec set "${spec[@]}" --yes
+}
+
+if [[ $step == shrink ]]; then shrink; else set_spec; fi
