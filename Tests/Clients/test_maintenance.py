@@ -1,0 +1,281 @@
+"""Programs stop the nodes that a maintenance grants them, while clients write.
+
+They stop them with SIGKILL, so every handover is the work of the maintenance.
+"""
+
+import collections
+import contextlib
+import json
+import os
+import pathlib
+import random
+import threading
+import time
+
+import pytest
+
+from Tests.Clients.test_spec import ZONES, ZonedCluster, lossless_writes, zone_of
+from Tests.Harness.processes import REFUSALS, Repeater, end, entered, wait_until
+from Tests.Harness.resp import SLOTS, tags
+from Tests.Harness.servers import LONG_TIMEOUTS, Problem, credentials, with_tls, with_token
+from Tests.Harness.tools import REPOSITORY, attempt, prepared, report
+
+SCRIPTS = 20
+# In seconds: the longest wait of a client. The second allows for a debug build on a busy machine.
+HANDOVER_BAR, SMALL_HANDOVER_BAR = 0.5, 10
+
+
+class RestartingCluster(ZonedCluster):
+    """It has a spec, and any of its nodes may be down. With `sync`, writes need a replica."""
+
+    def launch(self):
+        super().launch()
+        self.configure(sync_without_replicas="refuse")
+        self.specify(replicas_per_shard=self.replicas_per_shard, repair_wait_ms=60_000)
+        self.await_shape()
+        self.groups = list(self.shards().values())
+
+    def kill(self, nodes):
+        """Each shard must keep the processes that its writes need."""
+        end(nodes)
+        counts = [sum(node.child is not None for node in group) for group in self.groups]
+        assert min(counts) >= (2 if self.durability == "sync" else 1), counts
+
+    def call(self, method, path, body=None):
+        """Asks any node, and another one if that does not answer or says "try again"."""
+        deadline = time.monotonic() + 60
+        while True:
+            try:
+                return random.choice(self.nodes).call(method, path, body)
+            except (*REFUSALS, json.JSONDecodeError) as error:
+                is_final = isinstance(error, Problem) and error.status not in (503, 504)
+                if is_final or time.monotonic() > deadline:
+                    raise
+            time.sleep(0.05)
+
+    def get(self, path):
+        return self.call("GET", path)
+
+    def maintenances(self):
+        """The oldest first."""
+        self.nodes[0].get("/v1/cluster?consistency=linearizable")
+        return self.nodes[0].get("/v1/maintenances?page_size=1000")["maintenances"][::-1]
+
+
+class FailoverWatch(Repeater):
+    """Collects the failovers, because the cluster keeps only the latest operations."""
+
+    def __init__(self, cluster):
+        super().__init__(pause=1)
+        self.cluster = cluster
+        self.records = {}
+
+    def step(self):
+        self.records |= {job["id"]: job for job in self.cluster.get("/v1/failovers")["operations"]}
+
+
+@pytest.fixture
+def served(pytestconfig):
+    """`with served(cluster)`: in the block each shard takes writes, except during a handover."""
+    is_small = pytestconfig.option.small
+    bar = SMALL_HANDOVER_BAR if is_small else HANDOVER_BAR
+
+    @contextlib.contextmanager
+    def watching(cluster):
+        owners = cluster.owners()
+        keys = [tags(SLOTS)[owners.index(node)].strip("{}") for node in cluster.primaries()]
+        with FailoverWatch(cluster) as watch:
+            with lossless_writes(cluster, keys=keys, timeout=30) as ledgers:
+                yield
+        watch.step()
+        refusals = {text.split()[0] for ledger in ledgers for text in ledger.refusals}
+        report(f"{len(watch.records)} handovers; the clients' errors began with {sorted(refusals)}")
+        assert [job for job in watch.records.values()
+                if job["failover"] and job["failover"]["mode"] != "graceful"] == []
+        assert max(ledger.longest_wait for ledger in ledgers) <= bar
+        # After a handover, replicas have 150 ms for their new link. Slow nodes need longer.
+        assert is_small or "NOREPLICAS" not in refusals
+
+    return watching
+
+
+# --- Scripts that race --------------------------------------------------------------------------
+
+
+class Script(Repeater):
+    """Asks for a node, two nodes or a zone, kills them, and starts them again. Every second script
+    ends its maintenance right after the kill, when the cluster may not have noticed that yet."""
+
+    def __init__(self, cluster, locks, number, rounds, seed):
+        super().__init__(pause=0.05)
+        self.cluster = cluster
+        # A node's lock is held from its kill to its start.
+        self.locks = locks
+        self.owner = f"script-{number}"
+        self.is_hasty = number % 2 == 1
+        self.dice = random.Random(f"{seed} {number}")
+        self.rounds_left = rounds
+        self.kills = 0
+
+    def step(self):
+        if self.rounds_left:
+            self.restart(*self.choose())
+            self.rounds_left -= 1
+
+    def choose(self):
+        """A scope that the cluster can do without when all other nodes are up, and its nodes."""
+        first = self.dice.choice(self.cluster.nodes)
+        zone = [node for node in self.cluster.nodes if zone_of(node) == zone_of(first)]
+        kind = self.dice.random()
+        if kind < 0.15:
+            return {"zone": zone_of(first)}, zone
+        nodes = self.dice.sample(zone, min(2, len(zone))) if kind < 0.3 else [first]
+        return {"nodes": [node.address for node in nodes]}, nodes
+
+    def restart(self, scope, nodes):
+        request = scope | {"owner": self.owner, "end_on_restart": not self.is_hasty}
+        granted = {"status": "waiting"}
+        while granted["status"] == "waiting":
+            if self.is_stopping:
+                return
+            granted = self.cluster.post("/v1/maintenances?wait=5s", request)
+        assert (granted["status"], len(granted["nodes"])) == ("granted", len(nodes))
+        path = f"/v1/maintenances/{granted['id']}"
+        with contextlib.ExitStack() as held:
+            # A hasty script may have left a node down. That one starts it too.
+            victims = [node for node in nodes if self.locks[node].acquire(blocking=False)]
+            for node in victims:
+                held.callback(self.locks[node].release)
+            self.cluster.kill(victims)
+            self.kills += len(victims)
+            if self.is_hasty:
+                self.cluster.call("DELETE", path)
+            time.sleep(self.dice.choice([0, 0.2, 1]))
+            for node in victims:
+                node.start()
+        if len(victims) < len(nodes):
+            self.cluster.call("DELETE", path)
+        path += "?consistency=linearizable"
+        wait_until(lambda: self.cluster.get(path)["status"] == "ended",
+                   f"the end of the maintenance of {self.owner}", 120, interval=0.2)
+
+
+@pytest.mark.parametrize("durability, replicas", [("sync", 2), ("async", 1)])
+def test_scripts_race_for_maintenances_and_kill_what_they_get(
+        durability, replicas, served, size, pytestconfig):
+    option, rounds = pytestconfig.option, size(10, 1)
+    timeouts = LONG_TIMEOUTS if option.small else {}
+    with RestartingCluster(replicas=replicas, durability=durability, **timeouts) as cluster:
+        locks, began = {node: threading.Lock() for node in cluster.nodes}, time.monotonic()
+        with served(cluster):
+            with entered(Script(cluster, locks, number, rounds, option.seed)
+                         for number in range(SCRIPTS)) as scripts:
+                wait_until(lambda: any(script.error for script in scripts)
+                           or not any(script.rounds_left for script in scripts),
+                           "each script has had its turns", 400 * rounds)
+            report(f"{SCRIPTS * rounds} maintenances and {sum(s.kills for s in scripts)} kills in "
+                   f"{time.monotonic() - began:.0f} s")
+            cluster.await_health()
+        assert all(map(cluster.is_equal, cluster.shards()))
+        assert cluster.steps("membership") == {}
+
+
+# --- Rolling restarts ---------------------------------------------------------------------------
+
+
+class Supervisor(Repeater):
+    """Stands in for systemd. Its `systemctl restart ember@PORT…` returns when the nodes start."""
+
+    def __init__(self, cluster, directory):
+        super().__init__(pause=0.02)
+        self.cluster = cluster
+        self.directory = directory
+        self.restarts = []
+        self.program = directory / "systemctl"
+        self.program.write_text(
+            f'#!/bin/bash\ncd {directory}\nshift\ntouch "$@"\n'
+            'for unit; do while [[ -e $unit ]]; do sleep 0.05; done; done\n')
+        self.program.chmod(0o755)
+
+    def step(self):
+        for node in self.cluster.nodes:
+            if (request := self.directory / f"ember@{node.port}").exists():
+                self.cluster.kill([node])
+                node.start()
+                self.restarts.append(node)
+                request.unlink()
+
+
+def primaries_by_zone(cluster):
+    counts = collections.Counter(map(zone_of, cluster.primaries()))
+    return [counts[zone] for zone in ZONES]
+
+
+def test_three_zones_restart_in_three_waves(served, pytestconfig, tmp_path):
+    shards = 3 if pytestconfig.option.small else 8
+    cluster = RestartingCluster(shards=shards, replicas=2, durability="sync", **LONG_TIMEOUTS)
+    with cluster, Supervisor(cluster, tmp_path) as supervisor, served(cluster):
+        began = time.monotonic()
+        cluster.emberctl("rolling-restart", "--yes", "--exec",
+                         f"{supervisor.program} restart ember@$NODE_PORT")
+        ended = time.monotonic()
+        waves = cluster.maintenances()
+        assert [(wave["status"], len(wave["nodes"])) for wave in waves] == [("ended", shards)] * 3
+        assert collections.Counter(supervisor.restarts) == collections.Counter(cluster.nodes)
+        after_waves = primaries_by_zone(cluster)
+        cluster.await_shape(60)
+        counts, seconds = primaries_by_zone(cluster), time.monotonic() - ended
+        report(f"{len(cluster.nodes)} nodes have restarted in {ended - began:.0f} s; the zones had "
+               f"{after_waves} primaries then, and {counts} after {seconds:.0f} s")
+        assert max(counts) - min(counts) <= 1 and seconds <= 60
+        cluster.assert_quiet()
+
+
+@pytest.fixture(scope="module")
+def ansible_playbook():
+    return prepared('ensure_python_tools "$1" venv-ansible; command -v ansible-playbook',
+                    pathlib.Path(__file__).with_name("ansible.txt"))
+
+
+def test_the_ansible_playbook(ansible_playbook, served, tmp_path):
+    """Each zone is a machine with two nodes. They have TLS, and the token is an operator's."""
+    settings = with_token() | with_tls() | LONG_TIMEOUTS
+    with (RestartingCluster(shards=2, replicas=2, durability="sync", **settings) as cluster,
+          Supervisor(cluster, tmp_path) as supervisor):
+        machines = {zone: [node for node in cluster.nodes if zone_of(node) == zone]
+                    for zone in ZONES}
+        (inventory := tmp_path / "inventory.json").write_text(json.dumps({"ember": {
+            "hosts": {zone: {"ember_ports": [node.port for node in nodes]}
+                      for zone, nodes in machines.items()},
+            "vars": {"ember_host": "127.0.0.1", "ember_ca_file": str(credentials() / "ca.crt"),
+                     "ansible_connection": "local", "ansible_become": False,
+                     "ansible_python_interpreter": "{{ ansible_playbook_python }}"}}}))
+
+        def play(*options, token=cluster.make_token("ansible", "operator")):
+            return attempt(
+                ansible_playbook, "--inventory", inventory, *options,
+                REPOSITORY / "deploy/ansible/rolling-restart.yml", EMBER_TOKEN=token,
+                PATH=f"{tmp_path}:{os.environ['PATH']}", LC_ALL="C.UTF-8",
+                ANSIBLE_HOME=str(tmp_path / "home"), ANSIBLE_PIPELINING="true")
+
+        def assert_fails(text, *options, **token):
+            result = play(*options, **token)
+            assert result.returncode != 0 and text in result.stdout, result.stdout + result.stderr
+            assert supervisor.restarts == []
+
+        assert_fails("unauthenticated", token="wrong")
+
+        # Behind another maintenance it gives up, and leaves no request behind.
+        other = cluster.post("/v1/maintenances?wait=60s", {"zone": ZONES[-1]})
+        assert_fails("No maintenance was granted", "--extra-vars", "ember_timeout=1")
+        assert [each["status"] for each in cluster.maintenances()] == ["granted", "cancelled"]
+        cluster.call("DELETE", f"/v1/maintenances/{other['id']}")
+
+        # After a restart that has failed, the next run goes on with the same maintenance.
+        assert_fails("non-zero return code", "--extra-vars", "ember_restart_command=false")
+        with served(cluster):
+            result = play()
+            assert result.returncode == 0, result.stdout + result.stderr
+        assert [(each["status"], set(each["nodes"])) for each in cluster.maintenances()[2:]] == [
+            ("ended", {node.id for node in nodes}) for nodes in machines.values()]
+        assert collections.Counter(supervisor.restarts) == collections.Counter(cluster.nodes)
