@@ -6,7 +6,7 @@ struct RollingRestartCommand: ParsableCommand {
         commandName: "rolling-restart",
         abstract: "Restarts all nodes with your command, in the fewest waves that are safe.",
         discussion: """
-              emberctl rolling-restart --exec 'ssh $NODE_HOST sudo systemctl restart ember-node'
+              emberctl rolling-restart --exec 'ssh $NODE_HOST systemctl restart ember@$NODE_PORT'
 
             The command runs once for each node, and must stop no other node. It gets NODE_ID, \
             NODE_ADDRESS, NODE_HOST, NODE_PORT, NODE_HOST_LABEL and NODE_ZONE. A wave is one \
