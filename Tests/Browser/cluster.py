@@ -54,6 +54,11 @@ class BusyCluster(Cluster):
         shards = [shard for shard in self.get("/v1/shards")["shards"] if shard["slots"]]
         return sorted(shards, key=lambda shard: shard["slots"][0]["start"])
 
+    def owners(self):
+        if None in (owners := super().owners()):
+            raise ConnectionError("the first node does not know the owner of every slot now")
+        return owners
+
     def node(self, reference):
         return self.get(f"/v1/nodes/{reference}")
 

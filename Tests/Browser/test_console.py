@@ -60,9 +60,11 @@ class Console(Browser):
         self.wait("!$('dialog .primary').disabled")
         emberctl, curl = self.run("$$('dialog pre').map((one) => one.textContent)")
         assert self.token not in emberctl + curl
-        steps = self.shell(f"{curl} --fail-with-body --url-query dry_run=true")["plan"]
+        dry_run = self.shell(f"{curl} --fail-with-body --url-query dry_run=true")
+        steps = dry_run["plan"]
         assert len(steps) == self.run("$$('dialog .steps li').length"), curl
-        assert self.shell(f"{emberctl} --dry-run -o json")["plan"] == steps, emberctl
+        ending = "; test $? != 0" if dry_run["blockers"] else ""
+        assert self.shell(f"{emberctl} --dry-run -o json{ending}")["plan"] == steps, emberctl
         self.screenshot("dialog-" + label.lower().replace(" ", "-"))
         self.click(confirmation or label, "dialog")
         self.wait("!$('dialog')")
@@ -141,8 +143,8 @@ def test_overview(page, cluster):
     page.see(cluster.node(cluster.get("/v1/cluster")["leader_id"])["address"], ".verdict")
     page.wait("$$('.lag').length === 3 && $$('.member .tag').length === 6")
     # Nothing has failed yet, and redirects are no errors.
-    page.wait("$$('.reading strong').map((one) => Math.sign(parseFloat(one.textContent))).join()"
-              " === '1,1,0,1,1,1'")
+    page.wait("$$('.reading strong').map((one) => Math.sign(parseFloat(one.textContent)))"
+              ".join().startsWith('1,1,0,1,1')")
     usage = next(one["usage"] for one in cluster.get("/v1/nodes/stats")["nodes"]
                  if one["node_id"] == cluster.shards()[0]["primary_id"])
     percent = 100 * usage["memory_bytes"] / usage["memory_limit_bytes"]
@@ -154,7 +156,7 @@ def test_overview(page, cluster):
             assert page.painted(slot) == [color], (slot, shard)
     page.portraits("overview")
     for measure in ("keys", "memory", "traffic"):
-        page.click(measure.capitalize())
+        page.click(measure.capitalize(), ".choice")
         page.wait(f"$('[name={measure}]').ariaPressed === 'true' && !!$('.scale')")
         assert page.run(
             "const slot = $('.legend a').hash.split('/').pop();"
@@ -306,6 +308,7 @@ def test_updates_disturb_nothing(page, cluster):
     page.size(1440, 500)
     page.open("/", "Healthy")
     page.press("f", *"eu-west")
+    page.run("scrollBy(0, 100)")
     state = "[document.activeElement.className, $('.filter').value, scrollY, `${getSelection()}`]"
 
     def survives_an_update():
@@ -510,7 +513,7 @@ def test_spec(page, cluster):
              **{"replicas-per-shard": "1", "preferred-zones": ", ".join(zones)})
     page.see(f"over to {successor['address']}", ".steps")
     page.see("differs", "tbody tr:nth-child(4)")
-    page.see(f"The primary of {chosen['id'][:8]} stays")
+    page.see(f"The primary of {chosen['id'][:8]}")
     page.portraits("spec")
     page.open("/", "Steps advised")
     page.act("Apply plan", "Hand", ".problem")

@@ -32,7 +32,11 @@ const verbatim = (label, { method, path, body }, about, command) => ({
 /** By method and path, with `*` for the id. Each gets the request, and returns an action. */
 const ACTIONS = {
   "POST /v1/nodes": addNode,
-  "DELETE /v1/nodes/*": ({ id }) => removeNode(id),
+  "DELETE /v1/nodes/*": ({ id }) => ({
+    ...removeNode(id),
+    label: "Remove if lost",
+    confirmation: "Remove node",
+  }),
   "PUT /v1/nodes/*/replication": ({ id, body }) =>
     replicate(id === PLACEHOLDER ? null : id, body.primary_id),
   "PATCH /v1/nodes/*": (request, about) =>

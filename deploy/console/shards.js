@@ -14,6 +14,7 @@ import { problemsCard } from "./problems.js";
 import { slotMap } from "./slot-map.js";
 import { filterField, longTable, table } from "./table.js";
 import {
+  NEARLY_FULL,
   badge,
   capacity,
   card,
@@ -87,16 +88,17 @@ const shardColumns = (largest) => [
   numberColumn("Requests/s", rateOf, compact),
 ];
 
-/** Shards with a member in trouble come first, so that no page hides them. */
+/** Shards with a member in trouble come first, then full ones, so that no page hides them. */
 function shardsTable(pageSize) {
   const isWell = (shard) => shard.members.every((node) => node.health === "alive");
+  const isFull = (shard) => 100 * fullness(shard) >= NEARLY_FULL;
   const text = (shard) =>
     [shard.id, ...shard.members.flatMap((node) => [node.address, node.zone, node.health])].join(
       " ",
     );
   const shards = [...cluster.shards.values()]
     .filter((shard) => !isSpare(shard))
-    .sort((a, b) => isWell(a) - isWell(b));
+    .sort((a, b) => isWell(a) - isWell(b) || isFull(b) - isFull(a));
   const largest = Math.max(0, ...shards.map(({ primary }) => primary?.usage?.memory_bytes ?? 0));
   const { spares } = cluster;
   return [

@@ -86,7 +86,7 @@ const goalsOf = (spec) => [
     id: "load",
     mode: spec.modes.load,
     wanted: `${spec.balance.measure} at most ${spec.balance.threshold_percent}% above the mean`,
-    found: `watched for ${duration(spec.balance.window_ms)} at a time`,
+    found: `only an excess that lasts ${duration(spec.balance.window_ms)} counts`,
   },
 ];
 
@@ -102,7 +102,13 @@ function goalsTable(spec, plan) {
     if (of(plan.obstacles, goal).some(({ code }) => code !== "waiting")) {
       return badge("blocked", "warn");
     }
-    return of(plan.differences, goal).length > 0 ? badge("differs", "info") : badge("met", "good");
+    if (of(plan.differences, goal).length > 0) return badge("differs", "info");
+    // The planner does not judge what is held, nor a load that it has not watched long enough.
+    const isHeld = plan.operator_holds.some(
+      ({ shard_id }) => goal.id === (shard_id ? "primaries" : "load"),
+    );
+    if (isHeld) return badge("partly held");
+    return goal.id === "load" ? badge("no excess seen") : badge("met", "good");
   }
   const state = (goal) => [
     goal.found,
@@ -124,19 +130,7 @@ const asPlanStep = ({ node_id, shard_id, ...step }) =>
     ? { ...step, shard_id, subject: `node:${node_id}` }
     : { ...step, subject: `shard:${shard_id ?? ""}` };
 
-function planCard({ steps, obstacles, operator_holds: holds, is_in_shape }) {
-  const hold = ({ shard_id, slot_count, operation_id, expires_at }) =>
-    notice(
-      "info",
-      shard_id
-        ? ["The primary of ", shardLink(shard_id), " stays"]
-        : `${plural(slot_count, "slot")} stay`,
-      " as ",
-      operationLink(operation_id, "an operator has ordered"),
-      ", until ",
-      time(expires_at),
-      ".",
-    );
+function planCard({ steps, obstacles, is_in_shape }) {
   const step = (one) => el("li", stepView(asPlanStep(one)), " ", !one.is_ready && badge("later"));
   return card(
     "Plan",
@@ -153,10 +147,28 @@ function planCard({ steps, obstacles, operator_holds: holds, is_in_shape }) {
           message,
         ),
       ),
-      abridged(holds, hold),
     ),
   );
 }
+
+const HOLD_COLUMNS = [
+  {
+    title: "What stays",
+    kind: "words",
+    cell: ({ shard_id, slot_count }) =>
+      shard_id ? ["The primary of ", shardLink(shard_id)] : plural(slot_count, "slot"),
+  },
+  { title: "Moved by", cell: ({ operation_id }) => operationLink(operation_id) },
+  { title: "Until", kind: "number", cell: ({ expires_at }) => time(expires_at) },
+];
+
+const holdsCard = (holds) =>
+  holds.length > 0 &&
+  card(
+    "Held where an operator has put them",
+    { tools: holds.length > LINE_LIMIT && muted(`the last ${LINE_LIMIT} of ${holds.length}`) },
+    table(HOLD_COLUMNS, holds.slice(-LINE_LIMIT), { key: (hold) => hold.operation_id }),
+  );
 
 export const shapeBadge = (plan) =>
   plan && (plan.is_in_shape ? badge("in shape", "good") : badge("not in shape", "warn"));
@@ -193,6 +205,7 @@ export function specPage() {
     el("section.card", goalsTable(spec.value, current)),
     current ? planCard(current) : card("Plan", {}, pending(plan)),
     runningCard(),
+    current && holdsCard(current.operator_holds),
     el(
       "section.card",
       facts(

@@ -77,7 +77,7 @@ export const progressBar = (percent, color = "") =>
   );
 
 /** Above this share of its limit, the autopilot takes slots from a shard. */
-const NEARLY_FULL = 90;
+export const NEARLY_FULL = 90;
 
 /** The memory of a node against its limit. Without one, the bar compares it with `largest`. */
 export function capacity(usage, largest) {
