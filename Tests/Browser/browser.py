@@ -108,5 +108,5 @@ class Browser:
             assert request["url"].startswith(tuple(f"{one}/" for one in origins)), request
         assert self.seen("Runtime.exceptionThrown") == [], self.seen("Runtime.exceptionThrown")
         for entry in (one["entry"] for one in self.seen("Log.entryAdded")):
-            assert entry["source"] in ("network", "recommendation"), entry
+            assert entry["source"] == "network" or entry["level"] == "verbose", entry
         assert self.run("try { $('main').innerHTML = '<b>x</b>'; false } catch { true }")

@@ -76,6 +76,8 @@ function draw() {
     .filter(Boolean)
     .join(" · ");
   if (path !== shownPath) {
+    // On a narrow screen the navigation is a row that scrolls.
+    app.querySelector("nav [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" });
     scrollTo(0, 0);
     app.querySelector("main").focus({ preventScroll: true });
     shownPath = path;
