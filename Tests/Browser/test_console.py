@@ -179,9 +179,9 @@ def test_charts(page, cluster):
 
 def test_zones(page, cluster):
     page.open("/zones", "6 hosts")
-    shown = page.run("$$('.tile').map((tile) => [tile.closest('.card'), tile.closest('.host'), tile]"
+    shown = page.run("$$('.tile').map((one) => [one.closest('.card'), one.closest('.host'), one]"
                      ".map((part) => part.querySelector('h2, h3, a').textContent)"
-                     ".concat(tile.matches('.serving')))")
+                     ".concat(one.matches('.serving')))")
     assert sorted(shown) == sorted(
         [node["zone"], node["host_label"], node["address"], node["role"] == "primary"]
         for node in cluster.get("/v1/nodes")["nodes"])
