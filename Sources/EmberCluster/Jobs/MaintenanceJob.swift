@@ -104,6 +104,12 @@ extension MaintenanceOrder: JobOrder {
             return .invalidArgument(
                 pointer: scope.pointer, message: "no node has this label; see GET /v1/nodes")
         }
+        // A client would take the answer for leave to stop a node that has come after the grant.
+        if let same = state.openMaintenance(of: self),
+            !Set(state.members(in: scope)).isSubset(of: same.nodes)
+        {
+            return .conflictingJob(same.id)
+        }
         let open = state.openMaintenances
         guard open.count >= Self.openLimit, state.openMaintenance(of: self) == nil else {
             return nil

@@ -125,7 +125,7 @@ private struct Assessment {
         let own = Set(plan.nodes)
         for other in ahead.reversed() {
             guard let shared = other.nodes.first(where: own.contains) else { continue }
-            return obstruct(shared, .conflictingJob(other.id))
+            return obstruct(shared, .notReady(other.claim(on: shared)))
         }
         for node in plan.nodes {
             if let job = state.runningImport(on: node) { obstruct(node, .conflictingJob(job.id)) }
@@ -165,16 +165,17 @@ private struct Assessment {
         }
         guard !absent.contains(shard.primary), state.outage(of: shard)?.kind != .unserved else {
             let cause = cause(among: [shard.primary])
-            return risk(.outage, node, subject, "\(name) has no primary that serves\(cause)")
+            return risk(
+                .outage, node, subject, "\(name) has no primary that serves", because: cause)
         }
         let heirs = [outcome.primary].compactMap(\.self) + outcome.successors
         let cause = cause(among: outcome.members.filter { !outcome.copies.contains($0) }, in: shard)
         guard let heir = best(of: heirs) else {
-            return risk(.outage, node, subject, "\(name) would not be served\(cause)")
+            return risk(.outage, node, subject, "\(name) would not be served", because: cause)
         }
         if state.settings.requiresReplicas, outcome.copies.count < 2 {
-            let harm = "\(name) would refuse writes without a replica in sync\(cause)"
-            risk(.refusedWrites, node, subject, harm)
+            let harm = "\(name) would refuse writes without a replica in sync"
+            risk(.refusedWrites, node, subject, harm, because: cause)
         }
         guard plan.nodes.contains(shard.primary) else { return }
         if Mutant.grantedBeforeHandover.isPlanted { return }
@@ -213,7 +214,7 @@ private struct Assessment {
         }
         if !impact.hasQuorum {
             let harm = "only \(impact.liveVoterCount) of \(impact.voterCount) voters would be left"
-            risk(.outage, node, "cluster:\(state.id)", harm + cause(among: voters))
+            risk(.outage, node, "cluster:\(state.id)", harm, because: cause(among: voters))
         }
         if Mutant.leaderGranted.isPlanted { return }
         guard let leader = view.leader, plan.nodes.contains(leader.id),
@@ -228,26 +229,33 @@ private struct Assessment {
     private func cause(among members: [NodeID], in shard: Shard? = nil) -> String {
         for node in members {
             if let other = ahead.last(where: { $0.nodes.contains(node) }) {
-                let verb = other.status == .granted ? "is under" : "waits for"
-                return ": node \(node.short) \(verb) maintenance \(other.id)"
+                return ": \(other.claim(on: node))"
             } else if absent.contains(node) {
                 return ": node \(node.short) does not answer"
             } else if shard != nil, !plan.nodes.contains(node) {
                 return ": node \(node.short) is not in sync"
             }
         }
-        return ""
+        return shard == nil ? "" : ": it needs a spare that no other maintenance has"
     }
 
     private mutating func risk(
-        _ harm: MaintenanceOrder.Tolerance, _ node: NodeID, _ subject: String, _ message: String
+        _ harm: MaintenanceOrder.Tolerance, _ node: NodeID, _ subject: String, _ message: String,
+        because cause: String = ""
     ) {
         guard harm > tolerance else { return plan.acceptedHarms.append(message) }
-        obstruct(node, .blocked([harm.blocker(of: subject, message)]))
+        obstruct(node, .blocked([harm.blocker(of: subject, message + cause)]))
     }
 
     private mutating func obstruct(_ node: NodeID, _ error: ClusterError) {
         plan.obstacles.append(.init(node: node, error: error))
+    }
+}
+
+extension Maintenance {
+    /// Says that it covers the node, as a clause.
+    fileprivate func claim(on node: NodeID) -> String {
+        "node \(node.short) \(status == .granted ? "is under" : "waits for") maintenance \(id)"
     }
 }
 

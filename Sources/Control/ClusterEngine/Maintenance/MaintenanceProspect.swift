@@ -17,7 +17,9 @@ package struct MaintenanceProspect: Hashable, Sendable {
             && state.pause(of: .autopilot, at: view.wallMilliseconds) == nil
         var spareCount = isShaping ? view.spareCount(beside: nodes) : 0
         let remedy =
-            isShaping ? "start a spare" : "give it another replica, or a spare and a spec in auto"
+            !isShaping
+            ? "give it another replica, or a spare and a spec in auto"
+            : spareCount > 0 ? "start more spares, or stop fewer nodes" : "start a spare"
         let shards = Set(nodes.compactMap { state.nodes[$0]?.shard }).sorted()
         for shard in shards.compactMap({ state.shards[$0] }) where state.holdsKeys(shard.id) {
             let members = ([shard.primary] + shard.replicas).compactMap { state.nodes[$0] }

@@ -9,7 +9,10 @@ extension Planner {
     mutating func noteShapeDifferences() {
         for group in layout.groups where group.isServing {
             let count = group.copies.count
-            if count != copyCount || group.members.count > copyCount {
+            if let member = group.members.first(where: { $0.maintenance == .granted }) {
+                let message = "node \(member.id.short) of \(group.name) is under maintenance"
+                differ(.copies, group.subject, message)
+            } else if count != copyCount || group.members.count > copyCount {
                 let members = count < copyCount ? "" : " and \(group.members.count.of("member"))"
                 differ(
                     .copies, group.subject,

@@ -53,7 +53,7 @@ extension ClusterService {
     ) async throws(ClusterError) -> Bool {
         let open = view.state.openMaintenances
         if let done = open.first(where: view.isOver) {
-            try await end(done, .succeeded, in: view)
+            try await end(done, done.status == .granted ? .succeeded : .cancelled, in: view)
             return true
         }
         if let late = expired.first {
@@ -134,7 +134,7 @@ extension ClusterService {
         let condition = Precondition(
             cluster: view.state.id, subject: .job(maintenance.id),
             revisions: [maintenance.job.revision])
-        let name = status == .succeeded ? "end_maintenance" : "expire_maintenance"
+        let name = if case .failed = status { "expire_maintenance" } else { "end_maintenance" }
         try await asAutopilot.commit(
             .endJob(maintenance.id, status, at: wallMilliseconds()).expecting(condition),
             as: ChangeSummary(name, of: "operation:\(maintenance.id)"))

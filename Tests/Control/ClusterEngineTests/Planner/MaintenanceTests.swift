@@ -68,7 +68,7 @@ import Testing
         let first = cluster.ask(.of(1))
         let second = cluster.ask(.of(1, accepting: .outage))
         cluster.serve()
-        #expect(cluster.plan(of: second).obstacles.map(\.error) == [.conflictingJob(first)])
+        #expect(cluster.reasons(of: second).first?.contains("under maintenance \(first)") == true)
     }
 
     @Test func `an owner who asks again gets the same maintenance`() {
@@ -79,6 +79,16 @@ import Testing
         #expect(cluster.ask(order) == first)
         cluster.end(first)
         #expect(cluster.ask(order) != first)
+    }
+
+    @Test func `a repeat is refused if its zone has got another node since the grant`() {
+        var cluster = cluster("ab")
+        var order = MaintenanceOrder(.zone("b"))
+        order.owner = "ansible"
+        let id = cluster.ask(order)
+        cluster.serve()
+        cluster.addSpare(in: "b")
+        #expect(cluster.start(.maintenance(order)) == .refused(.conflictingJob(id)))
     }
 
     @Test func `a node counts as gone if it is down, silent or another process`() {
