@@ -271,10 +271,11 @@ def test_the_ansible_playbook(ansible_playbook, served, tmp_path):
         assert [each["status"] for each in cluster.maintenances()] == ["granted", "cancelled"]
         cluster.call("DELETE", f"/v1/maintenances/{other['id']}")
 
-        # After a restart that has failed, the next run goes on with the same maintenance.
-        assert_fails("non-zero return code", "--extra-vars", "ember_restart_command=false")
+        # After a restart that has failed, a run with the same owner goes on with its maintenance.
+        owner = ("--extra-vars", "ember_owner=nightly")
+        assert_fails("non-zero return code", *owner, "--extra-vars", "ember_restart_command=false")
         with served(cluster):
-            result = play()
+            result = play(*owner)
             assert result.returncode == 0, result.stdout + result.stderr
         assert [(each["status"], set(each["nodes"])) for each in cluster.maintenances()[2:]] == [
             ("ended", {node.id for node in nodes}) for nodes in machines.values()]

@@ -29,6 +29,11 @@
       ca_path: "{{ ember_ca_file | default(omit) }}"
 
   tasks:
+    # Two runs with one owner would share a maintenance, and the first restart would end it.
+    - name: Choose the owner
+      ansible.builtin.set_fact:
+        owner: "{{ ember_owner | default('ansible-' ~ (1000000000 | random)) }}"
+
     - name: Get the permission to stop
       block:
         # The same owner and nodes give the same maintenance, so a repeat keeps its turn.
@@ -40,7 +45,7 @@
             body_format: json
             body:
               nodes: "{{ [node_host] | product(node_ports) | map('join', ':') | list }}"
-              owner: ansible
+              owner: "{{ owner }}"
               ttl_ms: "{{ (ember_timeout | default(900) | int + 60) * 1000 }}"
             status_code: [201]
           vars:
@@ -62,7 +67,18 @@
           ansible.builtin.fail:
             msg: "No maintenance was granted: {{ maintenance.json | default(maintenance.msg) }}"
 
-    # If this fails, the maintenance stays until it expires, and the next run goes on with it.
+    # The grant may be that of an earlier run, with little time left.
+    - name: Renew the maintenance
+      delegate_to: localhost
+      ansible.builtin.uri:
+        method: POST
+        url: "{{ maintenances }}/{{ maintenance.json.id }}/renew"
+      register: renewal
+      until: renewal.status not in transient
+      retries: "{{ attempts }}"
+      delay: 1
+
+    # If this fails, the maintenance stays until it expires.
     - name: Restart the nodes
       become: true
       ansible.builtin.command:

@@ -13,7 +13,9 @@ spec=("${@:5}")
 members() { # stay|go
     emberctl node list | awk -v fate="$1" -v count="$pod_count" -v pattern="^$name-[0-9]+[.]" \
         -v start=$((${#name} + 2)) '
-        $2 ~ pattern && (int(substr($2, start)) < count) == (fate == "stay") {
+        # The dot must go, or awk reads "3.e2e" as 300.
+        { split(substr($2, start), parts, ".") }
+        $2 ~ pattern && (parts[1] + 0 < count) == (fate == "stay") {
             print $2, $4, $6, $8
         }'
 }
