@@ -61,6 +61,7 @@ struct ClusterFileTests {
         ("users:\n  [a]: {}", 2, "a key must be a text"),
         ("users: &all\n  a: *all", 2, "no anchor before it"),
         ("users:\n  a: &a {}\n  b:\n    <<: *a", 4, "not merged"),
+        ("users:\n  \"\": {}", 2, "users has an empty name"),
         ("users:\n  a:\n    passwords:\n    - env: NONE", 4, "the variable NONE is not set"),
         ("users:\n  a:\n    passwords:\n    - file: none", 4, "cannot read ./none"),
         ("users:\n  default:\n    rules: []", 2, "needs a role"),
@@ -97,6 +98,12 @@ struct ClusterFileTests {
         contents.root[["functions", "a", "code"]] = .text(text)
         contents.root[["functions", "no", "code"]] = .text(text)
         #expect(try file(contents.yaml).root == contents.root, "\(contents.yaml)")
+    }
+
+    @Test func `a user with the name of the merge key is exported and read back`() throws {
+        var contents = ClusterContents()
+        contents.root[["users", "<<", "rules"]] = .list([.text("+get")])
+        #expect(try file(contents.yaml).names(in: "users") == ["<<"])
     }
 
     @Test func `the file has every field of the spec and of the settings`() throws {

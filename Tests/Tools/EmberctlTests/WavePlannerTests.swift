@@ -99,6 +99,17 @@ struct WavePlannerTests {
         #expect(plan(nodes + [spare]).waves.count == 3)
     }
 
+    @Test func `a wave borrows no more spares than there are`() {
+        let nodes = cluster(shards: 2, size: 2, voters: ["0.0", "0.1", "1.1"])
+        let spares = (0..<2).map { WavePlanner.Node(id: "spare\($0)", isPrimary: true) }
+        let one = nodes + [spares[0]]
+        #expect(plan(one, requiredMembers: 2).waves.map(\.count) == [1, 1, 1, 1, 1])
+        #expect(!WavePlanner(one, requiredMembers: 2).allows(["0.1", "1.0"]))
+        #expect(WavePlanner(nodes + spares, requiredMembers: 2).allows(["0.1", "1.0"]))
+        let borrowed = nodes + [WavePlanner.Node(id: "0.2", shard: "0")]
+        #expect(!WavePlanner(borrowed, requiredMembers: 2).allows(["0.1", "1.0"]))
+    }
+
     @Test func `a wave with too many voters or members is not allowed`() {
         let nodes = cluster(shards: 2, size: 3, voters: ["0.0", "0.1", "1.0"])
         #expect(!WavePlanner(nodes, requiredMembers: 1).allows(["0.0", "1.0"]))

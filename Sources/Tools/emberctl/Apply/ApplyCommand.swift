@@ -3,11 +3,12 @@ import ArgumentParser
 
 /// The options of `apply` and `diff`.
 struct FileOptions: ParsableArguments {
+    /// A list, because the parser would silently keep only the last of several values.
     @Option(
-        name: [.short, .long],
+        name: [.short, .customLong("file")],
         help: ArgumentHelp("The YAML file, or - for standard input.", valueName: "file"),
         completion: .file(extensions: ["yaml", "yml"]))
-    var file: String
+    var files: [String]
 
     @Flag(
         help: """
@@ -17,6 +18,14 @@ struct FileOptions: ParsableArguments {
     var prune = false
 
     static let noDrift: StyledText = "The cluster matches the file."
+
+    var file: String { files[0] }
+
+    func validate() throws {
+        guard files.count == 1 else {
+            throw ValidationError("Give --file once, and put all sections into that file.")
+        }
+    }
 }
 
 struct ApplyCommand: ParsableCommand {

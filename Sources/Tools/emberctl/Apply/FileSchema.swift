@@ -109,15 +109,17 @@ struct SchemaReader {
         of key: String, in parent: FileSchema, at path: FileValue.Path, _ line: Int
     ) throws(FileError) -> FileSchema {
         var keys: [String] = []
-        if case .named(let inner) = parent, key != "<<" { return inner }
+        if case .named(let inner) = parent {
+            guard key.isEmpty else { return inner }
+            throw fault("has an empty name", at: path, line, hint: "write a name before the ':'")
+        }
         if case .fields(let fields) = parent {
             if let field = fields.first(where: { $0.key == key }) { return field.schema }
             keys = fields.map(\.key)
         }
-        var hint =
+        let hint =
             keys.closest(to: key).map { "did you mean '\($0)'?" }
             ?? "there are: \(keys.joined(separator: ", "))"
-        if key == "<<" { hint = "mappings are not merged; give each key an alias of its own" }
         throw fault("has no key '\(key)'", at: path, line, hint: hint)
     }
 

@@ -140,9 +140,15 @@ private final class YAMLParser {
         var entries: [(key: String, line: Int, value: YAMLNode)] = []
         var lines: [String: Int] = [:]
         while case let event = try next(), event.type != YAML_MAPPING_END_EVENT {
-            guard case .scalar(let key, _) = try node(event, depth: depth + 1).content else {
+            let content = try node(event, depth: depth + 1).content
+            guard case .scalar(let key, let isPlain) = content else {
                 throw FileError(
                     line: event.line, message: "a key must be a text", hint: "put it in quotes")
+            }
+            if key == "<<", isPlain {
+                throw FileError(
+                    line: event.line, message: "the merge key '<<' is not supported",
+                    hint: "mappings are not merged; give each key an alias of its own")
             }
             if let first = lines.updateValue(event.line, forKey: key) {
                 throw FileError(

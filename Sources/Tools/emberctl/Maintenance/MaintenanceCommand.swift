@@ -231,8 +231,13 @@ struct MaintenanceCommand: ParsableCommand {
 
         func run() throws {
             let client = try options.client()
-            let renewed: MaintenanceDocument =
-                try client.send(client.maintenance(named: id).renewal).decode()
+            let maintenance = try client.maintenance(named: id)
+            guard maintenance.isOpen else {
+                throw CommandError(
+                    "maintenance \(maintenance.shortID) is over (\(maintenance.status))",
+                    hint: "'emberctl maintenance start' asks for a new one")
+            }
+            let renewed: MaintenanceDocument = try client.send(maintenance.renewal).decode()
             try options.output.print(renewed) { renewed.outcome }
         }
     }

@@ -224,7 +224,11 @@ final class MaintenanceSession {
 
     private static func loss(of maintenance: MaintenanceDocument) -> CommandError {
         guard maintenance.status == MaintenanceStatus.expired.rawValue else {
-            return CommandError("somebody else has ended maintenance \(maintenance.shortID)")
+            let id = maintenance.shortID
+            return CommandError(
+                maintenance.nodes.isEmpty
+                    ? "maintenance \(id) is over, because its nodes have left the cluster"
+                    : "somebody else has ended maintenance \(id)")
         }
         return CommandError(
             "maintenance \(maintenance.shortID) has expired",

@@ -30,6 +30,11 @@ final class RollingRestart {
 
     private var output: OutputFormat { command.options.output }
 
+    /// The inherited maintenances that go on as they are, whatever the options of this run.
+    private var adopted: [MaintenanceDocument] {
+        inherited.filter { $0.isGranted && !$0.nodes.isEmpty }
+    }
+
     init(_ command: RollingRestartCommand, client: APIClient) throws {
         self.command = command
         self.client = client
@@ -73,7 +78,7 @@ final class RollingRestart {
 
     /// Shows the waves and asks. Returns whether they are to be run.
     func review() throws -> Bool {
-        let waves = try plan(after: inherited.filter(\.isGranted).map(\.nodes))
+        let waves = try plan(after: adopted.map(\.nodes))
         report.waves = waves
         guard !waves.isEmpty else {
             try output.print(report) { ["Nothing to do: \(report.owner) has restarted all nodes."] }
@@ -98,10 +103,12 @@ final class RollingRestart {
 
     private func lines(of waves: [[String]]) throws -> [StyledText] {
         var table = Table(["WAVE", "NODE", "ADDRESS", "ROLE", "ZONE", "RAFT"])
+        let spares = Set(try client.topology().shards.filter(\.isSpare).map(\.id))
         for (index, wave) in waves.enumerated() {
             for node in nodes where wave.contains(node.id) {
                 table.add(plain: [
-                    "\(index + 1)", Format.id(node.id), node.shownAddress, node.role,
+                    "\(index + 1)", Format.id(node.id), node.shownAddress,
+                    spares.contains(node.shard_id) ? "spare" : node.role,
                     node.zone.isEmpty ? "-" : node.zone, node.raft_role == "voter" ? "voter" : "-",
                 ])
             }
@@ -163,8 +170,10 @@ final class RollingRestart {
                     session.hold(maintenance)
                 }
                 session.cancel()
-                used = inherited.first(where: \.isGranted)
-                try enqueue(planned)
+                used = adopted.first
+                for maintenance in adopted { session.hold(maintenance) }
+                // The plan begins with their waves.
+                try enqueue(Array(planned.dropFirst(adopted.count)))
                 while !session.held.isEmpty {
                     let wave = try session.waitForGrant()
                     used = wave
@@ -188,8 +197,7 @@ final class RollingRestart {
         }
     }
 
-    /// If the cluster refuses a wave, no node has restarted yet. The request of a wave that is open
-    /// already returns its maintenance.
+    /// If the cluster refuses a wave, no node has restarted yet.
     private func enqueue(_ waves: [[String]]) throws {
         for wave in waves { session.hold(try request(for: wave).send(with: client)) }
     }

@@ -29,6 +29,9 @@ struct RollingRestartCommand: ParsableCommand {
     @OptionGroup var options: GlobalOptions
 
     func validate() throws {
+        guard !exec.allSatisfy(\.isWhitespace) else {
+            throw ValidationError("--exec needs the command that restarts one node.")
+        }
         guard parallel ?? 1 > 0 else { throw ValidationError("--parallel must be at least 1.") }
     }
 

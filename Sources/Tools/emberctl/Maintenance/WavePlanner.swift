@@ -2,6 +2,7 @@
 ///
 /// It takes the fewest waves, and among those plans the fewest handovers. A shard is handed over
 /// once if a replica that may take over restarts before its primary, and otherwise twice.
+/// A wave that would borrow more spares than there are is then split.
 ///
 /// A wave is not a zone: then the first zone's primaries would move twice.
 struct WavePlanner {
@@ -26,6 +27,10 @@ struct WavePlanner {
     private let shards: [String: [Node]]
     private let requiredMembers: Int
     private let voterLimit: Int
+    /// The ids of the nodes whose shard has to borrow a spare before they stop.
+    private let borrowers: Set<String>
+    /// With the surplus members of shards, because a borrowed spare is one for a while.
+    private let spareCount: Int
 
     /// - Parameters:
     ///   - nodes: All members, also those that are done.
@@ -36,17 +41,18 @@ struct WavePlanner {
         shards = Dictionary(grouping: nodes.filter { $0.shard != nil }) { $0.shard ?? "" }
         // Where not even one node can stop, the cluster refuses that and names the override.
         voterLimit = max((nodes.count(where: \.isVoter) - 1) / 2, 1)
+        borrowers = Set(shards.values.filter { $0.count <= requiredMembers }.joined().map(\.id))
+        let surplus = shards.values.reduce(0) { $0 + max($1.count - requiredMembers, 0) }
+        spareCount = nodes.count(where: { $0.shard == nil }) + surplus
     }
 
     /// The ids of the nodes that are not done, wave by wave.
     var waves: [[String]] {
         let pending = nodes.filter { !$0.isDone }
         // A shard that is too small borrows a spare, so the spares must be up by then.
-        guard shards.values.contains(where: { $0.count <= requiredMembers }) else {
-            return waves(of: pending)
-        }
+        guard !borrowers.isEmpty else { return waves(of: pending) }
         return waves(of: pending.filter { $0.shard == nil })
-            + waves(of: pending.filter { $0.shard != nil })
+            + waves(of: pending.filter { $0.shard != nil }).flatMap(split)
     }
 
     /// Whether the quorum and all shards can do without these nodes, as far as any plan allows.
@@ -54,6 +60,7 @@ struct WavePlanner {
         let ids = Set(wave)
         return nodes.count { $0.isVoter && ids.contains($0.id) } <= voterLimit
             && shards.values.allSatisfy { $0.count { ids.contains($0.id) } <= limit(of: $0) }
+            && hasSpares(for: wave)
     }
 
     /// The handovers that these waves need.
@@ -63,6 +70,19 @@ struct WavePlanner {
             for id in wave { assignment[id] = index }
         }
         return shards.values.reduce(0) { $0 + handoverCount(of: $1, in: assignment) }
+    }
+
+    /// Each node of a wave that borrows either needs a spare, or leaves one fewer to lend.
+    /// Without any spare no smaller wave helps, and the cluster names the override.
+    private func hasSpares(for wave: [String]) -> Bool {
+        spareCount == 0 || wave.count <= spareCount || borrowers.isDisjoint(with: wave)
+    }
+
+    private func split(_ wave: [String]) -> [[String]] {
+        guard !hasSpares(for: wave) else { return [wave] }
+        return stride(from: 0, to: wave.count, by: spareCount).map {
+            Array(wave.dropFirst($0).prefix(spareCount))
+        }
     }
 
     /// The most members of this shard that one wave may have.

@@ -164,7 +164,9 @@ extension ClusterStatus {
                 nodes.first { $0.id == id }?.shownAddress ?? Format.id(id)
             }
             let reason = maintenance.reasons.first.map { ": \($0)" } ?? ""
-            let state: StyledText = "\(maintenance.styledStatus) for \(maintenance.owner)\(reason)"
+            // The owner of a rolling restart still fits.
+            let owner = Format.cut(maintenance.owner, to: 40)
+            let state: StyledText = "\(maintenance.styledStatus) for \(owner)\(reason)"
             lines.append("\("maintenance", .cyan) \(maintenance.shortID): \(scope), \(state)")
         }
         let hidden = cluster.active_operations.count - lines.count
