@@ -11,6 +11,7 @@ extension ClusterState {
         if jobs[job.id] != nil { return .job(job.id) }
         let order = job.kind.order
         if let refusal = order.refusal(in: self) { return .refused(refusal) }
+        if let conflict = conflict(ofHandover: job) { return .refused(conflict) }
         // The refusal above has judged the jobs of open slots.
         let conflicting = jobs.first { order.isExcluded(by: $0) && openSlot(of: $0.id) == nil }
         if let other = conflicting {

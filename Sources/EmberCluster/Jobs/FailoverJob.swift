@@ -54,3 +54,24 @@ extension FailoverOrder: JobOrder {
 
     package func involves(_ shard: ShardID) -> Bool { self.shard == shard }
 }
+
+extension Job {
+    /// The start of ``createdBy`` for the handover of a primary that is stopping.
+    package static let shutdownPrefix = "shutdown:"
+}
+
+extension ClusterState {
+    /// The conflict of a handover to any replica, if only those under maintenance could take over.
+    /// A primary that is stopping may still choose one, because nothing else would serve.
+    func conflict(ofHandover job: Job) -> ClusterError? {
+        guard case .failover(let order) = job.kind, order.mode == .graceful, order.successor == nil,
+            !job.createdBy.utf8.starts(with: Job.shutdownPrefix.utf8),
+            let shard = shards[order.shard]
+        else { return nil }
+        let granted = nodesUnderMaintenance
+        let hasOther = shard.replicas.contains { id in
+            granted[id] == nil && shard.isInSync(anyOf: [id]) && nodes[id]?.promotion != .mustNot
+        }
+        return hasOther ? nil : conflict(withMaintenanceOf: shard.replicas)
+    }
+}

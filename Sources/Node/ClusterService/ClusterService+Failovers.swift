@@ -157,8 +157,8 @@ extension ClusterService {
         let order = FailoverOrder(shard: shard, successor: nil, mode: .graceful)
         // A node that stops may be unable to follow the log, so it does not wait for a newer view.
         let job = try await startFailover(
-            order, in: self.view, isStopping: true, createdBy: "shutdown:\(self.view.selfID)",
-            idempotencyKey: nil)
+            order, in: self.view, isStopping: true,
+            createdBy: "\(Job.shutdownPrefix)\(self.view.selfID)", idempotencyKey: nil)
         let view = await control.published.view(by: deadline) { view in
             view.ownShard.map { !view.hasSuccessor(of: $0) } ?? true
                 || view.state.jobs[job.id]?.status.isEnded ?? true

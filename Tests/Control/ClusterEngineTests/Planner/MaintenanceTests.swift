@@ -271,6 +271,16 @@ import Testing
         for kind in kinds { #expect(cluster.start(kind) == .refused(.conflictingJob(id))) }
     }
 
+    @Test func `only a primary that stops may hand over to its only replica`() {
+        var cluster = cluster("ab")
+        let id = cluster.ask(.of(1))
+        cluster.serve()
+        let order = FailoverOrder(shard: cluster.shard(of: 0).id, mode: .graceful)
+        #expect(cluster.start(.failover(order)) == .refused(.conflictingJob(id)))
+        cluster.start(.failover(order), by: Job.shutdownPrefix + "0")
+        #expect(cluster.state.runningFailover(of: order.shard) != nil)
+    }
+
     @Test func `a failover prefers another replica, and its choice is handed over again`() {
         var cluster = cluster("abc")
         let id = cluster.ask(.of(1))
