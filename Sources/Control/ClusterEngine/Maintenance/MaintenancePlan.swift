@@ -68,6 +68,9 @@ package struct MaintenanceReadings: Sendable {
     /// The process that has answered for each node. A node that is missing counts as down, because
     /// gossip notices a death late. Nil if nobody was asked.
     package var boots: [NodeID: Boot]?
+    /// The replicas whose primary has a link to them. Any other one is about to leave the in-sync
+    /// set, or has not followed a handover yet. Nil if the primaries were not asked.
+    package var linkedReplicas: Set<NodeID>?
     /// Any node may be missing.
     package var memory: [NodeID: NodeMemory] = [:]
 
@@ -107,6 +110,8 @@ private struct Assessment {
         let silent = view.state.nodes.map(\.id).filter { node in
             view.health(of: node) != .alive
                 || readings.boots.map { $0[node] != view.boot(of: node) } ?? false
+                || readings.linkedReplicas?.contains(node) == false
+                    && view.state.role(of: node) == .replica
         }
         var counted = ahead
         if Mutant.otherGrantsIgnored.isPlanted { counted.removeAll { $0.status == .granted } }

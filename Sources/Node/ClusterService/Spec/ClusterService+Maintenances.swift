@@ -55,12 +55,18 @@ extension ClusterService {
     }
 
     /// Asks the participants of the plans for their processes, and before a handover for their
-    /// memory.
+    /// memory. If writes need a replica, the primaries are asked for their links.
     func readings(for plans: [MaintenancePlan], in view: ClusterView) async -> MaintenanceReadings {
         let nodes = Set(plans.flatMap(\.participants)).sorted()
         var readings = MaintenanceReadings()
         if plans.contains(where: { !$0.steps.isEmpty }) {
             readings.memory = await memory(of: nodes, in: view)
+        }
+        if view.state.settings.requiresReplicas {
+            let primaries = nodes.filter { view.state.role(of: $0) == .primary }
+            let links = await usage(of: primaries, in: view).values.flatMap(\.replicas)
+            readings.linkedReplicas = Set(
+                links.filter { $0.status?.link == .connected }.map(\.node))
         }
         readings.boots = await survey(.boot, of: nodes, in: view).compactMapValues {
             if case .boot(let boot) = $0 { boot } else { nil }

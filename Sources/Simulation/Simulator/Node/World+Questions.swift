@@ -5,6 +5,7 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 import KeyImport
+import NodeDriver
 import ShardReplication
 
 /// Keeps all questions and answers of a run. A message has only the position of its content.
@@ -53,6 +54,12 @@ struct SimReports: ShardReplicas, KeyImports, @unchecked Sendable {
         return ReplicationPosition(historyID: end.history.replicationID, offset: end.offset)
     }
 
+    /// Only the grants of maintenances ask for it.
+    var status: ReplicationStatus? {
+        guard world.plan.maintenances != nil else { return nil }
+        return process.replicator.status(at: node.clock.now(at: world.time))
+    }
+
     func progress(of _: JobID) -> ImportProgress? {
         var progress = ImportProgress()
         progress.totalKeyCount = node.index
@@ -61,7 +68,6 @@ struct SimReports: ShardReplicas, KeyImports, @unchecked Sendable {
     }
 
     // The rest is as on a node without replication and without a network.
-    var status: ReplicationStatus? { nil }
     func wait(for _: Int, until _: Instant) async -> Int { 0 }
     func compare() async -> ReplicaComparison? { nil }
     func begin(_: JobID, _: ImportOrder, _: SourceCredentials?, reportingTo _: ClusterService) {}

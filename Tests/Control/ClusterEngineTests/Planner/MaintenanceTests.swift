@@ -105,6 +105,16 @@ import Testing
         #expect(cluster.reasons(of: next).first?.hasSuffix("does not answer") == true)
     }
 
+    @Test func `with sync, the replica that stays must have a link to its primary`() {
+        var cluster = cluster("abc", isSync: true)
+        let id = cluster.ask(.of(1))
+        var readings = MaintenanceReadings()
+        readings.linkedReplicas = [PlannedCluster.id(1)]
+        #expect(!cluster.plan(of: id, readings).isGrantable)
+        readings.linkedReplicas = [PlannedCluster.id(2)]
+        #expect(cluster.plan(of: id, readings).isGrantable)
+    }
+
     @Test func `a restarted replica is no copy until it is in sync`() {
         var cluster = cluster("ab")
         cluster.revive(1, boot: 7)

@@ -1,10 +1,10 @@
-import ClusterService
-import EmberCluster
-import ShardReplication
+package import ClusterService
+package import EmberCluster
+package import ShardReplication
 
 extension Replicator {
     /// Without the backlog. Nil until the log has given this node an assignment.
-    func status(at now: Instant) -> ReplicationStatus? {
+    package func status(at now: Instant) -> ReplicationStatus? {
         guard let assignment else { return nil }
         var status = ReplicationStatus(shard: assignment.shard, offset: store.offset)
         status.historyID = store.histories?.current.replicationID
@@ -49,7 +49,8 @@ extension Replicator {
 }
 
 extension ReplicaComparison {
-    init(_ verification: Verification) {
+    /// The result of a finished verification.
+    package init(_ verification: Verification) {
         self.init(
             offset: verification.offset, keyCount: verification.keyCount,
             replicas: verification.findings.map { finding in
