@@ -46,10 +46,12 @@ extension ClusterEngine {
 
     /// Watches the copy of a node that has joined as a replica.
     private mutating func watchCopy(_ job: Job, at target: JoinTarget, now: Instant) {
-        guard let node = state.member(at: target), let shard = target.replicaOf else {
-            return take(.end(.failed(.joinRefused(.removed))), for: job, at: now)
+        // The node may announce another spelling of its address. A new leader then meets it again.
+        let met = controllers.jobs.takeUp(job, own: peerIdentity, at: now).first
+        guard let node = met ?? state.member(at: target)?.id, let shard = target.replicaOf else {
+            return gatherNodes(for: job, at: now)
         }
-        watchCopy(job, MemberChange(.add, node.id, shard: shard), at: now)
+        watchCopy(job, MemberChange(.add, node, shard: shard), at: now)
     }
 
     /// A new replica's job ends when it is in sync, or never will be.

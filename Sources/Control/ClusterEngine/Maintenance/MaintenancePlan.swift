@@ -107,12 +107,16 @@ private struct Assessment {
         ahead =
             open[..<position] + open[position...].filter { $0.status == .granted && $0.id != id }
         due = Set(open.flatMap(\.nodes))
-        let silent = view.state.nodes.map(\.id).filter { node in
-            view.health(of: node) != .alive
-                || readings.boots.map { $0[node] != view.boot(of: node) } ?? false
-                || readings.linkedReplicas?.contains(node) == false
-                    && view.state.role(of: node) == .replica
-        }
+        let shards = Set(plan.nodes.compactMap { view.state.nodes[$0]?.shard })
+        // Only the primaries of these shards are asked for their links.
+        let unlinked = shards.sorted().flatMap { view.state.shards[$0]?.replicas ?? [] }
+            .filter { readings.linkedReplicas?.contains($0) == false }
+        let silent =
+            unlinked
+            + view.state.nodes.map(\.id).filter { node in
+                view.health(of: node) != .alive
+                    || readings.boots.map { $0[node] != view.boot(of: node) } ?? false
+            }
         var counted = ahead
         if Mutant.otherGrantsIgnored.isPlanted { counted.removeAll { $0.status == .granted } }
         absent = Set(silent + counted.filter { $0.status == .granted }.flatMap(\.nodes))

@@ -106,7 +106,9 @@ import Testing
     }
 
     @Test func `with sync, the replica that stays must have a link to its primary`() {
-        var cluster = cluster("abc", isSync: true)
+        var cluster = cluster("abc abc", isSync: true)
+        // Nobody asks for the links of the other voters.
+        cluster.voters = [4, 5, 1]
         let id = cluster.ask(.of(1))
         var readings = MaintenanceReadings()
         readings.linkedReplicas = [PlannedCluster.id(1)]
