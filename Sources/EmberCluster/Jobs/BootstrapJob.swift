@@ -190,6 +190,15 @@ extension JoinTarget: JobOrder {
 }
 
 extension ClusterState {
+    /// Why a join must not make the member a replica. It takes none from another shard, because
+    /// nobody would review that harm when the entry is made.
+    package func refusal(ofAttaching node: NodeID, to shard: ShardID) -> ClusterError? {
+        guard nodes[node]?.shard != shard, role(of: node) == .replica else { return nil }
+        return .unsupported(
+            "node \(node.short) is a replica of another shard; move it with PUT "
+                + "/v1/nodes/{id}/replication")
+    }
+
     /// The member at the address that a request gives.
     package func member(at target: JoinTarget) -> ClusterNode? {
         nodes.first { $0.listens(at: target.host, port: target.respPort) }

@@ -2,7 +2,7 @@
 // members should be the primaries. The planner, a bootstrap, the founders, and the rules of a
 // cluster without a spec all use these, so none of them undoes the work of another.
 
-/// Where a node stands. The names are numbers of a ``SiteTable``, so that they can index arrays.
+/// The zone and host of a node, as numbers of a ``SiteTable``, so that they can index arrays.
 package struct Site: Hashable, Sendable {
     /// Nodes without a zone have the same number.
     package let zone: Int

@@ -141,6 +141,9 @@ extension ClusterService {
         }
         guard let shard = target.replicaOf.flatMap({ view.state.shards[$0] }) else { return plan }
         if let member = view.state.member(at: target), !target.takesOverAddress {
+            if let refusal = view.state.refusal(ofAttaching: member.id, to: shard.id) {
+                throw refusal
+            }
             var change = try planReplication(of: member.id, from: shard.primary, in: view)
             change.blockers = plan.blockers + change.blockers
             return change

@@ -8,7 +8,7 @@ package import Keyspace
 package enum NodeQuestion: Hashable, Sendable {
     case usage
     case memory
-    /// Which process of the node runs.
+    /// The process of the node that runs now.
     case boot
     /// Sample the commands of the clients for so long.
     case hotKeys(window: Duration)

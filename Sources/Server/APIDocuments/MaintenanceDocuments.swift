@@ -1,4 +1,4 @@
-/// Where a maintenance stands.
+/// The status of a maintenance.
 public enum MaintenanceStatus: String, Hashable, Sendable, CaseIterable {
     /// Its nodes must not stop yet.
     case waiting

@@ -130,6 +130,9 @@ struct JobController: Sendable {
         attaching node: NodeID, to shard: ShardID, in state: ClusterState, isLate: Bool
     ) -> [JobStep] {
         guard state.arrivals[node] == nil else { return wait(for: node, in: state, isLate: isLate) }
+        if let refusal = state.refusal(ofAttaching: node, to: shard) {
+            return [.end(.failed(refusal))]
+        }
         // The engine gets no answer if an entry of its own is refused.
         var trial = state
         switch trial.apply(.replicate(node, shard, expecting: nil), at: state.revision + 1) {

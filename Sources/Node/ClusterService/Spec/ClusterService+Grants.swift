@@ -158,7 +158,7 @@ extension ClusterView {
         return age < limit ? last : nil
     }
 
-    /// Why a maintenance waits, for its record.
+    /// The reasons of a waiting maintenance, for its record.
     ///
     /// - Parameter failure: The error of its last step.
     fileprivate func obstacles(of plan: MaintenancePlan, after failure: ClusterError?)

@@ -59,7 +59,7 @@ indirect enum FileSchema: Sendable {
 
 /// Checks YAML against a schema. Its errors show no value, because one might be a secret.
 struct SchemaReader {
-    /// Where each value stands.
+    /// The position of each value.
     private(set) var lines: [FileValue.Path: Int] = [:]
 
     mutating func read(

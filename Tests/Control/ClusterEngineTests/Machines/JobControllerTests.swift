@@ -60,6 +60,7 @@ struct JobControllerTests {
         }
         _ = state.apply(.replicate(joined, shard, expecting: nil), at: 4)
         #expect(steps(in: state) == [.setPhase("copying")])
+        #expect(state.refusal(ofAttaching: joined, to: ownShard) != nil)
     }
 
     @Test func `a join meets the node, waits until it serves, and succeeds`() {

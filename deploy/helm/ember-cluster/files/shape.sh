@@ -25,8 +25,11 @@ shrink() {
     local leaving address role slot_count
     if ! leaving=$(members go); then
         # Argo CD also runs this before the install. An upgrade may also be what mends a cluster.
-        getent hosts "$name-$pod_count.$domain" >/dev/null || return 0
-        echo "$name-$pod_count must leave the cluster before it stops, and no node answers" >&2
+        # A missing name proves that no pod goes only while other names are found.
+        if getent hosts kubernetes.default.svc >/dev/null; then
+            getent hosts "$name-$pod_count.$domain" >/dev/null || return 0
+        fi
+        echo "no node answers, and $name-$pod_count may have to leave the cluster first" >&2
         return 1
     fi
     [[ -n $leaving ]] || return 0
@@ -47,11 +50,20 @@ shrink() {
     done
 }
 
+# A shrink that was given up has left its marks, and the cluster would go on emptying these nodes.
+unmark() { # MEMBERS
+    local address role
+    while read -r address role _; do
+        [[ $role != *,leaving ]] || emberctl node set "$address" --staying --yes || return
+    done <<<"$1"
+}
+
 # Waits for all pods, so that the planner can choose among all their zones.
 set_spec() {
-    local staying level address role
-    until staying=$(members stay) && (($(grep -c ' alive$' <<<"$staying") >= pod_count)); do
-        echo "waiting for $pod_count members"
+    local staying level
+    until staying=$(members stay) && unmark "$staying" &&
+        (($(grep -c ' alive$' <<<"$staying") >= pod_count)); do
+        echo "waiting for $pod_count members; a pod that has left needs its volume claim deleted"
         sleep 2
     done
     level=$(emberctl upgrade status -o json | grep -oE '"level" *: *[0-9]+')
@@ -59,10 +71,6 @@ set_spec() {
         echo "a spec needs feature level 7; run 'emberctl upgrade finalize', and upgrade again"
         return
     fi
-    # A shrink that was given up has left its marks.
-    while read -r address role _; do
-        [[ $role != *,leaving ]] || emberctl node set "$address" --staying --yes
-    done <<<"$staying"
     emberctl spec set "${spec[@]}" --yes
 }
 
