@@ -16,7 +16,7 @@ package struct MaintenanceRecord: Identifiable, Hashable, Sendable {
         }
     }
 
-    /// That of the job.
+    /// The id of its job.
     package let id: JobID
     /// Index of the request. It orders the queue, because the ids of jobs come from many clocks.
     package let requestRevision: Revision

@@ -2,7 +2,7 @@ import ClusterEngine
 import EmberCluster
 import Testing
 
-/// What a client with only curl needs: few requests, familiar names, and answers that explain.
+/// A client with only curl needs few requests, familiar names, and answers that explain.
 @Suite(.serialized) struct ConvenienceTests {
     private let replica = #"{"address":"127.0.0.1:7005","replica_of":"127.0.0.1:7001"}"#
 

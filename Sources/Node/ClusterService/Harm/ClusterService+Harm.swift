@@ -175,7 +175,7 @@ extension ClusterError {
 }
 
 extension ClusterState {
-    /// That no maintenance has been granted since; nil if none waits.
+    /// A condition that any later grant breaks; nil if no maintenance waits.
     fileprivate var conditionOnGrants: Precondition? {
         guard openMaintenances.contains(where: { $0.status == .waiting }) else { return nil }
         return Precondition(cluster: id, subject: .topology, revisions: [revision])

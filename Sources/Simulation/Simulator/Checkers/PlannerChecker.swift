@@ -175,6 +175,7 @@ final class PlannerChecker: Checker {
             return ("P3", "is taken in the mode \(mode)")
         }
         if census.isMassFailure { return ("P3", "is taken with \(census.downCount) nodes down") }
+        // "Slots move when a shard is so many percent above the mean" (`spec.md`).
         // The census knows no load; `World.balanceLoad()` judges these steps.
         if goal != .load, running.allSatisfy({ $0.kind == applying }), census.isInShape {
             return ("P6", "changes a cluster that is in shape")
@@ -208,6 +209,8 @@ final class PlannerChecker: Checker {
             let count = census.copies(of: shard).count { $0 != node.id }
             return count < census.copyCount ? ("P1", "leaves \(count) copies") : nil
         }
+        // For a maintenance, "the autopilot first makes a spare another replica of the shard"
+        // (`maintenance.md`).
         guard goal == .copies, !census.lacksCopyForMaintenance(shard) else { return nil }
         func lack(_ shard: Shard) -> Int {
             max(0, census.copyCount - census.staying(in: shard).count)

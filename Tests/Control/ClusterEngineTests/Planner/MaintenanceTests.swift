@@ -107,7 +107,7 @@ import Testing
 
     @Test func `with sync, the replica that stays must have a link to its primary`() {
         var cluster = cluster("abc abc", isSync: true)
-        // Nobody asks for the links of the other voters.
+        // The leader does not ask for the links of voters in other shards.
         cluster.voters = [4, 5, 1]
         let id = cluster.ask(.of(1))
         var readings = MaintenanceReadings()
