@@ -93,8 +93,7 @@ def served(pytestconfig):
         assert [job for job in watch.records.values()
                 if job["failover"] and job["failover"]["mode"] != "graceful"] == []
         assert max(ledger.longest_wait for ledger in ledgers) <= bar
-        # After a handover, replicas have 150 ms for their new link. Slow nodes need longer.
-        assert is_small or "NOREPLICAS" not in refusals
+        assert "NOREPLICAS" not in refusals
 
     return watching
 

@@ -27,7 +27,8 @@ package struct InSyncSettings: Hashable, Sendable {
     package var lagLimit: Duration
     /// A member without a link stays for so long. In `async` it may come back with all its data,
     /// and the leader must ask it if the primary restarts meanwhile. In `sync` writes wait for it,
-    /// so it gets the time that a new link takes.
+    /// so it gets the time that a new link takes. For its first link it has ``lagLimit``, if that
+    /// is longer: it must hear of its new primary first.
     package var absenceLimit: Duration
     /// A replica joins when its lag is below `joinLagLimit`. One that has just left must stay below
     /// it for so long, so that a replica at the limit does not come and go with each report.
@@ -79,6 +80,8 @@ package struct InSyncWatch: Sendable {
     private var candidates: [Candidate] = []
     /// Since when members of the committed set have had no link.
     private var absent: [InSyncMember: Instant] = [:]
+    /// The awaited members that have had a link to this primary.
+    private var linked: [InSyncMember] = []
     /// The last acknowledgement of each linked replica, and when it was first seen. Nil: it has not
     /// grown on this link.
     private var advances: [InSyncMember: (offset: UInt64, at: Instant?)] = [:]
@@ -178,7 +181,10 @@ package struct InSyncWatch: Sendable {
         let staying = committed.filter { member in
             // Another process of the node takes its place.
             if joining.contains(where: { $0.node == member.node }) { return false }
-            if let since = absent[member] { return since.duration(to: now) < absenceLimit }
+            if let since = absent[member] {
+                let first = linked.contains(member) ? .zero : min(settings.lagLimit, Self.moveLimit)
+                return since.duration(to: now) < max(absenceLimit, first)
+            }
             guard let replica = replicas.first(where: { $0.member == member }) else { return false }
             let allowance = Self.transferTime(replica)
             let keepsUp = isClose(replica, settings.lagLimit, allowance: allowance)
@@ -206,6 +212,7 @@ package struct InSyncWatch: Sendable {
 
     private mutating func noteAbsent(_ replicas: [ReplicaProgress], at now: Instant) {
         let missing = committed.filter { member in !replicas.contains { $0.member == member } }
+        linked = awaited.filter { linked.contains($0) || replicas.lazy.map(\.member).contains($0) }
         absent = Dictionary(uniqueKeysWithValues: missing.map { ($0, absent[$0] ?? now) })
     }
 

@@ -49,6 +49,16 @@ import Testing
         #expect((watch.released, watch.takeRequest()) == (130, nil))
     }
 
+    @Test func `a member has a second for its first link to a new primary`() {
+        var watch = InSyncWatch(.sync)
+        watch.apply([Self.first])
+        let left = stride(from: 0, to: 2_000, by: 100).first { moment in
+            watch.update([], end: 50, at: time(moment))
+            return watch.takeRequest() != nil
+        }
+        #expect(left == 1_000)
+    }
+
     @Test func `only a process that has just left waits before it joins`() {
         let restarted = InSyncMember(node: Self.first.node, boot: 2)
         for (member, moment, expected) in [
