@@ -56,15 +56,19 @@ extension ClusterEngine {
 
     /// A new replica's job ends when it is in sync, or never will be.
     private mutating func watchCopy(_ job: Job, _ change: MemberChange, at now: Instant) {
-        guard let node = state.nodes[change.node], node.shard == change.shard else {
+        guard let node = state.nodes[change.node], node.shard == change.shard,
+            let shard = state.shards[change.shard]
+        else {
             let error = ClusterError.notReady("node \(change.node.short) has left the shard")
             return take(.end(.failed(error)), for: job, at: now)
         }
-        if state.shards[change.shard]?.isInSync(anyOf: [node.id]) == true {
-            take(.end(.succeeded), for: job, at: now)
-        } else if gossip.health(of: node.id)?.isPresent == false {
-            take(.end(.failed(.unreachable(address: node.address.resp))), for: job, at: now)
-        }
+        if shard.isInSync(anyOf: [node.id]) { return take(.end(.succeeded), for: job, at: now) }
+        // A primary without a successor is the only source of the copy.
+        let needed = [node.id] + (shard.hasOtherInSync ? [] : [shard.primary])
+        guard let gone = needed.first(where: { gossip.health(of: $0)?.isPresent == false }),
+            let address = state.nodes[gone]?.address.resp
+        else { return }
+        take(.end(.failed(.unreachable(address: address))), for: job, at: now)
     }
 
     /// The refusals that the meetings of the job have heard, by the position of the target.

@@ -22,8 +22,8 @@ extension Planner {
         let hasBudget = group.copyCount < Self.copiesPerPrimary && layout.copyCount < copyLimit
         let isReady =
             !member.isTouched && member.aliveFor != nil && !group.isChanging
-            && group.primary.aliveFor != nil
-            && (!group.isServing || hasBudget && hasReading(member) && hasReading(group.primary))
+            && group.primary.aliveFor != nil && hasReading(member) && hasReading(group.primary)
+            && (!group.isServing || hasBudget)
         member.inSync = nil
         member.isTouched = true
         group.members.append(member)

@@ -52,6 +52,10 @@ final class KeptWriteChecker: Checker {
         case .admitProcess(let process, _):
             guard let shard = state.nodes[process.id]?.shard else { return }
             guards[Origin(shard: shard, since: index.rawValue)] = inSync[shard] ?? [process.id]
+        case .moveSlots:
+            // The manual: "Each slot is always on one shard with all its keys". So a shard that has
+            // given all its slots away holds no write any more.
+            writes = writes.filter { !state.slots.slots(of: $0.key.shard).isEmpty }
         case .replicate(let moved, _, _), .removeNode(let moved): forget(moved)
         default: if let change = command.memberChange { forget(change.node) }
         }
