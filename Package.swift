@@ -186,6 +186,9 @@ let data: [Target] = [
     Layer.data.target("KeyImport", ["EmberCluster", "RESPCodec", "Keyspace", "RDBFormat", deque]),
     Layer.data.target("KeyBackup", ["EmberCluster", "RESPCodec", "RDBFormat"]),
     Layer.data.target("BackupExport", ["EmberCluster", "RDBFormat", "Keyspace", "KeyBackup"]),
+    Layer.data.target("KeyArchive", ["EmberCluster", "RDBFormat", "WireCodec", "KeyBackup"]),
+    Layer.data.target(
+        "ArchiveReplay", ["EmberCluster", "RDBFormat", "WireCodec", "Keyspace", "KeyArchive"]),
 
     Layer.data.tests("RESPCodecTests", ["RESPCodec"]),
     Layer.data.tests(
@@ -240,13 +243,14 @@ let node: [Target] = [
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "KeyImport", "ClusterEngine",
             "DataPath", "SecretHashing", "BackupExport", "LuaSandbox", "AccessControl", "RDBFormat",
+            "KeyArchive", "ArchiveReplay",
         ]),
     Layer.node.target(
         "NodeDriver",
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "Keyspace", "ShardReplication",
             "SlotMigration", "WireCodec", "DurableLog", "ClusterEngine", "ClusterService",
-            "DataPath",
+            "DataPath", "RDBFormat", "KeyArchive", "ArchiveReplay",
         ]),
 
     Layer.node.tests(

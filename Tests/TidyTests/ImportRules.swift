@@ -6,6 +6,7 @@ enum ImportRules {
         "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
         "RESPCodec", "Keyspace", "KeyImport", "WireCodec", "DurableLog", "KeyStorage",
         "ClusterEngine", "AccessControl", "KeyBackup", "LuaSandbox", "RDBFormat", "BackupExport",
+        "KeyArchive", "ArchiveReplay",
     ]
 
     /// The rules for calls hold here, too. Only `DataPath/Shared` has locks.
@@ -28,6 +29,8 @@ enum ImportRules {
         "KeyImport": ["EmberCluster", "RESPCodec", "Keyspace", "RDBFormat", "DequeModule"],
         "KeyBackup": ["EmberCluster", "RESPCodec", "RDBFormat"],
         "BackupExport": ["EmberCluster", "RDBFormat", "Keyspace", "KeyBackup"],
+        "KeyArchive": ["EmberCluster", "RDBFormat", "WireCodec", "KeyBackup"],
+        "ArchiveReplay": ["EmberCluster", "RDBFormat", "WireCodec", "Keyspace", "KeyArchive"],
         "WireCodec": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
             "CIsal",
@@ -42,7 +45,7 @@ enum ImportRules {
         "NodeDriver": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "Keyspace", "ShardReplication",
             "SlotMigration", "WireCodec", "DurableLog", "ClusterEngine", "ClusterService",
-            "DataPath",
+            "DataPath", "RDBFormat", "KeyArchive", "ArchiveReplay",
         ],
 
         // Use cases speak the words of the machines, and know no wire, no disk and no adapter.
@@ -50,6 +53,7 @@ enum ImportRules {
             "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
             "Keyspace", "KeyImport", "ClusterEngine", "Synchronization", "DataPath",
             "SecretHashing", "BackupExport", "LuaSandbox", "AccessControl", "RDBFormat",
+            "KeyArchive", "ArchiveReplay",
         ],
         // What an I/O thread decides, without the thread.
         "DataPath": [

@@ -63,7 +63,7 @@ extension ClusterCommand: WireCodable {
             writer.list(obstacles)
         case .found, .raiseLevel, .replicate, .setInSync, .failOver, .configure, .describeNode,
             .automate, .pauseSlots, .moveSlots, .resumeSlots, .openSlot, .closeSlot, .announceTLS,
-            .formation, .expireLeases, .rejoinNode, .requested, .audit:
+            .formation, .expireLeases, .rejoinNode, .requested, .audit, .changeArchive:
             encodeRecord(into: &writer)
         case .updateJob(let id, let update): update.encode(of: id, into: &writer)
         case .changeAccess(let change): change.encode(into: &writer)

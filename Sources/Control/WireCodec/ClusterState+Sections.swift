@@ -32,6 +32,8 @@
 //   26 key jobs   list; missing when there are none
 //   27 spec       varint revision, optional spec; missing before the first spec
 //   28 maintenances list; missing when there are none
+//   29 archive    archive state; missing before its first entry
+//   30 archive jobs list; missing when there are none
 
 private enum Section {
     static let topology: UInt8 = 1
@@ -55,6 +57,7 @@ private enum Section {
     static let functions: UInt8 = 19
     static let formation: UInt8 = 24
     static let spec: UInt8 = 27
+    static let archive: UInt8 = 29
 }
 
 /// The sections that a snapshot may lack. They are written with their count, by ascending tags.
@@ -126,6 +129,7 @@ extension ClusterState {
                 writer.optional(automation.spec)
             }
         }
+        if archive != ArchiveState() { sections.add(Section.archive) { $0.value(archive) } }
         jobRecords.addSections(to: &sections)
         for unknown in unknownSections { sections.add(unknown.tag) { $0.raw(unknown.bytes) } }
         return sections
@@ -290,6 +294,8 @@ extension WireReader {
                 state.functions = try record("functions")
             case Section.formation:
                 state.formation = try record("formation")
+            case Section.archive:
+                state.archive = try record("archive")
             case Section.spec:
                 try record("spec") { (reader) throws(WireError) in
                     state.automation.specRevision = try reader.counter("spec revision")

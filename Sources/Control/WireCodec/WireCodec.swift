@@ -61,7 +61,7 @@ extension WireWriter {
     }
 
     /// One case of an enum: the byte that names it, then its value.
-    mutating func kind(_ kind: UInt8, _ value: some WireCodable) {
+    package mutating func kind(_ kind: UInt8, _ value: some WireCodable) {
         uint8(kind)
         value.encode(into: &self)
     }
@@ -72,12 +72,12 @@ extension WireWriter {
         value(second)
     }
 
-    mutating func kind(_ kind: UInt8, varint number: UInt64) {
+    package mutating func kind(_ kind: UInt8, varint number: UInt64) {
         uint8(kind)
         varint(number)
     }
 
-    mutating func kind(_ kind: UInt8, text value: String) {
+    package mutating func kind(_ kind: UInt8, text value: String) {
         uint8(kind)
         text(value)
     }
@@ -112,12 +112,12 @@ extension WireWriter {
         if let value { value.encode(into: &self) }
     }
 
-    mutating func optionalText(_ value: String?) {
+    package mutating func optionalText(_ value: String?) {
         bool(value != nil)
         if let value { text(value) }
     }
 
-    mutating func optionalTime(_ milliseconds: Int64?) {
+    package mutating func optionalTime(_ milliseconds: Int64?) {
         bool(milliseconds != nil)
         if let milliseconds { signedVarint(milliseconds) }
     }
@@ -128,7 +128,9 @@ extension WireWriter {
     }
 
     /// A list whose elements have no binary form of their own.
-    mutating func list<Element>(_ values: [Element], _ write: (inout WireWriter, Element) -> Void) {
+    package mutating func list<Element>(
+        _ values: [Element], _ write: (inout WireWriter, Element) -> Void
+    ) {
         varint(UInt64(values.count))
         for value in values { write(&self, value) }
     }
@@ -164,11 +166,13 @@ extension WireReader {
     }
 
     /// - Parameter limit: In bytes of UTF-8.
-    mutating func optionalText(_ field: StaticString, limit: Int) throws(WireError) -> String? {
+    package mutating func optionalText(_ field: StaticString, limit: Int) throws(WireError)
+        -> String?
+    {
         try bool(field) ? text(field, limit: limit) : nil
     }
 
-    mutating func optionalTime(_ field: StaticString) throws(WireError) -> Int64? {
+    package mutating func optionalTime(_ field: StaticString) throws(WireError) -> Int64? {
         try bool(field) ? signedVarint(field) : nil
     }
 

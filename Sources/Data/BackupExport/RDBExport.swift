@@ -32,6 +32,7 @@ package struct RDBExport: Sendable {
     private let claim: SlotClaim
     private let loadCount: Int
     private let pieceByteCount: Int
+    private let hasOffsets: Bool
     private var phase = Phase.reading
     private var unread: SlotSet.Slots
     /// Nil after the last slot.
@@ -49,9 +50,12 @@ package struct RDBExport: Sendable {
     /// - Parameters:
     ///   - loadCount: ``RDBSource/loadCount`` from before step 2 of the claim.
     ///   - pieceByteCount: About the size of each step. The store is read in eighths of it.
+    ///   - hasOffsets: Whether the stream says at which offset each slot was read.
     package init(
-        _ claim: SlotClaim, loadCount: Int, pieceByteCount: Int = 8 * RDBSlotReader.usualByteLimit
+        _ claim: SlotClaim, loadCount: Int, pieceByteCount: Int = 8 * RDBSlotReader.usualByteLimit,
+        hasOffsets: Bool = false
     ) {
+        self.hasOffsets = hasOffsets
         self.claim = claim
         self.loadCount = loadCount
         self.pieceByteCount = pieceByteCount
@@ -132,6 +136,9 @@ package struct RDBExport: Sendable {
         guard reader.isAtEnd else {
             self.reader = reader
             return
+        }
+        if hasOffsets, let offset = reader.offset {
+            bytes += StreamMark.offset(offset, slot: reader.slot.index).bytes
         }
         beginNextSlot()
         if unconfirmedByteCount >= checkpointDistance * pieceByteCount {

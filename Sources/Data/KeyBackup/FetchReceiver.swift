@@ -35,6 +35,7 @@ struct SlotsReceiver: FetchReceiver {
                 if starts.last?.slot != slot { starts.append((slot, file.end)) }
                 try file.append(UnsafeRawBufferPointer(start: nil, count: 0), keyCount: keyCount)
             case .records(let records): try file.append(records, keyCount: 0)
+            case .offset: break
             case .checkpoint(let end):
                 starts.removeAll { $0.slot < end }
                 let below = SlotSet([SlotRange(start: 0, end: end - 1)].compactMap(\.self))

@@ -6,10 +6,11 @@
 //     FA "ember" 00 slot(2) key count(4) byte count(8)    so many bytes of that slot's keys follow
 //     FA "ember" 01 slot(2) 00000000     checksum(8)      the slots below this one are whole
 //     FA "ember" 02 slot(2) 00000000     0(8)             one key of that slot follows
+//     FA "ember" 03 slot(2) 00000000     offset(8)        the slot was read at this stream offset
 //     FF checksum                                         only after the checkpoint of slot 16384
 //
 // Slots are ascending, and one slot may have several runs of keys. The checksum is the CRC-64 of
-// the stream before the mark. Numbers are little-endian.
+// the stream before the mark. Numbers are little-endian. Offsets stay within a node.
 
 import EmberCluster
 import RDBFormat
@@ -19,6 +20,8 @@ package enum StreamMark: Hashable {
     case keys(slot: Int, keyCount: Int, byteCount: Int)
     /// The node sends the value in pieces, and does not know its size beforehand.
     case largeKey(slot: Int)
+    /// The keys of the slot are those at this offset of the shard's stream.
+    case offset(UInt64, slot: Int)
     /// The node confirms all slots of the request that are lower than `end`.
     case checkpoint(end: Int, checksum: UInt64)
 
@@ -37,6 +40,7 @@ package enum StreamMark: Hashable {
             case .keys(let slot, let keys, let bytes): (0, slot, keys, UInt64(bytes))
             case .checkpoint(let end, let checksum): (1, end, 0, checksum)
             case .largeKey(let slot): (2, slot, 0, 0)
+            case .offset(let offset, let slot): (3, slot, 0, offset)
             }
         var bytes = Self.prefix
         bytes.append(fields.kind)
@@ -58,6 +62,7 @@ package enum StreamMark: Hashable {
             self = .keys(slot: slot, keyCount: Int(number(at: 3, count: 4)), byteCount: Int(last))
         case 1 where slot <= HashSlot.count: self = .checkpoint(end: slot, checksum: last)
         case 2 where slot < HashSlot.count: self = .largeKey(slot: slot)
+        case 3 where slot < HashSlot.count: self = .offset(last, slot: slot)
         default: return nil
         }
     }

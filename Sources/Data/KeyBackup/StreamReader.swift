@@ -1,4 +1,4 @@
-import EmberCluster
+package import EmberCluster
 import RDBFormat
 
 /// The bytes of a node are no stream of the slots that were asked for.
@@ -9,11 +9,13 @@ package struct DamagedStream: Error, Hashable, CustomStringConvertible {
 }
 
 /// Takes the stream of `StreamMark.swift` apart, in pieces of any size.
-struct StreamReader {
-    enum Event {
+package struct StreamReader {
+    package enum Event {
         /// A run of keys begins.
         case keys(slot: Int, keyCount: Int)
         case records(UnsafeRawBufferPointer)
+        /// The slot was read at this offset of the shard's stream.
+        case offset(UInt64, slot: Int)
         /// The node confirms the slots below this one.
         case checkpoint(end: Int)
     }
@@ -32,13 +34,15 @@ struct StreamReader {
     private var confirmedEnd = 0
 
     /// - Parameter slots: The slots that were asked for.
-    init(of slots: SlotSet) { self.slots = slots }
+    package init(of slots: SlotSet) { self.slots = slots }
 
     /// Whether the node has confirmed all slots. Only the end of the file follows.
-    var isWhole: Bool { confirmedEnd == HashSlot.count }
+    package var isWhole: Bool { confirmedEnd == HashSlot.count }
 
     /// - Throws: ``DamagedStream``, and what `handle` throws.
-    mutating func read(_ bytes: UnsafeRawBufferPointer, handle: (Event) throws -> Void) throws {
+    package mutating func read(_ bytes: UnsafeRawBufferPointer, handle: (Event) throws -> Void)
+        throws
+    {
         var rest = bytes[...]
         while !rest.isEmpty, !isWhole {
             if largeKey != nil { try measureLargeKey(in: UnsafeRawBufferPointer(rebasing: rest)) }
@@ -95,6 +99,9 @@ struct StreamReader {
             try beginKeys(of: slot)
             largeKey = RDBRecordEnd()
             return .keys(slot: slot, keyCount: 1)
+        case .offset(let offset, let slot)?:
+            try beginKeys(of: slot)
+            return .offset(offset, slot: slot)
         case .checkpoint(let end, let stated)?:
             guard stated == checksum.value, end >= confirmedEnd else {
                 throw DamagedStream("the keys were damaged on their way")

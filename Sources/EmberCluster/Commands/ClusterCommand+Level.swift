@@ -11,7 +11,7 @@ extension ClusterCommand {
         case .expireLeases, .automate(.specify), .automate(.resume(.autopilot)): .seventh
         case .createJob(let job) where job.createdBy == Job.autopilot || job.hasStepPurpose:
             .seventh
-        case .rejoinNode: .seventh
+        case .rejoinNode, .changeArchive: .seventh
         case .configure(let change): change.level
         case .createJob(let job): job.kind.order.level
         case .updateJob(_, let update): update.content.level
@@ -33,11 +33,13 @@ extension ClusterState {
     /// Whether the cluster's level lets its log have the entry.
     package func permits(_ command: ClusterCommand) -> Bool { command.level <= featureLevel }
 
-    /// The lowest level of a cluster that can have these jobs, and these records of the planner.
+    /// The lowest level of a cluster that can have these jobs, and these records of the planner
+    /// and the archive.
     package var contentLevel: FeatureLevel {
         let hasPlannerRecords =
             automation.hasHadSpec || automation.pauses[.autopilot] != nil
             || nodes.contains(where: \.hasPlannerFields) || tombstones.contains(where: \.mayReturn)
+            || archive != ArchiveState()
         return jobs.reduce(hasPlannerRecords ? FeatureLevel.seventh : .sixth) {
             max($0, ClusterCommand.createJob($1).level)
         }

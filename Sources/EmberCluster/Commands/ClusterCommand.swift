@@ -103,6 +103,8 @@ public enum ClusterCommand: Hashable, Sendable {
     case updateJob(JobID, Job.Update)
     /// Loads or deletes function libraries.
     case changeFunctions(FunctionChange)
+    /// Changes the schedules of backups, or records the progress of the archive.
+    case changeArchive(ArchiveChange)
     /// Opens both ends of a slot for single keys. The job is a migration of that slot alone.
     /// ``endJob(_:_:at:)`` with ``Job/Status/cancelled`` makes its keys return.
     case openSlot(Job)

@@ -12,6 +12,8 @@ extension ClusterState {
     /// changed. A repeated proposal has the outcome that it had the first time.
     public mutating func apply(_ command: ClusterCommand, at index: Revision) -> ApplyOutcome {
         proposals.sweep(at: index)
+        let owners = archive.isOn ? (generations, openSlots) : nil
+        defer { if let owners, archive.isOn { noteTenures(after: owners, index) } }
         guard let stamp = command.stamp else {
             defer { endPauses(at: index) }
             return make(command, at: index)
@@ -87,6 +89,7 @@ extension ClusterState {
         case .updateJob(let id, let update):
             return update.content.apply(to: id, in: &self, at: index)
         case .changeFunctions(let change): return changeFunctions(change, index)
+        case .changeArchive(let change): return changeArchive(change, index)
         case .openSlot(let job): return openSlot(by: job, index)
         case .closeSlot(let closing): return closeSlot(closing, index)
         case .changeAccess(let change): return access.apply(change, index, level: featureLevel)
@@ -283,7 +286,8 @@ extension ClusterCommand {
             .labelNode, .preferVoting, .readmitNode, .admitNode, .withdrawNode, .arriveNode,
             .announceTLS, .formation, .raiseLevel, .replicate, .setInSync, .failOver, .configure,
             .describeNode, .automate, .pauseSlots, .moveSlots, .resumeSlots, .updateJob, .openSlot,
-            .closeSlot, .changeAccess, .audit, .changeFunctions, .expireLeases, .rejoinNode:
+            .closeSlot, .changeAccess, .audit, .changeFunctions, .expireLeases, .rejoinNode,
+            .changeArchive:
             false
         case .once, .guarded, .requested: action.isAllowedWhileSealed
         }

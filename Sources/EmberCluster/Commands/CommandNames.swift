@@ -52,6 +52,7 @@ extension ClusterCommand {
         case .changeFunctions(.load(let libraries, _)):
             libraries.isEmpty ? "flush_libraries" : "load_library"
         case .changeFunctions(.delete): "delete_library"
+        case .changeArchive(let change): change.name
         case .openSlot: "open_slot"
         case .closeSlot: "close_slot"
         case .changeAccess(.putUsers): "put_user"

@@ -127,6 +127,8 @@ public struct Blocker: Hashable, Sendable {
         case contradictsSpec = "contradicts_spec"
         /// While the nodes of a maintenance are down, slots would not be served at all.
         case stopsServing = "stops_serving"
+        /// An object of the archive is missing or damaged, or needs another key.
+        case damagedArchive = "damaged_archive"
 
         /// The names that a client can give to make a change in spite of its harm.
         public static let overrides: [Code] = [.stopsWrites, .losesKeys, .noMemory, .stopsServing]

@@ -22,6 +22,8 @@ extension Job {
         case plan(PlanOrder)
         /// Let a client stop some nodes, as soon as that does no harm.
         case maintenance(MaintenanceOrder)
+        /// Write a backup to the archive, verify one, or restore keys from there.
+        case archive(ArchiveOrder)
 
         /// The parameters, which know the rules of their kind.
         package var order: any JobOrder {
@@ -35,6 +37,7 @@ extension Job {
             case .membership(let order): order
             case .plan(let order): order
             case .maintenance(let order): order
+            case .archive(let order): order
             }
         }
     }
@@ -49,6 +52,8 @@ extension Job {
         case keyJob(KeyJobStep)
         /// A maintenance is granted or renewed.
         case maintenance(MaintenanceUpdate)
+        /// Records progress of a backup, a verification or a restore.
+        case archive(ArchiveJobStep)
 
         /// The change, which knows the rules of its kind.
         package var content: any JobUpdate {
@@ -57,6 +62,7 @@ extension Job {
             case .keyImport(let content): content
             case .keyJob(let content): content
             case .maintenance(let content): content
+            case .archive(let content): content
             }
         }
     }
@@ -71,11 +77,14 @@ public struct JobRecords: Hashable, Sendable {
     package var keyJobs: OrderedTable<KeyJobRecord> = OrderedTable()
     /// The place in the queue, the grant and the last renewal of each maintenance.
     package var maintenances: OrderedTable<MaintenanceRecord> = OrderedTable()
+    /// The progress and the counts of each backup, verification and restore.
+    package var archiveJobs: OrderedTable<ArchiveJobRecord> = OrderedTable()
 
     mutating func forget(_ id: JobID) {
         migrations[id] = nil
         keyJobs[id] = nil
         maintenances[id] = nil
+        archiveJobs[id] = nil
     }
 }
 

@@ -141,6 +141,8 @@ public struct AutomationState: Hashable, Sendable {
     public package(set) var spec: ClusterSpec?
     /// Index of the entry that changed or removed ``spec`` last; 0: none has.
     public package(set) var specRevision: Revision = 0
+    /// The schedules of backups, and the progress of the archive.
+    package var archive = ArchiveState()
 
     /// Whether there is a spec, or one was removed.
     package var hasHadSpec: Bool { spec != nil || specRevision > 0 }

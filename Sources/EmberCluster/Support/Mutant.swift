@@ -250,6 +250,20 @@ public enum Mutant: String, CaseIterable, Sendable {
     case grantedBeforeHandover = "D27-granted-before-handover"
     case leaderGranted = "D27-leader-granted"
 
+    // The archive.
+    case archivedPastFork = "D28-archived-past-fork"
+    case lostTailReplayed = "D28-lost-tail-replayed"
+    case baseOffsetIgnored = "D28-base-offset-ignored"
+    case newestOwnerTaken = "D28-newest-owner-taken"
+    case gapIgnored = "D28-gap-ignored"
+    case windowAhead = "D28-window-ahead"
+    case expiredKeysLeaveBase = "D28-expired-keys-leave-base"
+    case importedHalfIgnored = "D28-imported-half-ignored"
+    case retentionBreaksWindow = "D28-retention-breaks-window"
+    case unlistedSegmentsSwept = "D28-unlisted-segments-swept"
+    case restoreReportedEarly = "D28-restore-reported-early"
+    case flushNotReplayed = "D28-flush-not-replayed"
+
     /// Whether this run is to have this bug.
     @inlinable
     public var isPlanted: Bool {

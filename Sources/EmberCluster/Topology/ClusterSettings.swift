@@ -39,6 +39,12 @@ public struct ClusterSettings: Hashable, Sendable {
     public var leaseLength: Duration?
     /// Set from a lowering of ``leaseLength`` until the longer leases have ended.
     package var formerLease: FormerLease?
+    /// Whether effects follow the backups into the archive, so that any moment can be restored. It
+    /// matters only if the nodes have a location.
+    public var archivesContinuously = true
+    /// How far back any moment can be restored. Default 7 days. Higher: the location keeps as many
+    /// more effects, and one backup for each day.
+    public var archiveWindow = Duration.seconds(7 * 86_400)
     /// Parameters of Redis' `CONFIG SET` that hold for every node, by name. The log does not know
     /// their meaning: a node checks them before it proposes them.
     public var parameters: [String: String] = [:]
@@ -81,5 +87,12 @@ extension ClusterSetting {
         ClusterSetting(
             5, "replica_migration_barrier", .number(\.replicaMigrationBarrier, 1...255),
             redis: "cluster-migration-barrier"),
+        // These two belong to the location of a cluster, not to its data.
+        ClusterSetting(
+            9, "continuous_archive", .flag(\.archivesContinuously), level: .seventh,
+            isRestored: false),
+        ClusterSetting(
+            10, "archive_window_ms", .milliseconds(\.archiveWindow, 1_000...35 * 86_400_000),
+            level: .seventh, isRestored: false),
     ]
 }

@@ -42,6 +42,15 @@ extension ClusterService {
         of id: ShardID, slots: SlotSet?, openRevision: Revision?
     ) async throws(ClusterError) -> KeyExport {
         try authorize(.admin)
+        let (export, count) = try await openExport(of: id, slots: slots, openRevision: openRevision)
+        recordChange(ChangeSummary("back_up", of: "shard:\(id)", "\(count) slots"))
+        return export
+    }
+
+    /// - Parameter hasOffsets: Whether the stream says at which offset each slot was read.
+    func openExport(
+        of id: ShardID, slots: SlotSet?, openRevision: Revision?, hasOffsets: Bool = false
+    ) async throws(ClusterError) -> (export: KeyExport, slotCount: Int) {
         guard let exports else { throw .unsupported("this node has no keys") }
         let loadCount = try await withKeys { exports.source.loadCount }
         let view = try await linearizableView()
@@ -57,11 +66,11 @@ extension ClusterService {
             try await catchUp(with: primary, of: id)
         }
         try await withKeys { exports.source.follow(published.routing.owned, at: now()) }
-        guard let export = exports.open(RDBExport(claim, loadCount: loadCount), on: keys) else {
+        let stream = RDBExport(claim, loadCount: loadCount, hasOffsets: hasOffsets)
+        guard let export = exports.open(stream, on: keys) else {
             throw .notReady("this node sends \(KeyExports.streamLimit) backups already")
         }
-        recordChange(ChangeSummary("back_up", of: "shard:\(id)", "\(claim.slots.count) slots"))
-        return export
+        return (export, claim.slots.count)
     }
 
     /// The end of the shard's stream. It is behind every write that a client has seen succeed.

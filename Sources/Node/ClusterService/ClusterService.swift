@@ -22,6 +22,8 @@ package struct ClusterService: Sendable {
     let exports: KeyExports?
     /// For scans and hot keys. Nil for a node without a store.
     let store: (any InspectedKeyspace & Sendable)?
+    /// Nil for a node without a location for backups.
+    package let archive: NodeArchive?
     /// For whom the use cases are carried out.
     package private(set) var caller = Caller.node
     /// The audit records that wait for the log. All copies of a service share them.
@@ -35,7 +37,7 @@ package struct ClusterService: Sendable {
         control: any ControlPlane, keys: any SlotKeys, replicas: any ShardReplicas = NoReplicas(),
         keyFiles: any KeyFiles = NoKeyFiles(), persistence: (any KeyPersistence)? = nil,
         imports: any KeyImports = NoImports(), exports: KeyExports? = nil,
-        store: (any InspectedKeyspace & Sendable)? = nil
+        store: (any InspectedKeyspace & Sendable)? = nil, archive: NodeArchive? = nil
     ) {
         self.control = control
         self.keys = keys
@@ -45,6 +47,7 @@ package struct ClusterService: Sendable {
         self.imports = imports
         self.exports = exports
         self.store = store
+        self.archive = archive
     }
 
     /// The same service, for a client. An adapter calls this for each request.

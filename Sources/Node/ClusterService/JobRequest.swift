@@ -49,7 +49,7 @@ extension Job.Kind {
     /// Nil for the kinds that need nothing of the service once they have started.
     var served: (any ServedJob)? {
         switch self {
-        case .bootstrap, .join, .failover, .membership, .plan, .maintenance: nil
+        case .bootstrap, .join, .failover, .membership, .plan, .maintenance, .archive: nil
         case .migration(let plan): plan
         case .keyImport(let order): order
         case .keyJob(let order): order

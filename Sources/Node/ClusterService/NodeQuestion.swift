@@ -1,5 +1,6 @@
 // What the service of one node asks that of another, because only that node knows it (DESIGN D8).
 
+package import ArchiveReplay
 package import ClusterEngine
 package import EmberCluster
 package import Keyspace
@@ -18,6 +19,7 @@ package enum NodeQuestion: Hashable, Sendable {
     case streamEnd(ShardID)
     /// How far the import is, to the node that runs it.
     case importStatus(JobID)
+    case archive(ArchiveQuestion)
 
     /// How long another node may take.
     var timeout: Duration {
@@ -26,6 +28,7 @@ package enum NodeQuestion: Hashable, Sendable {
         case .hotKeys(let window): window + .seconds(3)
         case .keys: .seconds(2)
         case .importStatus: .milliseconds(500)
+        case .archive(let question): question.timeout
         }
     }
 }
@@ -39,6 +42,7 @@ package enum NodeAnswer: Sendable {
     case keys(KeyPage)
     case streamEnd(ReplicationPosition)
     case importStatus(ImportStatus)
+    case archive(ArchiveAnswer)
 }
 
 /// The form of questions and answers on the bus, where they travel like the requests of clients.

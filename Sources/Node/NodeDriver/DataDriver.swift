@@ -99,8 +99,12 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     }
 
     private func carryOut(_ task: DataTask, at now: Instant) {
-        guard !isStopped else { return }
+        guard !isStopped else {
+            if case .archive(let call) = task { call.dismiss() }
+            return
+        }
         switch task {
+        case .archive(let call): carryOut(call, at: now)
         case .follow(let assignment, let hold): follow(assignment, after: hold, at: now)
         case .migrate(let assignment): migrate(assignment, at: now)
         case .runKeyJobs(let assignment): followKeyJobs(assignment, at: now)

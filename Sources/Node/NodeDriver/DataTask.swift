@@ -29,6 +29,7 @@ package enum DataTask: Sendable {
     case proposalEnded(ClusterCommand, isDecided: Bool)
     /// Asks for a report when all earlier tasks are done.
     case barrier(Int)
+    case archive(ArchiveTask)
     /// The stream has effects that a link waits for.
     case effectsAppended
     case disk(KeyDiskEvent)

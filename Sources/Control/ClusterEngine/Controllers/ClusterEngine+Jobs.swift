@@ -20,7 +20,7 @@ extension ClusterEngine {
                 watchCopy(job, at: target, now: now)
             case .bootstrap, .join: gatherNodes(for: job, at: now)
             // These have controllers of their own.
-            case .failover, .migration, .plan, .maintenance: continue
+            case .failover, .migration, .plan, .maintenance, .archive: continue
             case .membership(let change): watchCopy(job, change, at: now)
             case .keyImport(let order): watchImport(job, order, at: now)
             case .keyJob: watchKeyJob(job, at: now)

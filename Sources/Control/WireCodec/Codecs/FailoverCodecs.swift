@@ -146,7 +146,7 @@ extension WireReader {
         try bool(field) ? counter(field) : nil
     }
 
-    mutating func choice<Choice: RawRepresentable<UInt8>>(
+    package mutating func choice<Choice: RawRepresentable<UInt8>>(
         _ field: StaticString
     ) throws(WireError) -> Choice {
         let number = try uint8(field)

@@ -8,9 +8,11 @@ import EmberCluster
 //   50 steer import   job id, node, varint boot, import step
 //   70 steer key job  job id, step
 //   71 maintenance    job id, update
+//   72 archive job    job id, step
 // Records are sections of a snapshot, and share their tags with `ClusterState+Sections.swift`:
 //   26 key jobs       table of records
 //   28 maintenances   table of records
+//   30 archive jobs   table of records
 
 extension JobID: WireCodable {
     package func encode(into writer: inout WireWriter) {
@@ -92,6 +94,7 @@ extension Job.Kind: WireCodable {
         case .membership(let order): writer.record(kind: 12) { $0.value(order) }
         case .plan(let order): writer.record(kind: 13) { $0.value(order) }
         case .maintenance(let order): writer.record(kind: 14) { $0.value(order) }
+        case .archive(let order): writer.record(kind: 15) { $0.value(order) }
         }
     }
 
@@ -123,6 +126,7 @@ extension Job.Kind: WireCodable {
         case 12: self = .membership(try reader.record("member change"))
         case 13: self = .plan(try reader.record("plan"))
         case 14: self = .maintenance(try reader.record("maintenance"))
+        case 15: self = .archive(try reader.record("archive job"))
         case let kind where kind == 20 || kind == 21:
             var target: JoinTarget = try reader.value()
             target.replicaOf = try reader.value(as: ShardID.self)
@@ -200,6 +204,7 @@ extension Job.Update {
             }
         case .keyJob(let step): command(70) { $0.value(step) }
         case .maintenance(let update): command(71) { $0.value(update) }
+        case .archive(let step): command(72) { $0.value(step) }
         }
     }
 }
@@ -216,6 +221,7 @@ extension ClusterCommand {
                 Boot(rawValue: try reader.counter("boot")), try reader.value())
         case 70: self = .steerKeyJob(try reader.value(), try reader.value())
         case 71: self = .updateJob(try reader.value(), .maintenance(try reader.value()))
+        case 72: self = .updateJob(try reader.value(), .archive(try reader.value()))
         default: throw reader.error("command kind", .unknownKind(UInt64(kind)))
         }
     }
@@ -226,6 +232,7 @@ extension JobRecords {
     func addSections(to sections: inout OptionalSections) {
         sections.add(26, table: keyJobs)
         sections.add(28, table: maintenances)
+        sections.add(30, table: archiveJobs)
     }
 
     /// - Returns: False if no table has the tag.
@@ -235,6 +242,7 @@ extension JobRecords {
         switch tag {
         case 26: keyJobs = try reader.tableSection("key jobs", limit: limit)
         case 28: maintenances = try reader.tableSection("maintenances", limit: limit)
+        case 30: archiveJobs = try reader.tableSection("archive jobs", limit: limit)
         default: return false
         }
         return true

@@ -213,13 +213,25 @@ package struct EffectReader: ~Copyable {
     package mutating func divide(
         _ body: UnsafeRawBufferPointer, over slots: SlotSet
     ) -> [UInt8]? {
+        let (units, removesAll) = divideAfterFlush(body, over: slots)
+        return removesAll ? nil : units
+    }
+
+    /// The same, but if the unit removes all keys, only the effects after that are returned.
+    package mutating func divideAfterFlush(
+        _ body: UnsafeRawBufferPointer, over slots: SlotSet
+    ) -> (units: [UInt8], removesAll: Bool) {
         var parts: [(slot: HashSlot, commands: [UInt8])] = []
+        var removesAll = false
         var position = 0
         while let (command, frame, count) = next(body, at: position) {
             let bytes = body[position..<position + count]
             position += count
             guard case .slot(let slot) = CommandTable.standard.routing(of: frame, for: command)
-            else { return nil }
+            else {
+                (parts, removesAll) = ([], true)
+                continue
+            }
             guard slots.contains(slot) else { continue }
             if let index = parts.firstIndex(where: { $0.slot == slot }) {
                 parts[index].commands += bytes
@@ -227,7 +239,10 @@ package struct EffectReader: ~Copyable {
                 parts.append((slot, Array(bytes)))
             }
         }
-        return parts.reduce(into: []) { $0.addUnit(.commands, in: $1.slot, $1.commands) }
+        let units = parts.reduce(into: [UInt8]()) {
+            $0.addUnit(.commands, in: $1.slot, $1.commands)
+        }
+        return (units, removesAll)
     }
 
     private mutating func next(

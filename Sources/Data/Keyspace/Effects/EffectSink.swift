@@ -12,7 +12,8 @@
 //
 // Two kinds hold no commands, because no client can ask for them. They carry the generation of a
 // slot (DESIGN D3) as a UInt64, or nothing for keys from a cluster that the node has left. Two more
-// kinds stand in copies only; see SlotCopy.swift.
+// kinds stand in copies only; see SlotCopy.swift. A mark of time (DESIGN D28) has no slot, and
+// carries its time as an Int64, a revision as a UInt64, and its kind as one byte.
 
 package import EmberCluster
 
@@ -28,6 +29,8 @@ package struct EffectHead: Hashable, Sendable {
         case copyPart
         /// The slot's copy is whole.
         case copyEnd
+        /// A ``TimeMark``. It changes no key.
+        case mark
     }
 
     package static let byteCount = 8
@@ -54,7 +57,8 @@ package struct EffectHead: Hashable, Sendable {
         let number = word &>> 40 & 0xFFFF
         guard let kind = Kind(rawValue: UInt8(word &>> 56)) else { return nil }
         slot = HashSlot(Int(number))
-        guard slot != nil || number == Self.severalSlots && kind == .commands else { return nil }
+        let needsSlot = kind != .commands && kind != .mark
+        guard slot != nil || number == Self.severalSlots && !needsSlot else { return nil }
         self.kind = kind
         bodyByteCount = Int(word & (1 << 40 - 1))
     }
@@ -87,6 +91,30 @@ package struct EffectHead: Hashable, Sendable {
     var word: UInt64 {
         let number = slot.map { UInt64($0.rawValue) } ?? Self.severalSlots
         return (UInt64(bodyByteCount) | number &<< 40 | UInt64(kind.rawValue) &<< 56).littleEndian
+    }
+}
+
+extension TimeMark {
+    /// The mark as a stream has it.
+    package var unit: [UInt8] {
+        let head = EffectHead(.mark, slot: nil, bodyByteCount: Self.bodyByteCount)
+        var bytes = withUnsafeBytes(of: head.word) { Array($0) }
+        bytes.append(littleEndian: time)
+        bytes.append(littleEndian: revision)
+        bytes.append(kind.rawValue)
+        return bytes
+    }
+
+    private static var bodyByteCount: Int { Int(byteCount) - EffectHead.byteCount }
+
+    /// Reads the bytes behind the head of a mark; nil if they are none.
+    package init?(body: UnsafeRawBufferPointer) {
+        guard body.count == Self.bodyByteCount, let kind = Kind(rawValue: body[16]) else {
+            return nil
+        }
+        self.init(
+            kind, at: Int64(littleEndian: body.loadUnaligned(as: Int64.self)),
+            revision: UInt64(littleEndian: body.loadUnaligned(fromByteOffset: 8, as: UInt64.self)))
     }
 }
 

@@ -40,6 +40,8 @@ package struct RDBSlotReader: Sendable {
     fileprivate let byteLimit: Int
     fileprivate var snapshot: SlotSnapshot?
     package fileprivate(set) var isAtEnd = false
+    /// The keys are those at this offset of the stream. Set by the first piece, on a primary only.
+    package fileprivate(set) var offset: UInt64?
     /// Whether the last piece has ended within a record.
     package fileprivate(set) var isWithinRecord = false
 
@@ -75,6 +77,7 @@ extension StorePartition {
         guard role.isReadable, authority.loadCount == reader.loadCount,
             keeping.records[layout.tableIndex(of: reader.slot)].generation == reader.generation
         else { return .lost }
+        if reader.snapshot == nil { reader.offset = effects?.sink.offset }
         if reader.snapshot == nil, keyCount(in: reader.slot) > 0 {
             reader.snapshot = snapshot(of: reader.slot, as: .rdb, byteLimit: reader.byteLimit)
         }

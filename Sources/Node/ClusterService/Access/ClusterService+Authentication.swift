@@ -91,7 +91,7 @@ extension ClusterCommand {
     /// The role of a client that may ask for this entry.
     var requiredRole: AccessRole {
         switch action {
-        case .changeAccess, .changeFunctions: return .admin
+        case .changeAccess, .changeFunctions, .changeArchive: return .admin
         case .createJob(let job): return job.kind.order.requiredRole
         case .updateJob(_, let update): return update.content.requiredRole
         // These two can make a cache evict all its keys.

@@ -20,7 +20,7 @@ final class DataDriverChecker: Checker {
     /// The linked replicas after the last step, by the number of their primary.
     private var members: [Int: [InSyncMember]] = [:]
     /// The furthest offset of each history that a whole copy has had, by the number of the node.
-    private var reached: [ShardReplication.History: [Int: UInt64]] = [:]
+    private var reached: [EmberCluster.History: [Int: UInt64]] = [:]
 
     func dataStepped(_ node: SimNode, in world: World) {
         guard let driver = node.process?.driver else { return }

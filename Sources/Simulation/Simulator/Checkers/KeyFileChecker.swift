@@ -30,7 +30,7 @@ final class KeyFileChecker: Checker {
     }
 
     /// By history, ascending.
-    private var writes: [ShardReplication.History: [(offset: UInt64, time: Int64)]] = [:]
+    private var writes: [EmberCluster.History: [(offset: UInt64, time: Int64)]] = [:]
     /// By the number of the node.
     private var held: [Int: Held] = [:]
     private var beforeDamage: [Int: Held] = [:]

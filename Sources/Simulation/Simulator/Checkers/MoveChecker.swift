@@ -19,7 +19,7 @@ final class MoveChecker: Checker {
         /// Of the pause.
         let id: Revision
         let slots: SlotSet
-        let history: ShardReplication.History
+        let history: EmberCluster.History
         /// The keys are in the target's stream up to here.
         let offset: UInt64
         let time: Int64

@@ -184,7 +184,7 @@ struct PlannedCluster {
         for shard in state.shards where !shard.replicas.isEmpty { synchronize(shard.id) }
         for job in state.jobs where job.status == .running {
             switch job.kind {
-            case .plan, .maintenance: continue
+            case .plan, .maintenance, .archive: continue
             case .failover(let order) where status == .succeeded:
                 if let successor = order.successor { failOver(order.shard, to: successor) }
             case .migration(let plan) where status == .succeeded:

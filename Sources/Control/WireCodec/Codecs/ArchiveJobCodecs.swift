@@ -1,0 +1,189 @@
+import EmberCluster
+
+// Backups, verifications and restores. The fields of each value follow each other as they are
+// written here. An enum begins with one byte for its case.
+
+extension BackupOrigin: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        switch self {
+        case .request: writer.uint8(0)
+        case .schedule(let name):
+            writer.uint8(1)
+            writer.text(name)
+        case .archive: writer.uint8(2)
+        }
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        switch try reader.uint8("origin") {
+        case 0: self = .request
+        case 1: self = .schedule(try reader.text("name", limit: ArchiveState.nameByteLimit))
+        case 2: self = .archive
+        case let kind: throw reader.error("origin", .unknownKind(UInt64(kind)))
+        }
+    }
+}
+
+extension BackupOrder: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(origin)
+        writer.bool(allowsUnassigned)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(try reader.value(as: BackupOrigin.self))
+        allowsUnassigned = try reader.bool("allows unassigned")
+    }
+}
+
+extension ArchiveReading: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(backup)
+        writer.value(cluster)
+        writer.list(cuts)
+        writer.signedVarint(time)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            try reader.value(), of: try reader.value(),
+            cuts: try reader.list("cuts", limit: ClusterState.nodeLimit),
+            at: try reader.signedVarint("time"))
+    }
+}
+
+extension RestoreOrder: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(reading)
+        writer.bool(pattern != nil)
+        if let pattern { writer.counted(pattern) }
+        writer.uint8(onConflict.rawValue)
+        writer.bool(takesUsers)
+        writer.bool(takesFunctions)
+        writer.bool(takesSettings)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(try reader.value(as: ArchiveReading.self))
+        pattern =
+            try reader.bool("pattern")
+            ? reader.counted("pattern", limit: KeyJobOrder.patternByteLimit) : nil
+        onConflict = try reader.choice("on conflict")
+        takesUsers = try reader.bool("takes users")
+        takesFunctions = try reader.bool("takes functions")
+        takesSettings = try reader.bool("takes settings")
+    }
+}
+
+extension ArchiveOrder: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        switch action {
+        case .backup(let order): writer.kind(0, order)
+        case .verify(let reading): writer.kind(1, reading)
+        case .restore(let order): writer.kind(2, order)
+        }
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        switch try reader.uint8("action") {
+        case 0: self.init(.backup(try reader.value()))
+        case 1: self.init(.verify(try reader.value()))
+        case 2: self.init(.restore(try reader.value()))
+        case let kind: throw reader.error("action", .unknownKind(UInt64(kind)))
+        }
+    }
+}
+
+extension BackupPart: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.uint64(id)
+        writer.value(history)
+        writer.value(slots)
+        writer.uint8(half.rawValue)
+        writer.varint(revision)
+        writer.varint(offset)
+        writer.varint(UInt64(keyCount))
+        writer.varint(UInt64(byteCount))
+        writer.varint(UInt64(indexPosition))
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(try reader.uint64("id"), in: try reader.value())
+        slots = try reader.value()
+        half = try reader.choice("half")
+        revision = try reader.counter("revision")
+        offset = try reader.counter("offset")
+        keyCount = try reader.number("key count", limit: ArchiveCounts.limit)
+        byteCount = try reader.number("byte count", limit: ArchiveCounts.limit)
+        indexPosition = try reader.number("index position", limit: ArchiveCounts.limit)
+    }
+}
+
+extension ArchiveCounts: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.varint(UInt64(keyCount))
+        writer.varint(UInt64(byteCount))
+        writer.varint(UInt64(createdCount))
+        writer.varint(UInt64(replacedCount))
+        writer.varint(UInt64(keptCount))
+        writer.varint(UInt64(expiredCount))
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init()
+        keyCount = try reader.number("key count", limit: Self.limit)
+        byteCount = try reader.number("byte count", limit: Self.limit)
+        createdCount = try reader.number("created count", limit: Self.limit)
+        replacedCount = try reader.number("replaced count", limit: Self.limit)
+        keptCount = try reader.number("kept count", limit: Self.limit)
+        expiredCount = try reader.number("expired count", limit: Self.limit)
+    }
+}
+
+extension ArchiveJobRecord: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(id)
+        writer.varint(manifest)
+        writer.value(pending)
+        writer.bool(isWriting)
+        writer.list(parts)
+        writer.value(counts)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(of: try reader.value())
+        manifest = try reader.counter("manifest")
+        pending = try reader.value()
+        isWriting = try reader.bool("is writing")
+        parts = try reader.list("parts", limit: Self.partLimit)
+        counts = try reader.value()
+    }
+}
+
+extension ArchiveJobStep: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        switch kind {
+        case .saved(let part): writer.kind(0, part)
+        case .verified(let slots, let counts):
+            writer.uint8(1)
+            writer.value(slots)
+            writer.value(counts)
+        case .beginWriting: writer.uint8(2)
+        case .written(let slots, let counts, let history):
+            writer.uint8(3)
+            writer.value(slots)
+            writer.value(counts)
+            writer.value(history)
+        }
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        switch try reader.uint8("step") {
+        case 0: self.init(.saved(try reader.value()))
+        case 1: self.init(.verified(try reader.value(), try reader.value()))
+        case 2: self.init(.beginWriting)
+        case 3: self.init(.written(try reader.value(), try reader.value(), by: try reader.value()))
+        case let kind: throw reader.error("step", .unknownKind(UInt64(kind)))
+        }
+    }
+}

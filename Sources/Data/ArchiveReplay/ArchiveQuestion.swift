@@ -1,0 +1,120 @@
+// What nodes ask each other about the archive. On the bus they are bytes: one for the case, and then
+// its values.
+
+package import EmberCluster
+package import KeyArchive
+package import WireCodec
+
+/// A question to one node about the archive.
+package enum ArchiveQuestion: Hashable, Sendable {
+    /// The segments that a primary has written.
+    case run
+    /// Read this object.
+    case probe(String)
+    /// Hold writes back for a restore point.
+    case pause(UInt64)
+    /// Write the mark of that point, and go on.
+    case mark(UInt64)
+    /// Count what the restore would change in the primary's slots.
+    case preview(RestoreOrder)
+
+    /// A dry run answers with its counts so far after this time.
+    package static let previewTime = Duration.seconds(10)
+
+    /// How long another node may take.
+    package var timeout: Duration {
+        switch self {
+        case .run, .pause, .mark: .milliseconds(400)
+        case .probe: .seconds(10)
+        case .preview: Self.previewTime + .seconds(5)
+        }
+    }
+}
+
+/// The answer to an ``ArchiveQuestion``.
+package enum ArchiveAnswer: Hashable, Sendable {
+    /// The trouble is a clause that says why there are no newer segments.
+    case run(StreamRun?, trouble: String?)
+    case done
+    case cut(StreamCut)
+    /// All keys of these slots are counted.
+    case counts(SlotSet, ArchiveCounts)
+    case failed(ClusterError)
+}
+
+extension ArchiveQuestion: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        switch self {
+        case .run: writer.uint8(0)
+        case .probe(let name):
+            writer.uint8(1)
+            writer.text(name)
+        case .pause(let token):
+            writer.uint8(2)
+            writer.uint64(token)
+        case .mark(let token):
+            writer.uint8(3)
+            writer.uint64(token)
+        case .preview(let order): writer.kind(4, order)
+        }
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        switch try reader.uint8("question") {
+        case 0: self = .run
+        case 1: self = .probe(try reader.text("name", limit: 256))
+        case 2: self = .pause(try reader.uint64("token"))
+        case 3: self = .mark(try reader.uint64("token"))
+        case 4: self = .preview(try reader.value())
+        case let kind: throw reader.error("question", .unknownKind(UInt64(kind)))
+        }
+    }
+}
+
+extension ArchiveAnswer: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        switch self {
+        case .run(let run, let trouble):
+            writer.uint8(0)
+            writer.optional(run)
+            writer.optionalText(trouble)
+        case .done: writer.uint8(1)
+        case .cut(let cut): writer.kind(2, cut)
+        case .counts(let slots, let counts):
+            writer.uint8(3)
+            writer.value(slots)
+            writer.value(counts)
+        case .failed(let error): writer.kind(4, error)
+        }
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        switch try reader.uint8("answer") {
+        case 0:
+            self = .run(
+                try reader.optional("run"),
+                trouble: try reader.optionalText("trouble", limit: 1 << 16))
+        case 1: self = .done
+        case 2: self = .cut(try reader.value())
+        case 3: self = .counts(try reader.value(), try reader.value())
+        case 4: self = .failed(try reader.value())
+        case let kind: throw reader.error("answer", .unknownKind(UInt64(kind)))
+        }
+    }
+}
+
+extension ArchiveQuestion {
+    /// Its form on the bus.
+    package var bytes: [UInt8] { wireBytes }
+
+    /// Nil for other bytes.
+    package init?(bytes: [UInt8]) { try? self.init(wireBytes: bytes) }
+}
+
+extension ArchiveAnswer {
+    /// Its form on the bus.
+    package var bytes: [UInt8] { wireBytes }
+
+    /// Nil for other bytes.
+    package init?(bytes: [UInt8]) { try? self.init(wireBytes: bytes) }
+}

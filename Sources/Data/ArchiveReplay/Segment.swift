@@ -1,0 +1,211 @@
+// A segment is an object with a piece of one shard's stream: the length of its head as four bytes,
+// the head, and whole units up to a mark.
+
+package import EmberCluster
+package import KeyArchive
+import Keyspace
+import WireCodec
+
+/// Says where a segment belongs.
+struct SegmentHead: Hashable, WireCodable {
+    private static let byteLimit = 1 << 10
+
+    let history: History
+    /// The stream's offset before its first unit.
+    let start: UInt64
+    /// The mark that ends there; nil in the first segment of a run.
+    let previous: TimeMark?
+
+    /// The head of the run's next segment.
+    init(following run: StreamRun) {
+        history = run.history
+        start = run.end
+        previous = run.segmentCount == 0 ? nil : run.last
+    }
+
+    init(from reader: inout WireReader) throws(WireError) {
+        history = try reader.value()
+        start = try reader.counter("start")
+        previous = try reader.optional("previous mark")
+    }
+
+    /// Reads the head at the beginning of a segment of this run.
+    init(reading object: ObjectReader, of run: StreamRun) async throws(ArchiveError) {
+        let count = Int(UInt32(littleEndianBytes: try await object.read(count: 4)))
+        self = try object.decode(try await object.read(count: min(count, Self.byteLimit)))
+        guard history == run.history else { throw .damaged(object.name, "is of another stream") }
+    }
+
+    func encode(into writer: inout WireWriter) {
+        writer.value(history)
+        writer.varint(start)
+        writer.optional(previous)
+    }
+
+    /// With its length.
+    var bytes: [UInt8] {
+        var writer = WireWriter()
+        writer.record { $0.value(self) }
+        return writer.bytes
+    }
+}
+
+/// Finds the marks in a stream that comes in pieces. It keeps no unit in memory.
+struct MarkScanner {
+    /// A mark, and whether other units came since the mark before it.
+    typealias Found = (mark: TimeMark, offset: UInt64, followsEffects: Bool)
+
+    private(set) var offset: UInt64
+    /// The beginning of a head, or of a mark.
+    private var partial: [UInt8] = []
+    /// Bytes that are left of a unit that is no mark.
+    private var skipped = 0
+    private var hasEffects = false
+
+    /// - Parameter offset: Where a unit begins.
+    init(at offset: UInt64) { self.offset = offset }
+
+    /// Returns nil if the bytes are no units.
+    mutating func scan(_ bytes: UnsafeRawBufferPointer) -> [Found]? {
+        var (found, position) = ([Found](), 0)
+        while position < bytes.count {
+            let rest = UnsafeRawBufferPointer(rebasing: bytes[position...])
+            if skipped == 0, partial.isEmpty, let head = EffectHead(rest), head.kind != .mark {
+                (skipped, hasEffects) = (head.unitByteCount, true)
+            }
+            if skipped > 0 {
+                position += min(skipped, rest.count)
+                skipped -= min(skipped, rest.count)
+                continue
+            }
+            partial.append(rest[0])
+            position += 1
+            guard partial.count >= EffectHead.byteCount else { continue }
+            guard let head = partial.withUnsafeBytes({ EffectHead($0) }) else { return nil }
+            if head.kind != .mark {
+                (skipped, hasEffects, partial) = (head.bodyByteCount, true, [])
+            } else if partial.count == Int(TimeMark.byteCount) {
+                let mark = partial[EffectHead.byteCount...].withUnsafeBytes { TimeMark(body: $0) }
+                guard let mark, head.unitByteCount == partial.count else { return nil }
+                found.append((mark, offset + UInt64(position), hasEffects))
+                (hasEffects, partial) = (false, [])
+            }
+        }
+        offset += UInt64(bytes.count)
+        return found
+    }
+}
+
+extension ArchiveLocation {
+    /// The beginnings of so many segments are fetched side by side, because most are small.
+    private static let prefetchCount = 8
+
+    /// Calls `body` with the bytes of the stream, cut anywhere, and the name of their object.
+    func read(
+        _ range: RestoreSource.Range, in names: ArchiveNames,
+        _ body: (ArraySlice<UInt8>, String) async throws(ArchiveError) -> Void
+    ) async throws(ArchiveError) {
+        let run = range.listed.run
+        var (offset, numbers) = (range.listed.start, range.listed.segments)
+        while offset < range.end {
+            let batch = numbers.prefix(Self.prefetchCount).map { names.segment($0, of: run) }
+            guard !batch.isEmpty else {
+                throw .damaged(names.segment(run.segmentCount - 1, of: run), "is cut short")
+            }
+            numbers = numbers.dropFirst(batch.count)
+            for (name, fetched) in zip(batch, await beginnings(of: batch)) where offset < range.end
+            {
+                let object = ObjectReader(name, in: self, beginning: try fetched.get())
+                guard try await SegmentHead(reading: object, of: run).start == offset else {
+                    throw .damaged(name, "does not follow the segment before it")
+                }
+                while offset < range.end,
+                    case let piece = try await object.read(upTo: Int(range.end - offset)),
+                    !piece.isEmpty
+                {
+                    offset += UInt64(piece.count)
+                    try await body(piece, name)
+                }
+            }
+        }
+    }
+
+    private func beginnings(of names: [String]) async -> [Result<[UInt8], ArchiveError>] {
+        await withTaskGroup(of: (Int, Result<[UInt8], ArchiveError>).self) { group in
+            for (index, name) in names.enumerated() {
+                group.addTask {
+                    do throws(ArchiveError) {
+                        let bytes = try await store.read(name, from: 0, count: sizes.readByteCount)
+                        return (index, .success(bytes))
+                    } catch {
+                        return (index, .failure(error))
+                    }
+                }
+            }
+            var results = names.map { Result<[UInt8], ArchiveError>.failure(.missing($0)) }
+            for await (index, result) in group { results[index] = result }
+            return results
+        }
+    }
+
+    // MARK: Finding a time
+
+    /// The keys at a time: for each shard its last mark that is not later, in the history that
+    /// served then.
+    ///
+    /// - Parameter time: In Unix milliseconds.
+    /// - Returns: Nil outside the window.
+    package func reading(
+        at time: Int64, in catalog: Catalog
+    ) async throws(ArchiveError) -> ArchiveReading? {
+        guard let base = catalog.base(at: time) else { return nil }
+        var cuts: [StreamCut] = []
+        for runs in catalog.runs(at: time) {
+            for listed in runs {
+                guard let cut = try await cut(at: time, in: listed, catalog.names) else { continue }
+                cuts.append(cut)
+                break
+            }
+        }
+        return ArchiveReading(base.id, of: catalog.cluster, cuts: cuts, at: time)
+    }
+
+    private func cut(
+        at time: Int64, in listed: ListedRun, _ names: ArchiveNames
+    ) async throws(ArchiveError) -> StreamCut? {
+        let run = listed.run
+        if run.last.time <= time {
+            return StreamCut(at: run.last, offset: run.end, in: run.history)
+        }
+        var numbers = listed.segments
+        guard !numbers.isEmpty else { return nil }
+        while numbers.count > 1 {
+            let middle = numbers.lowerBound + numbers.count / 2
+            let object = ObjectReader(names.segment(middle, of: run), in: self)
+            let before = try await SegmentHead(reading: object, of: run).previous?.time ?? .min
+            numbers = before <= time ? middle..<numbers.upperBound : numbers.lowerBound..<middle
+        }
+        let object = ObjectReader(names.segment(numbers.lowerBound, of: run), in: self)
+        let head = try await SegmentHead(reading: object, of: run)
+        var cut = head.previous.map { StreamCut(at: $0, offset: head.start, in: run.history) }
+        var scanner = MarkScanner(at: head.start)
+        while case let piece = try await object.read(), !piece.isEmpty {
+            guard let marks = piece.withUnsafeBytes({ scanner.scan($0) }) else {
+                throw .damaged(object.name, "has bytes that are no effects")
+            }
+            for found in marks {
+                guard found.mark.time <= time else { return cut }
+                cut = StreamCut(at: found.mark, offset: found.offset, in: run.history)
+            }
+        }
+        return cut
+    }
+}
+
+extension Catalog {
+    /// The keys at a restore point; nil unless the archive has all of it.
+    package func reading(of point: RestorePoint) -> ArchiveReading? {
+        guard has(point), let base = base(at: point.time) else { return nil }
+        return ArchiveReading(base.id, of: cluster, cuts: point.cuts, at: point.time)
+    }
+}

@@ -1,0 +1,184 @@
+// A primary's part of the archive (DESIGN D28). It copies the stream from the key log into
+// segments, and describes them as one run. The leader lists that run in its next manifest.
+
+@_spi(Mutants) package import EmberCluster
+package import KeyArchive
+
+/// How far a primary's stream can be archived.
+package struct StreamStatus: Hashable, Sendable {
+    /// The first mark that this primary has written since it began to write marks.
+    package let first: StreamCut
+    /// Its last mark that clients may know of, and that the key log has.
+    package let last: StreamCut
+    /// Up to where its stream is that of the history in the question; nil if that is not known.
+    package let commonEnd: UInt64?
+
+    package init(first: StreamCut, last: StreamCut, commonEnd: UInt64?) {
+        self.first = first
+        self.last = last
+        self.commonEnd = commonEnd
+    }
+}
+
+/// The stream of a node's shard, as its key log has it.
+package protocol StreamSource: Sendable {
+    /// Nil unless this node is a primary, and a mark of its own can be archived.
+    func status(comparedWith history: History?) async -> StreamStatus?
+
+    /// Returns at least one byte from the offset on, and at most `byteLimit`.
+    ///
+    /// - Returns: Nil if the key log does not have them, or this node has left the history.
+    func read(_ history: History, from offset: UInt64, byteLimit: Int) async -> [UInt8]?
+}
+
+/// Writes the segments of one primary. One task owns it.
+///
+/// It holds one part of an object in memory, however far it is behind.
+package final class StreamArchiver {
+    package struct Settings: Sendable {
+        /// A segment ends with the first mark behind so many bytes of the stream.
+        package var segmentByteLimit: UInt64 = 64 << 20
+        /// Marks that say nothing new are stored when they have so many bytes: after ten minutes.
+        package var idleByteLimit = 600 * TimeMark.byteCount
+
+        package init() {}
+    }
+
+    private let source: any StreamSource
+    private let location: ArchiveLocation
+    private let settings: Settings
+    private var current: StreamRun?
+    /// The end of a segment that the store may have. The next attempt must write the same bytes.
+    private var attemptedEnd: UInt64?
+
+    package init(of source: any StreamSource, to location: ArchiveLocation, _ settings: Settings) {
+        self.source = source
+        self.location = location
+        self.settings = settings
+    }
+
+    /// The segments that are durable; nil before the first one.
+    package var run: StreamRun? { current.flatMap { $0.segmentCount > 0 ? $0 : nil } }
+
+    /// Gives the present run up. The next step goes on with what the log lists.
+    package func stop() { (current, attemptedEnd) = (nil, nil) }
+
+    /// Writes at most one segment.
+    ///
+    /// - Parameter id: Random, for a new run.
+    /// - Returns: Whether more is waiting.
+    package func step(
+        of shard: ShardID, in state: ClusterState, drawing id: UInt64
+    ) async throws(ArchiveError) -> Bool {
+        let summary = state.archive.summary
+        let listed = summary.positions[shard]
+        guard let status = await source.status(comparedWith: listed?.history),
+            status.last.shard == shard
+        else { return false }
+        if let run = current,
+            run.history != status.last.history || run.manifest < summary.closingManifest
+                || ![run.id, run.basis].contains(listed?.run ?? 0)
+        {
+            stop()
+        }
+        if current == nil {
+            let history = status.last.history
+            let new = StreamRun(
+                id | 1, in: history, after: summary.manifest, basis: listed?.run ?? 0)
+            current = await begin(new, after: listed, status)
+        }
+        guard let run = current, run.knownEnd < status.last.offset else { return false }
+        let end = attemptedEnd ?? status.last.offset
+        attemptedEnd = end
+        let next = try await extend(run, upTo: end, in: ArchiveNames(of: state.id))
+        (current, attemptedEnd) = (next, nil)
+        return next.map { $0.knownEnd < status.last.offset } ?? false
+    }
+
+    /// A run begins where the listed one ends, or with an empty store, or else after a gap.
+    private func begin(
+        _ new: StreamRun, after listed: ArchiveSummary.Position?, _ status: StreamStatus
+    ) async -> StreamRun? {
+        var starts: [(origin: StreamRun.Origin, offset: UInt64)] = []
+        var fork = status.commonEnd
+        if Mutant.archivedPastFork.isPlanted { fork = fork.map { _ in .max } }
+        if let listed, let fork { starts.append((.continuation, min(listed.offset, fork))) }
+        if status.first.mark.kind == .empty { starts.append((.empty, status.first.start)) }
+        starts.append((.gap, status.last.start))
+        for (origin, offset) in starts
+        where await source.read(new.history, from: offset, byteLimit: 1) != nil {
+            var run = new
+            (run.origin, run.fork) = (origin, origin == .continuation ? fork ?? 0 : 0)
+            (run.start, run.end, run.knownEnd) = (offset, offset, offset)
+            return run
+        }
+        return nil
+    }
+
+    /// - Returns: Nil if the key log does not have the stream any more.
+    private func extend(
+        _ run: StreamRun, upTo end: UInt64, in names: ArchiveNames
+    ) async throws(ArchiveError) -> StreamRun? {
+        let writer = ObjectWriter(names.segment(run.segmentCount, of: run), in: location)
+        writer.append(SegmentHead(following: run).bytes)
+        do throws(ArchiveError) {
+            guard let (copied, hasNews) = try await copy(after: run, upTo: end, to: writer) else {
+                await writer.abort()
+                return nil
+            }
+            var next = copied
+            guard hasNews || next.end - run.end >= settings.idleByteLimit else {
+                await writer.abort()
+                var idle = run
+                (idle.knownEnd, idle.knownTime) = (next.knownEnd, next.knownTime)
+                return idle
+            }
+            do throws(ArchiveError) { try await writer.finish() } catch {
+                // An earlier attempt has written the same units, and its reply was lost.
+                guard case .exists = error else { throw error }
+            }
+            next.segmentCount += 1
+            next.byteCount += writer.byteCount
+            return next
+        } catch {
+            await writer.abort()
+            throw error
+        }
+    }
+
+    /// Appends the stream to the segment, up to a mark.
+    ///
+    /// - Returns: The run up to that mark, and whether a restore needs the segment.
+    private func copy(
+        after run: StreamRun, upTo end: UInt64, to writer: ObjectWriter
+    ) async throws(ArchiveError) -> (run: StreamRun, hasNews: Bool)? {
+        var (next, hasNews) = (run, run.segmentCount == 0)
+        var scanner = MarkScanner(at: run.end)
+        var isFull: Bool { next.end - run.end >= settings.segmentByteLimit }
+        while scanner.offset < end, !isFull {
+            let start = scanner.offset
+            let limit = Int(min(end - start, UInt64(location.sizes.readByteCount)))
+            guard let bytes = await source.read(run.history, from: start, byteLimit: limit),
+                let marks = bytes.withUnsafeBytes({ scanner.scan($0) })
+            else { return nil }
+            for (mark, offset, followsEffects) in marks where !isFull {
+                hasNews =
+                    hasNews || followsEffects || mark.kind != .periodic
+                    || mark.revision != next.last.revision
+                next.note(mark, endingAt: offset)
+            }
+            let count = isFull ? Int(next.end - start) : bytes.count
+            bytes[..<count].withUnsafeBytes { writer.append($0) }
+            try await writer.upload()
+        }
+        return isFull || next.end == end ? (next, hasNews) : nil
+    }
+}
+
+extension StreamRun {
+    fileprivate mutating func note(_ mark: TimeMark, endingAt offset: UInt64) {
+        if end == start { startTime = mark.time }
+        (end, last, knownEnd, knownTime) = (offset, mark, offset, mark.time)
+        if mark.kind == .flush { flushes = flushes.suffix(Self.flushLimit - 1) + [mark.time] }
+    }
+}

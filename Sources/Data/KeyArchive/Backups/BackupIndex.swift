@@ -1,0 +1,47 @@
+package import EmberCluster
+import WireCodec
+
+/// The object that makes a backup: it lists the parts, and is written when all of them are durable.
+package struct BackupIndex: Hashable, Sendable {
+    package let id: JobID
+    package let cluster: ClusterID
+    package let state: SavedState
+    /// In Unix milliseconds.
+    package var startedAt: Int64 = 0
+    package var finishedAt: Int64 = 0
+    /// Each slot is in one of them, or in two halves, or had no owner.
+    package var parts: [BackupPart] = []
+
+    package init(_ id: JobID, of cluster: ClusterID, state: SavedState) {
+        self.id = id
+        self.cluster = cluster
+        self.state = state
+    }
+
+    /// The slots that it has.
+    package var slots: SlotSet { parts.reduce(SlotSet()) { $0.union($1.slots) } }
+    /// A key in both halves of an open slot counts twice.
+    package var keyCount: Int { parts.reduce(0) { min($0 + $1.keyCount, ArchiveCounts.limit) } }
+    package var byteCount: Int { parts.reduce(0) { min($0 + $1.byteCount, ArchiveCounts.limit) } }
+}
+
+/// The users, tokens, functions and settings of a cluster at one moment.
+package struct SavedState: Hashable, Sendable {
+    /// A ``ClusterState`` in its wire form, as `GET /v1/raft/snapshot` has it.
+    package let bytes: [UInt8]
+    /// Whether clients without credentials were refused. A bootstrap token does that without a user
+    /// in the state.
+    package let wasClosed: Bool
+
+    package init(bytes: [UInt8], wasClosed: Bool) {
+        self.bytes = bytes
+        self.wasClosed = wasClosed
+    }
+
+    /// - Throws: ``ArchiveError/refused(_:)`` if a newer release wrote it.
+    package func decoded() throws(ArchiveError) -> ClusterState {
+        do { return try ClusterState(wireBytes: bytes) } catch {
+            throw .refused("this release cannot read the saved users and settings: \(error)")
+        }
+    }
+}

@@ -1,0 +1,99 @@
+package import EmberCluster
+package import RDBFormat
+
+/// Reads the keys of a part, one slot at a time. Ascending slots cost the fewest requests.
+package final class PartReader {
+    package let part: BackupPart
+    private let object: ObjectReader
+    private let index: PartIndex
+
+    /// Reads the index, which shows that the object has its end.
+    package init(
+        _ part: BackupPart, of folder: BackupFolder, in location: ArchiveLocation
+    ) async throws(ArchiveError) {
+        let object = ObjectReader(folder.part(part.id), in: location)
+        object.seek(to: ObjectPosition(frame: part.indexPosition))
+        index = try await object.readValue()
+        self.part = part
+        self.object = object
+    }
+
+    /// The offset of the shard's stream at which the slot was read; 0 if that is not known.
+    package func offset(of slot: HashSlot) -> UInt64 { entry(of: slot)?.offset ?? 0 }
+
+    /// Calls `body` with the RDB records of the slot, cut anywhere.
+    ///
+    /// - Returns: The number of their keys.
+    @discardableResult
+    package func readRecords(
+        of slot: HashSlot, _ body: (ArraySlice<UInt8>) async throws(ArchiveError) -> Void
+    ) async throws(ArchiveError) -> Int {
+        guard let entry = entry(of: slot) else { return 0 }
+        object.seek(to: entry.position)
+        var rest = entry.byteCount
+        while rest > 0 {
+            let piece = try await object.read(upTo: rest)
+            guard !piece.isEmpty else { throw .damaged(object.name, "is cut short") }
+            rest -= piece.count
+            try await body(piece)
+        }
+        return entry.keyCount
+    }
+
+    /// Calls `body` with the keys of the slot, some at a time. Those that have expired are included.
+    package func readKeys(
+        of slot: HashSlot, _ body: ([ImportedKey]) async throws(ArchiveError) -> Void
+    ) async throws(ArchiveError) {
+        guard entry(of: slot)?.byteCount ?? 0 > 0 else { return }
+        var parser = RDBStream()
+        var input = InputBytes(RDBFile.header(now: nil))
+        var keyCount = 0
+        let expected = try await readRecords(of: slot) { piece throws(ArchiveError) in
+            input.append(Array(piece))
+            let keys = try keys(of: slot, from: &input, with: &parser)
+            keyCount += keys.count
+            if !keys.isEmpty { try await body(keys) }
+        }
+        guard keyCount == expected, input.count == 0 else {
+            throw .damaged(object.name, "has \(keyCount) keys in slot \(slot), not \(expected)")
+        }
+    }
+
+    private func keys(
+        of slot: HashSlot, from input: inout InputBytes, with parser: inout RDBStream
+    ) throws(ArchiveError) -> [ImportedKey] {
+        var keys: [ImportedKey] = []
+        while true {
+            let item: RDBStream.Item?
+            do { item = try parser.next(from: &input) } catch {
+                throw .damaged(object.name, "has keys that cannot be read: \(error)")
+            }
+            guard let item else { return keys }
+            guard case .key(let key) = item, keySlot(key.name) == slot else {
+                throw .damaged(object.name, "has a value that is no key of slot \(slot)")
+            }
+            keys.append(key)
+        }
+    }
+
+    private func entry(of slot: HashSlot) -> PartIndex.Entry? {
+        let position = index.entries.partitioningIndex { $0.slot >= slot }
+        return index.entries.dropFirst(position).first.flatMap { $0.slot == slot ? $0 : nil }
+    }
+}
+
+/// Lets each key of an open slot pass once. The source's half must come first, because its copy
+/// counts, as it does in the cluster.
+package struct OpenSlotFilter {
+    private let slots: SlotSet
+    private var seen: [HashSlot: Set<[UInt8]>] = [:]
+
+    /// - Parameter slots: The slots that come in two halves.
+    package init(open slots: SlotSet) { self.slots = slots }
+
+    /// The keys that have not come before.
+    package mutating func filter(_ keys: [ImportedKey], of slot: HashSlot) -> [ImportedKey] {
+        guard slots.contains(slot) else { return keys }
+        return keys.filter { seen[slot, default: []].insert($0.name).inserted }
+    }
+}

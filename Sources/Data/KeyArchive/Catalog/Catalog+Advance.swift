@@ -1,0 +1,254 @@
+// How the leader makes the next manifest from the last one, the log, and the runs that the
+// primaries report. All of it is pure.
+
+@_spi(Mutants) package import EmberCluster
+
+extension Catalog {
+    /// Makes this the next manifest.
+    ///
+    /// - Parameters:
+    ///   - state: Read after the runs were reported, so that it has every job and every change of
+    ///     owners that they show.
+    ///   - runs: At most one for each shard.
+    package mutating func advance(to state: ClusterState, with runs: [StreamRun]) {
+        number += 1
+        noteBackups(in: state)
+        for pending in state.archive.pending where pending.index > appliedIndex {
+            take(pending.request)
+            appliedIndex = pending.index
+        }
+        followShards(of: state)
+        for run in runs where streams[run.history.shard]?.isLive == true {
+            let isCurrent = state.shards[run.history.shard]?.primarySince == run.history.since
+            if isCurrent, run.last.revision <= state.revision { list(run) }
+        }
+        if !state.hasRunningMigration { quietManifest = number }
+        coverBases()
+        extendWindow(in: state)
+    }
+
+    /// Goes on with a manifest that the log does not know. Its streams end, and its window stays.
+    ///
+    /// - Parameter manifest: The log's last one. Numbers never go back.
+    package mutating func adopt(after manifest: UInt64) {
+        number = max(number, manifest)
+        (appliedIndex, closingManifest, running) = (0, number + 1, [])
+        streams.updateAll { $0.isOpen = false }
+    }
+
+    /// Lists a backup whose index the location has.
+    package mutating func add(_ index: BackupIndex, of job: ArchiveJob) {
+        var backup = ListedBackup(index.id)
+        (backup.manifest, backup.origin) = (
+            job.record.manifest, job.order.backup?.origin ?? .request
+        )
+        (backup.startedAt, backup.finishedAt) = (index.startedAt, index.finishedAt)
+        (backup.keyCount, backup.byteCount) = (index.keyCount, index.byteCount)
+        if let anchor = running.first(where: { $0.id == index.id })?.anchor, anchor >= epoch,
+            index.slots == .all, index.parts.allSatisfy({ $0.offset > 0 }),
+            streams.contains(where: \.isLive)
+        {
+            var ends: [HistoryPosition] = []
+            for part in index.parts.sorted(by: { $0.offset > $1.offset })
+            where !ends.contains(where: { $0.history == part.history }) {
+                ends.append(HistoryPosition(history: part.history, offset: part.offset))
+            }
+            backup.base = ListedBackup.Base(anchor: anchor, epoch: epoch, ends: ends)
+        }
+        backups.append(backup)
+        coverBases()
+    }
+
+    /// Notes that every byte of a backup was read.
+    package mutating func noteVerified(_ id: JobID, at time: Int64) {
+        for index in backups.indices where backups[index].id == id {
+            backups[index].verifiedAt = time
+        }
+    }
+
+    /// Whether this manifest says more than that time has passed since the other one.
+    package func hasNews(since other: Catalog) -> Bool { withoutTime != other.withoutTime }
+
+    private var withoutTime: Catalog {
+        var bare = self
+        (bare.number, bare.writer, bare.time, bare.quietManifest) = (0, 0, 0, 0)
+        bare.streams.updateAll { stream in
+            guard let last = stream.runs.indices.last else { return }
+            (stream.runs[last].run.knownEnd, stream.runs[last].run.knownTime) = (0, 0)
+        }
+        // A span that has no times yet gets them at once.
+        if let last = spans.last, last.start <= last.end { bare.spans[spans.count - 1].end = .max }
+        return bare
+    }
+
+    // MARK: The log
+
+    /// All that earlier manifests list is older than a backup that this one sees first.
+    private mutating func noteBackups(in state: ClusterState) {
+        let jobs = state.archiveJobs.filter { $0.order.backup != nil }.map(\.id)
+        running.removeAll { !jobs.contains($0.id) }
+        let new = jobs.filter { id in !running.contains { $0.id == id } }
+        guard !new.isEmpty else { return }
+        running += new.map { RunningBackup(id: $0, anchor: quietManifest) }
+        streams.updateAll { [number] stream in
+            guard stream.isOpen, let last = stream.runs.last else { return }
+            if !last.segments.isEmpty { stream.runs.append(last.next) }
+            stream.runs[stream.runs.count - 1].manifest = number
+        }
+    }
+
+    private mutating func take(_ request: ArchiveRequest) {
+        switch request {
+        case .tenures(let new): for tenure in new { list(tenure) }
+        case .restart(let all):
+            noteGap()
+            for tenure in all { list(tenure) }
+        case .addPoint(let point):
+            points.removeAll { $0.id == point.id }
+            points = points.suffix(Self.pointLimit - 1) + [point]
+        case .removePoint(let name): points.removeAll { $0.id == name }
+        case .removeBackup(let id):
+            backups.removeAll { $0.id == id }
+            fitWindowToBases()
+        }
+    }
+
+    private mutating func list(_ tenure: Tenure) {
+        var (shards, rest) = (tenure.shards, tenure.slots)
+        for former in tenures.reversed() where !rest.isEmpty {
+            guard !rest.intersection(former.tenure.slots).isEmpty else { continue }
+            shards += former.tenure.shards.filter { streams[$0]?.isLive == true }
+            rest = rest.subtracting(former.tenure.slots)
+        }
+        for shard in shards {
+            if streams[shard] == nil { streams[shard] = ShardStream(shard) }
+            streams.update(shard) { $0.awaited = tenure.revision }
+        }
+        tenures.append(ListedTenure(tenure: tenure, manifest: number, epoch: epoch))
+    }
+
+    private mutating func followShards(of state: ClusterState) {
+        let isOn = state.archivesStreams
+        if !isOn, streams.contains(where: \.isLive) {
+            noteGap()
+            closingManifest = number
+        }
+        for shard in state.shards where streams[shard.id] == nil {
+            streams[shard.id] = ShardStream(shard.id)
+        }
+        for var stream in streams.elements {
+            stream.isLive = isOn && state.shards[stream.id] != nil
+            if state.shards[stream.id] == nil {
+                // Its last writes reach the archive only in the copies at the new owners.
+                if !stream.isCaughtUp { isSpanOpen = false }
+                stream.awaited = 0
+            }
+            stream.isOpen = stream.isOpen && stream.isLive
+            let isUnused = stream.runs.isEmpty && state.shards[stream.id] == nil
+            streams[stream.id] = isUnused ? nil : stream
+        }
+    }
+
+    // MARK: Streams
+
+    private mutating func list(_ run: StreamRun) {
+        guard var stream = streams[run.history.shard] else { return }
+        if let head = stream.head, head.id == run.id {
+            guard run.knownEnd >= head.knownEnd else { return }
+            let last = stream.runs.count - 1
+            stream.runs[last].run = run
+            if run.segmentCount > head.segmentCount { stream.runs[last].manifest = number }
+        } else {
+            // The primary begins another run when it sees that this one's basis is not the last.
+            guard run.basis == stream.head?.id ?? 0, run.manifest >= closingManifest else { return }
+            var listed = ListedRun(run)
+            if run.origin == .continuation, run.fork < stream.floor { listed.origin = .gap }
+            if listed.origin != .continuation { stream.floor = run.start + TimeMark.byteCount }
+            if listed.origin == .gap, !Mutant.gapIgnored.isPlanted { noteGap() }
+            (listed.epoch, listed.manifest) = (epoch, number)
+            stream.runs.append(listed)
+            stream.isOpen = true
+        }
+        streams[stream.id] = stream
+    }
+
+    private mutating func noteGap() {
+        (epoch, isSpanOpen) = (number, false)
+        for index in backups.indices where backups[index].base?.startTime == nil {
+            backups[index].base = nil
+        }
+    }
+
+    // MARK: The window
+
+    /// A backup becomes a base when the archive has each stream up to where it was read.
+    private mutating func coverBases() {
+        for index in backups.indices {
+            guard let base = backups[index].base, base.startTime == nil else { continue }
+            let coverage = base.ends.map { streams[$0.history.shard]?.coverage(of: $0) ?? .lost }
+            if coverage.contains(.lost) { backups[index].base = nil }
+            guard coverage.allSatisfy({ $0 == .covered }) else { continue }
+            let times = base.ends.compactMap { streams[$0.history.shard]?.runs.last?.run.knownTime }
+            backups[index].base?.startTime = times.max()
+            for end in base.ends {
+                streams.update(end.history.shard) { stream in
+                    let last = stream.runs.lastIndex { $0.run.history == end.history } ?? 0
+                    // A shard that has begun anew has other offsets.
+                    guard !stream.runs[(last + 1)...].contains(where: { $0.origin == .empty })
+                    else { return }
+                    stream.floor = max(stream.floor, end.offset)
+                }
+            }
+        }
+    }
+
+    private mutating func extendWindow(in state: ClusterState) {
+        let needed = neededStreams(in: state)
+        let times = needed.compactMap { $0.head?.knownTime }
+        guard times.count == needed.count, let earliest = times.min(), let latest = times.max()
+        else { return }
+        if isSpanOpen {
+            let end = Mutant.windowAhead.isPlanted ? latest + 1_000 : earliest
+            spans[spans.count - 1].end = max(spans[spans.count - 1].end, end)
+        } else if let start = base(at: .max - 1, in: epoch)?.base?.startTime,
+            needed.allSatisfy(\.isCaughtUp)
+        {
+            let former = spans.last.map { $0.end + 1 } ?? .min
+            spans.removeAll { $0.end < $0.start }
+            spans.append(
+                RestorableSpan(start: max(start, latest, former), end: earliest, epoch: epoch))
+            isSpanOpen = true
+        }
+    }
+
+    /// The shards that have keys, and those whose last writes the archive still lacks.
+    private func neededStreams(in state: ClusterState) -> [ShardStream] {
+        let holders = Set(state.slots.runs.map(\.shard) + state.openSlots.map(\.target))
+        return streams.filter { $0.isLive && (holders.contains($0.id) || !$0.isCaughtUp) }
+    }
+
+    /// Whether a backup that starts now would become a base, and one is needed: there is none, or
+    /// a replay over the last one would take long.
+    ///
+    /// - Parameter interval: The age at which a base is replaced, in milliseconds.
+    package func wantsBase(in state: ClusterState, interval: Int64, at now: Int64) -> Bool {
+        guard state.archivesStreams, state.slots.isComplete, running.isEmpty,
+            quietManifest >= epoch,
+            neededStreams(in: state).allSatisfy({ $0.head != nil })
+        else { return false }
+        guard let last = backups.last(where: { $0.base?.epoch == epoch }), let base = last.base
+        else { return true }
+        let replayed = streams.flatMap(\.runs).filter { $0.manifest > base.anchor }
+            .reduce(0) { min($0 + $1.run.byteCount - $1.formerByteCount, ArchiveCounts.limit) }
+        let age = now - last.finishedAt
+        // A busy cluster gets a base up to 24 times as often.
+        return age >= interval
+            || age >= interval / 24 && replayed > max(4 * last.byteCount, 1 << 30)
+    }
+}
+
+extension ClusterState {
+    fileprivate var hasRunningMigration: Bool {
+        jobs.contains { if case .migration = $0.kind { $0.status == .running } else { false } }
+    }
+}

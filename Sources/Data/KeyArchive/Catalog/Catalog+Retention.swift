@@ -1,0 +1,119 @@
+// What the catalog gives up, and which objects may then be removed. Retention never breaks the
+// window: it first moves the window's start to a base, and then drops what is before that base.
+
+@_spi(Mutants) package import EmberCluster
+
+extension Catalog {
+    /// So many manifests stay, for readers that have listed them a moment ago.
+    package static let keptManifestCount: UInt64 = 32
+
+    /// Drops what neither the window nor a schedule needs any more.
+    ///
+    /// - Parameter now: In Unix milliseconds.
+    package mutating func prune(for state: ClusterState, at now: Int64) {
+        pruneWindow(before: now - state.settings.archiveWindow.wholeMilliseconds)
+        let newest = backups.last { $0.base != nil }?.id
+        let expired = state.archive.schedules.flatMap { schedule in
+            backups.filter { $0.origin == .schedule(schedule.id) }.dropLast(schedule.keepCount)
+                .filter { $0.startedAt < now - schedule.keepTime.wholeMilliseconds }.map(\.id)
+        }.filter { $0 != newest && !needs($0) }
+        // A running backup's job has not ended yet, and would be listed again.
+        let unneeded = backups.dropLast().filter { $0.origin == .archive && $0.base == nil }
+        let dropped = (expired + unneeded.map(\.id)).filter { id in
+            !running.contains { $0.id == id }
+        }
+        backups.removeAll { dropped.contains($0.id) }
+        let anchors = backups.compactMap(\.base?.anchor) + running.map(\.anchor) + [quietManifest]
+        var anchor = anchors.min() ?? 0
+        if Mutant.retentionBreaksWindow.isPlanted { anchor = backups.last?.base?.anchor ?? anchor }
+        pruneStreams(through: anchor)
+    }
+
+    private mutating func pruneWindow(before horizon: Int64) {
+        let closed = spans.dropLast(isSpanOpen ? 1 : 0)
+        spans.removeFirst(closed.prefix { $0.end < horizon }.count)
+        if let first = spans.first,
+            let start = base(at: min(horizon, first.end), in: first.epoch)?.base?.startTime
+        {
+            spans[0].start = max(first.start, start)
+        }
+        let oldest = spans.first.flatMap { base(at: $0.start, in: $0.epoch) }
+        let firstNeeded = backups.firstIndex { $0.id == oldest?.id } ?? 0
+        for index in backups.indices {
+            guard let base = backups[index].base, base.startTime != nil else { continue }
+            let hasTimes = base.epoch == epoch || spans.contains { $0.epoch == base.epoch }
+            // Backups that run side by side may end in another order than they begin to serve.
+            let isLater = base.startTime ?? 0 > spans.first?.start ?? .max
+            if !hasTimes || index < firstNeeded && !isLater { backups[index].base = nil }
+        }
+        let start = spans.first?.start ?? horizon
+        points.removeAll { $0.time < start }
+        states.removeFirst(states.lastIndex { $0.time <= start } ?? 0)
+    }
+
+    private mutating func pruneStreams(through anchor: UInt64) {
+        streams.updateAll { stream in
+            let older = stream.runs.dropLast(stream.isOpen ? 1 : 0).prefix { $0.manifest <= anchor }
+            stream.runs.removeFirst(older.count)
+        }
+        var superseded = SlotSet()
+        for index in tenures.indices.reversed() where tenures[index].manifest <= anchor {
+            let slots = tenures[index].tenure.slots
+            tenures[index].tenure.slots = slots.subtracting(superseded)
+            superseded = superseded.union(slots)
+        }
+        tenures.removeAll(where: \.tenure.slots.isEmpty)
+    }
+
+    /// Gives up the times whose base an operator has removed.
+    mutating func fitWindowToBases() {
+        for index in spans.indices.reversed() {
+            let span = spans[index]
+            let starts = backups.compactMap(\.base).filter { $0.epoch == span.epoch }
+            if let start = starts.compactMap(\.startTime).min() {
+                spans[index].start = max(span.start, start)
+            } else {
+                if index == spans.count - 1 { isSpanOpen = false }
+                spans.remove(at: index)
+            }
+        }
+    }
+
+    /// Whether the other catalog lists objects that this one does not.
+    package func hasDropped(since other: Catalog) -> Bool {
+        other.backups.contains { backup($0.id) == nil } || other.states.first != states.first
+            || other.running.contains { backup($0.id) == nil && !running.contains($0) }
+            || other.streams.contains { stream in
+                let (former, present) = (stream.runs.first, streams[stream.id]?.runs.first)
+                return former != nil
+                    && (former?.run.id != present?.run.id || former?.start != present?.start)
+            }
+    }
+
+    /// Whether neither this manifest nor any later one lists the object. So even a deposed leader
+    /// may remove it. A name that this release does not know is never garbage.
+    package func isGarbage(_ name: String) -> Bool {
+        // The state behind this manifest shows all that began before the previous one.
+        func isOld(_ manifest: UInt64) -> Bool { manifest < number - min(number, 1) }
+        switch names.kind(of: name) {
+        case nil: return false
+        case .manifest(let former), .probe(let former):
+            return former < number - min(number, Self.keptManifestCount)
+        case .state(let manifest, let id):
+            return isOld(manifest) && !states.contains { $0.id == id }
+        case .backup(let manifest, let id):
+            return isOld(manifest) && backup(id) == nil && !running.contains { $0.id == id }
+        case .segment(let shard, let manifest, let run, let number):
+            guard let stream = streams[shard] else { return isOld(manifest) }
+            let index = Int(clamping: number)
+            if stream.runs.contains(where: { $0.run.id == run && $0.segments.contains(index) }) {
+                return false
+            }
+            if Mutant.unlistedSegmentsSwept.isPlanted { return true }
+            guard stream.isLive else { return isOld(manifest) }
+            guard let head = stream.head else { return manifest < closingManifest }
+            // A run that can follow the head began after the head was listed.
+            return head.id == run ? index < head.segmentCount : manifest <= head.manifest
+        }
+    }
+}

@@ -1,0 +1,145 @@
+// Where the keys of each slot are at one moment. A slot belongs to the last tenure that its shard
+// knew of at its cut. So the choice follows the streams themselves, and needs no common clock.
+
+@_spi(Mutants) package import EmberCluster
+
+/// The slots that one shard's backup and stream bring to a restore.
+package struct RestoreSource: Sendable {
+    /// Slots that have had the same owner since the same entry.
+    package struct Share: Sendable {
+        package let slots: SlotSet
+        /// A unit that empties the slot, once it is of this generation, is the drop after a move.
+        package let generation: Revision
+        /// From a mark with this revision on, the slots are another shard's.
+        package let until: Revision
+    }
+
+    /// The segments of a run, up to an offset of the stream.
+    package struct Range: Sendable {
+        package let listed: ListedRun
+        package let end: UInt64
+    }
+
+    package let shard: ShardID
+    /// Whether these are the target's halves of open slots.
+    package let isImport: Bool
+    package internal(set) var shares: [Share] = []
+    /// The parts of the backup that this shard has written.
+    package internal(set) var parts: [BackupPart] = []
+    /// The stream to replay, in order. Empty for a backup alone.
+    package internal(set) var ranges: [Range] = []
+
+    package var slots: SlotSet { shares.reduce(SlotSet()) { $0.union($1.slots) } }
+
+    /// Whether the replay begins with a store without keys, and needs no backup.
+    package var beginsEmpty: Bool { ranges.first?.listed.origin == .empty }
+}
+
+extension BackupIndex {
+    /// The sources of the backup alone. The target's halves of open slots come last.
+    package var sources: [RestoreSource] {
+        (parts.filter { $0.half != .target } + parts.filter { $0.half == .target }).map { part in
+            var source = RestoreSource(shard: part.shard, isImport: part.half == .target)
+            source.shares = [RestoreSource.Share(slots: part.slots, generation: 0, until: .max)]
+            source.parts = [part]
+            return source
+        }
+    }
+}
+
+extension Catalog {
+    /// - Throws: ``ArchiveError/refused(_:)`` if the archive does not have it any more.
+    package func backup(of reading: ArchiveReading) throws(ArchiveError) -> ListedBackup {
+        guard let backup = backup(reading.backup), reading.cuts.isEmpty || backup.base != nil else {
+            throw .refused("the archive has no backup \(reading.backup) any more; choose another")
+        }
+        return backup
+    }
+
+    /// The runs in which a time of the window is found, for each shard. The last one comes first.
+    package func runs(at time: Int64) -> [[ListedRun]] {
+        guard let epoch = span(at: time)?.epoch else { return [] }
+        return streams.map {
+            $0.runs.filter { $0.epoch <= epoch && $0.startTime <= time }.reversed()
+        }
+    }
+
+    /// The sources of all slots. The target's halves of open slots come last.
+    ///
+    /// - Parameter index: Of the reading's backup.
+    package func sources(
+        of reading: ArchiveReading, over index: BackupIndex
+    ) throws(ArchiveError) -> [RestoreSource] {
+        guard !reading.cuts.isEmpty, let base = try backup(of: reading).base else {
+            return index.sources
+        }
+        var sources = owners(at: reading.cuts, in: base.epoch)
+        for position in sources.indices {
+            let shard = sources[position].shard
+            guard let cut = reading.cuts.first(where: { $0.shard == shard }),
+                let ranges = streams[shard]?.ranges(to: cut, after: base.anchor)
+            else { throw .refused("the archive lacks the effects of shard \(shard.short) now") }
+            sources[position].ranges = ranges
+            guard !sources[position].beginsEmpty else { continue }
+            sources[position].parts = index.parts.filter { $0.shard == shard }
+        }
+        return sources
+    }
+
+    private func owners(at cuts: [StreamCut], in epoch: UInt64) -> [RestoreSource] {
+        var sources: [RestoreSource] = []
+        var rest = SlotSet.all
+        /// The tenures that have not begun at the cuts, newest first.
+        var later: [Tenure] = []
+        func add(_ slots: SlotSet, of shard: ShardID, generation: Revision, isImport: Bool) {
+            if !sources.contains(where: { $0.shard == shard && $0.isImport == isImport }) {
+                sources.append(RestoreSource(shard: shard, isImport: isImport))
+            }
+            let position = sources.firstIndex { $0.shard == shard && $0.isImport == isImport } ?? 0
+            var slots = slots
+            for next in later.reversed() where !next.shards.contains(shard) {
+                let leaving = slots.intersection(next.slots)
+                guard !leaving.isEmpty else { continue }
+                sources[position].shares.append(
+                    RestoreSource.Share(
+                        slots: leaving, generation: generation, until: next.revision))
+                slots = slots.subtracting(leaving)
+            }
+            sources[position].shares.append(
+                RestoreSource.Share(slots: slots, generation: generation, until: .max))
+        }
+        for tenure in tenures.filter({ $0.epoch <= epoch }).map(\.tenure).reversed() {
+            let slots = rest.intersection(tenure.slots)
+            guard !slots.isEmpty else { continue }
+            let known = cuts.first { $0.shard == tenure.shards.last }?.mark.revision
+            guard known ?? 0 >= tenure.revision || Mutant.newestOwnerTaken.isPlanted else {
+                later.append(tenure)
+                continue
+            }
+            add(slots, of: tenure.shard, generation: tenure.generation, isImport: false)
+            if let importer = tenure.importer, !Mutant.importedHalfIgnored.isPlanted {
+                add(slots, of: importer.shard, generation: importer.opening, isImport: true)
+            }
+            rest = rest.subtracting(slots)
+        }
+        return sources.filter { !$0.isImport } + sources.filter(\.isImport)
+    }
+}
+
+extension ShardStream {
+    /// The stream that led to the cut, from the manifest after the anchor on.
+    fileprivate func ranges(to cut: StreamCut, after anchor: UInt64) -> [RestoreSource.Range]? {
+        guard let last = index(of: cut) else { return nil }
+        var ranges: [RestoreSource.Range] = []
+        var end = cut.offset
+        for listed in runs[...last].reversed() {
+            guard listed.manifest > anchor else { break }
+            if listed.start < min(end, listed.run.end) {
+                ranges.append(RestoreSource.Range(listed: listed, end: min(end, listed.run.end)))
+            }
+            guard listed.origin == .continuation else { break }
+            end = Mutant.lostTailReplayed.isPlanted ? .max : min(end, listed.start)
+        }
+        return ranges.reversed()
+    }
+}

@@ -1,0 +1,283 @@
+// A manifest is the whole catalog of one cluster's archive, so a restore reads only the last one.
+// It stays small: segments are listed as runs, and backups list their own parts.
+
+package import EmberCluster
+
+/// A backup in a manifest.
+package struct ListedBackup: Identifiable, Hashable, Sendable {
+    /// What a replay over the backup needs.
+    package struct Base: Hashable, Sendable {
+        /// The runs of later manifests have all effects since the backup, and all copies of slots
+        /// that were moving then.
+        var anchor: UInt64
+        /// ``Catalog/epoch`` of the times that it serves.
+        var epoch: UInt64
+        /// How far each primary was when it had read its parts.
+        var ends: [HistoryPosition]
+        /// It serves from this time on. Nil until the archive has the streams up to ``ends``.
+        package var startTime: Int64?
+    }
+
+    package let id: JobID
+    /// Its folder is named after this manifest.
+    package var manifest: UInt64 = 0
+    package var origin = BackupOrigin.request
+    /// In Unix milliseconds.
+    package var startedAt: Int64 = 0
+    package var finishedAt: Int64 = 0
+    package var verifiedAt: Int64?
+    package var keyCount = 0
+    package var byteCount = 0
+    /// Nil if no effects can be replayed over it.
+    package var base: Base?
+
+    init(_ id: JobID) { self.id = id }
+}
+
+/// Times without a gap, for which every slot is complete. Both ends are Unix milliseconds.
+package struct RestorableSpan: Hashable, Sendable {
+    package var start: Int64
+    /// Before ``start`` in its first moments.
+    package var end: Int64
+    /// ``Catalog/epoch`` of its bases.
+    var epoch: UInt64
+}
+
+/// An object with the users, functions and settings from some time on.
+package struct ListedState: Hashable, Sendable {
+    let id: UInt64
+    let manifest: UInt64
+    /// The last entry that changed one of them.
+    package let revision: Revision
+    package let time: Int64
+
+    package init(_ id: UInt64, after manifest: UInt64, revision: Revision, at time: Int64) {
+        self.id = id
+        self.manifest = manifest
+        self.revision = revision
+        self.time = time
+    }
+}
+
+/// A tenure in a manifest.
+struct ListedTenure: Hashable, Sendable {
+    var tenure: Tenure
+    /// The first one that had it.
+    let manifest: UInt64
+    let epoch: UInt64
+}
+
+/// A backup that was running at the last manifest.
+struct RunningBackup: Hashable, Sendable {
+    let id: JobID
+    /// See ``ListedBackup/Base/anchor``.
+    let anchor: UInt64
+}
+
+/// Everything that one cluster's archive has (DESIGN D28). Only what it lists counts.
+///
+/// Invariant: each time of each span has a base of the same epoch that starts no later, and the
+/// runs of all manifests after that base's anchor are listed.
+package struct Catalog: Hashable, Sendable {
+    package let cluster: ClusterID
+    /// Of its manifest; 0 before the first one.
+    package var number: UInt64 = 0
+    /// One of ``ArchiveState/writers``.
+    package var writer: UInt64 = 0
+    /// When it was written, in Unix milliseconds.
+    package var time: Int64 = 0
+    /// It has the log's requests up to this index.
+    package var appliedIndex: Revision = 0
+    /// The last manifest with a gap. No replay crosses it, so later times need a later base.
+    package internal(set) var epoch: UInt64 = 0
+    /// See ``ArchiveSummary/closingManifest``.
+    var closingManifest: UInt64 = 0
+    /// The last manifest at which no slot was moving. Later copies are in later runs as a whole.
+    var quietManifest: UInt64 = 0
+    package internal(set) var streams: OrderedTable<ShardStream> = OrderedTable()
+    /// In the order of the log.
+    var tenures: [ListedTenure] = []
+    /// In the order in which they have ended.
+    package internal(set) var backups: [ListedBackup] = []
+    var running: [RunningBackup] = []
+    /// Oldest first.
+    package internal(set) var points: [RestorePoint] = []
+    package var states: [ListedState] = []
+    var spans: [RestorableSpan] = []
+    /// Whether the last span still grows.
+    var isSpanOpen = false
+
+    /// Each manifest has them all, with a cut for each shard.
+    package static let pointLimit = 256
+
+    package init(of cluster: ClusterID) { self.cluster = cluster }
+
+    package var names: ArchiveNames { ArchiveNames(of: cluster) }
+
+    /// The times that can be restored, oldest first. Between two spans there is a gap.
+    package var window: [RestorableSpan] { spans.filter { $0.start <= $0.end } }
+
+    /// The marks before flushes within the window, ascending. A restore to one undoes that flush.
+    package var flushes: [(shard: ShardID, time: Int64)] {
+        let all = streams.flatMap { stream in
+            stream.runs.flatMap { listed in
+                listed.run.flushes.filter { $0 > listed.startTime || listed.firstSegment == 0 }
+                    .map { (shard: stream.id, time: $0) }
+            }
+        }
+        return all.filter { span(at: $0.time) != nil }.sorted { $0.time < $1.time }
+    }
+
+    package func backup(_ id: JobID) -> ListedBackup? { backups.first { $0.id == id } }
+
+    package func folder(of backup: ListedBackup) -> BackupFolder {
+        names.backup(backup.id, after: backup.manifest)
+    }
+
+    /// The users, functions and settings at a time.
+    package func state(at time: Int64) -> ListedState? {
+        states.last { $0.time <= time } ?? states.first
+    }
+
+    func span(at time: Int64) -> RestorableSpan? {
+        spans.last { $0.start <= time && time <= $0.end }
+    }
+
+    /// The latest backup over which the time can be replayed; nil outside the window.
+    package func base(at time: Int64) -> ListedBackup? {
+        span(at: time).flatMap { base(at: time, in: $0.epoch) }
+    }
+
+    func base(at time: Int64, in epoch: UInt64) -> ListedBackup? {
+        backups.last { $0.base?.epoch == epoch && $0.base?.startTime ?? .max <= time }
+    }
+
+    /// Whether some time of the window can be restored only with this backup.
+    package func needs(_ backup: JobID) -> Bool {
+        spans.contains { base(at: $0.start, in: $0.epoch)?.id == backup }
+    }
+
+    /// Whether the archive has all marks of the point, and a base for it.
+    package func has(_ point: RestorePoint) -> Bool {
+        base(at: point.time) != nil
+            && point.cuts.allSatisfy { streams[$0.shard]?.index(of: $0) != nil }
+    }
+
+    /// The facts for the log.
+    package var summary: ArchiveSummary {
+        var summary = ArchiveSummary()
+        (summary.manifest, summary.writer) = (number, writer)
+        summary.closingManifest = closingManifest
+        summary.positions = OrderedTable(
+            streams.compactMap(\.head).map {
+                ArchiveSummary.Position(in: $0.history, offset: $0.end, run: $0.id)
+            })
+        summary.window = window.last.map { $0.start...$0.end }
+        summary.lastBackupAt = backups.map(\.startedAt).max()
+        summary.backupCount = backups.count
+        let sizes =
+            backups.map(\.byteCount)
+            + streams.flatMap(\.runs).map { max(0, $0.run.byteCount - $0.formerByteCount) }
+        summary.byteCount = sizes.reduce(0) { min($0 + $1, ArchiveCounts.limit) }
+        return summary
+    }
+}
+
+extension ArchiveLocation {
+    /// The number of the cluster's last manifest; nil if it has none.
+    package func lastManifest(of cluster: ClusterID) async throws(ArchiveError) -> UInt64? {
+        let names = ArchiveNames(of: cluster)
+        var (last, cursor): (UInt64?, String?) = (nil, nil)
+        while case let page = try await store.list(names.manifests, after: cursor), !page.isEmpty {
+            for case .manifest(let number)? in page.map(names.kind) { last = number }
+            cursor = page.last
+        }
+        return last
+    }
+
+    /// Reads one manifest.
+    package func catalog(
+        of cluster: ClusterID, number: UInt64
+    ) async throws(ArchiveError) -> Catalog {
+        let name = ArchiveNames(of: cluster).manifest(number)
+        let catalog: Catalog = try await read(name)
+        guard catalog.cluster == cluster, catalog.number == number else {
+            throw .damaged(name, "is of another cluster")
+        }
+        return catalog
+    }
+
+    /// Reads the cluster's last manifest; nil if it has none.
+    package func catalog(of cluster: ClusterID) async throws(ArchiveError) -> Catalog? {
+        guard let number = try await lastManifest(of: cluster) else { return nil }
+        return try await catalog(of: cluster, number: number)
+    }
+
+    /// The clusters that have written to the location, ascending.
+    package func clusters() async throws(ArchiveError) -> [ClusterID] {
+        try await store.folders().compactMap { ClusterID(hex: $0) }
+    }
+
+    /// Reads the list of a backup's parts.
+    package func index(
+        of backup: ListedBackup, in catalog: Catalog
+    ) async throws(ArchiveError) -> BackupIndex {
+        let name = catalog.folder(of: backup).index
+        let index: BackupIndex = try await read(name)
+        guard index.id == backup.id else { throw .damaged(name, "is of another backup") }
+        return index
+    }
+
+    /// The users, functions and settings that belong to the keys of the reading.
+    package func state(
+        of reading: ArchiveReading, in catalog: Catalog
+    ) async throws(ArchiveError) -> SavedState {
+        if !reading.cuts.isEmpty, let state = catalog.state(at: reading.time) {
+            return try await read(catalog.names.state(state))
+        }
+        return try await index(of: try catalog.backup(of: reading), in: catalog).state
+    }
+
+    /// Writes a manifest.
+    ///
+    /// - Throws: ``ArchiveError/exists(_:)`` if another writer was first.
+    package func write(_ catalog: Catalog) async throws(ArchiveError) {
+        try await create(catalog.names.manifest(catalog.number), with: catalog)
+    }
+
+    /// Writes the object of a state that the next manifest will list.
+    package func write(
+        _ state: SavedState, as listed: ListedState, for catalog: Catalog
+    ) async throws(ArchiveError) {
+        try await create(catalog.names.state(listed), with: state)
+    }
+
+    /// Writes the last object of a backup.
+    ///
+    /// - Returns: The index that the folder has now. An earlier attempt may have written it.
+    @discardableResult
+    package func write(
+        _ index: BackupIndex, to folder: BackupFolder
+    ) async throws(ArchiveError) -> BackupIndex {
+        do { try await create(folder.index, with: index) } catch {
+            guard case .exists = error else { throw error }
+            return try await self.index(in: folder)
+        }
+        return index
+    }
+
+    /// Reads the list of a backup's parts, without a manifest.
+    package func index(in folder: BackupFolder) async throws(ArchiveError) -> BackupIndex {
+        try await read(folder.index)
+    }
+
+    /// Writes a small object. A node that can read it has the same location and a matching key.
+    package func writeProbe(_ name: String) async throws(ArchiveError) {
+        try await create(name, with: ArchiveCounts())
+    }
+
+    /// Reads what ``writeProbe(_:)`` has written.
+    package func readProbe(_ name: String) async throws(ArchiveError) {
+        let _: ArchiveCounts = try await read(name)
+    }
+}

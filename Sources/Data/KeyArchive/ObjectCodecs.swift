@@ -1,0 +1,299 @@
+// The values in the objects of an archive. Their fields follow each other as they are written here.
+// A change needs another version in `Frame.swift`, and a reader for the present one.
+
+import EmberCluster
+package import WireCodec
+
+/// No list of a manifest is longer. Its reader takes no more than the bytes can hold anyway.
+private let listLimit = 1 << 24
+
+extension SavedState: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.counted(bytes)
+        writer.bool(wasClosed)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            bytes: try reader.counted("bytes", limit: 1 << 30),
+            wasClosed: try reader.bool("was closed"))
+    }
+}
+
+extension BackupIndex: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(id)
+        writer.value(cluster)
+        writer.value(state)
+        writer.signedVarint(startedAt)
+        writer.signedVarint(finishedAt)
+        writer.list(parts)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(try reader.value(), of: try reader.value(), state: try reader.value())
+        startedAt = try reader.signedVarint("started at")
+        finishedAt = try reader.signedVarint("finished at")
+        parts = try reader.list("parts", limit: ArchiveJobRecord.partLimit)
+    }
+}
+
+extension ObjectPosition: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.varint(UInt64(frame))
+        writer.varint(UInt64(skipped))
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            frame: try reader.number("frame", limit: ArchiveCounts.limit),
+            skipped: try reader.number("skipped", limit: ArchiveCounts.limit))
+    }
+}
+
+extension PartIndex.Entry: WireCodable {
+    func encode(into writer: inout WireWriter) {
+        writer.value(slot)
+        writer.value(position)
+        writer.varint(UInt64(byteCount))
+        writer.varint(UInt64(keyCount))
+        writer.varint(offset)
+    }
+
+    init(from reader: inout WireReader) throws(WireError) {
+        self.init(slot: try reader.value())
+        position = try reader.value()
+        byteCount = try reader.number("byte count", limit: ArchiveCounts.limit)
+        keyCount = try reader.number("key count", limit: ArchiveCounts.limit)
+        offset = try reader.counter("offset")
+    }
+}
+
+extension PartIndex: WireCodable {
+    func encode(into writer: inout WireWriter) {
+        writer.list(entries)
+    }
+
+    init(from reader: inout WireReader) throws(WireError) {
+        self.init(entries: try reader.list("entries", limit: HashSlot.count))
+    }
+}
+
+extension StreamRun: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.uint64(id)
+        writer.value(history)
+        writer.varint(manifest)
+        writer.uint64(basis)
+        writer.uint8(origin.rawValue)
+        writer.uint64(fork)
+        writer.varint(start)
+        writer.varint(end)
+        writer.varint(UInt64(segmentCount))
+        writer.varint(UInt64(byteCount))
+        writer.signedVarint(startTime)
+        writer.value(last)
+        writer.varint(knownEnd)
+        writer.signedVarint(knownTime)
+        writer.list(flushes) { $0.signedVarint($1) }
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            try reader.uint64("id"), in: try reader.value(), after: try reader.counter("manifest"),
+            basis: try reader.uint64("basis"))
+        origin = try reader.choice("origin")
+        fork = try reader.uint64("fork")
+        start = try reader.counter("start")
+        end = try reader.counter("end")
+        segmentCount = try reader.number("segment count", limit: ArchiveCounts.limit)
+        byteCount = try reader.number("byte count", limit: ArchiveCounts.limit)
+        startTime = try reader.signedVarint("start time")
+        last = try reader.value()
+        knownEnd = try reader.counter("known end")
+        knownTime = try reader.signedVarint("known time")
+        for _ in 0..<(try reader.count("flushes", limit: Self.flushLimit)) {
+            flushes.append(try reader.signedVarint("flush"))
+        }
+    }
+}
+
+extension ListedRun: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(run)
+        writer.uint8(origin.rawValue)
+        writer.varint(UInt64(firstSegment))
+        writer.varint(start)
+        writer.signedVarint(startTime)
+        writer.varint(UInt64(formerByteCount))
+        writer.varint(epoch)
+        writer.varint(manifest)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(try reader.value(as: StreamRun.self))
+        origin = try reader.choice("origin")
+        firstSegment = try reader.number("first segment", limit: ArchiveCounts.limit)
+        start = try reader.counter("start")
+        startTime = try reader.signedVarint("start time")
+        formerByteCount = try reader.number("former byte count", limit: ArchiveCounts.limit)
+        epoch = try reader.counter("epoch")
+        manifest = try reader.counter("manifest")
+    }
+}
+
+extension ShardStream: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(id)
+        writer.list(runs)
+        writer.bool(isLive)
+        writer.bool(isOpen)
+        writer.varint(floor)
+        writer.varint(awaited)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(try reader.value(as: ShardID.self))
+        runs = try reader.list("runs", limit: listLimit)
+        isLive = try reader.bool("is live")
+        isOpen = try reader.bool("is open")
+        floor = try reader.counter("floor")
+        awaited = try reader.counter("awaited")
+    }
+}
+
+extension ListedBackup.Base: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.varint(anchor)
+        writer.varint(epoch)
+        writer.list(ends)
+        writer.optionalTime(startTime)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            anchor: try reader.counter("anchor"), epoch: try reader.counter("epoch"),
+            ends: try reader.list("ends", limit: listLimit),
+            startTime: try reader.optionalTime("start time"))
+    }
+}
+
+extension ListedBackup: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(id)
+        writer.varint(manifest)
+        writer.value(origin)
+        writer.signedVarint(startedAt)
+        writer.signedVarint(finishedAt)
+        writer.optionalTime(verifiedAt)
+        writer.varint(UInt64(keyCount))
+        writer.varint(UInt64(byteCount))
+        writer.optional(base)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(try reader.value(as: JobID.self))
+        manifest = try reader.counter("manifest")
+        origin = try reader.value()
+        startedAt = try reader.signedVarint("started at")
+        finishedAt = try reader.signedVarint("finished at")
+        verifiedAt = try reader.optionalTime("verified at")
+        keyCount = try reader.number("key count", limit: ArchiveCounts.limit)
+        byteCount = try reader.number("byte count", limit: ArchiveCounts.limit)
+        base = try reader.optional("base")
+    }
+}
+
+extension RestorableSpan: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.signedVarint(start)
+        writer.signedVarint(end)
+        writer.varint(epoch)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            start: try reader.signedVarint("start"), end: try reader.signedVarint("end"),
+            epoch: try reader.counter("epoch"))
+    }
+}
+
+extension ListedState: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.uint64(id)
+        writer.varint(manifest)
+        writer.varint(revision)
+        writer.signedVarint(time)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            try reader.uint64("id"), after: try reader.counter("manifest"),
+            revision: try reader.counter("revision"), at: try reader.signedVarint("time"))
+    }
+}
+
+extension ListedTenure: WireCodable {
+    func encode(into writer: inout WireWriter) {
+        writer.value(tenure)
+        writer.varint(manifest)
+        writer.varint(epoch)
+    }
+
+    init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            tenure: try reader.value(), manifest: try reader.counter("manifest"),
+            epoch: try reader.counter("epoch"))
+    }
+}
+
+extension RunningBackup: WireCodable {
+    func encode(into writer: inout WireWriter) {
+        writer.value(id)
+        writer.varint(anchor)
+    }
+
+    init(from reader: inout WireReader) throws(WireError) {
+        self.init(id: try reader.value(), anchor: try reader.counter("anchor"))
+    }
+}
+
+extension Catalog: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(cluster)
+        writer.varint(number)
+        writer.uint64(self.writer)
+        writer.signedVarint(time)
+        writer.varint(appliedIndex)
+        writer.varint(epoch)
+        writer.varint(closingManifest)
+        writer.varint(quietManifest)
+        writer.list(streams)
+        writer.list(tenures)
+        writer.list(backups)
+        writer.list(running)
+        writer.list(points)
+        writer.list(states)
+        writer.list(spans)
+        writer.bool(isSpanOpen)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(of: try reader.value())
+        number = try reader.counter("number")
+        writer = try reader.uint64("writer")
+        time = try reader.signedVarint("time")
+        appliedIndex = try reader.counter("applied index")
+        epoch = try reader.counter("epoch")
+        closingManifest = try reader.counter("closing manifest")
+        quietManifest = try reader.counter("quiet manifest")
+        streams = OrderedTable(try reader.list("streams", limit: listLimit))
+        tenures = try reader.list("tenures", limit: listLimit)
+        backups = try reader.list("backups", limit: listLimit)
+        running = try reader.list("running", limit: listLimit)
+        points = try reader.list("points", limit: Self.pointLimit)
+        states = try reader.list("states", limit: listLimit)
+        spans = try reader.list("spans", limit: listLimit)
+        isSpanOpen = try reader.bool("is span open") && !spans.isEmpty
+    }
+}

@@ -1,0 +1,97 @@
+// The objects of one cluster. Numbers have 16 hexadecimal digits, so names sort as they do.
+//
+//     CLUSTER/manifests/NUMBER
+//     CLUSTER/states/MANIFEST-RANDOM                      users, functions and settings
+//     CLUSTER/backups/MANIFEST-ID/backup                  lists the parts; it is written last
+//     CLUSTER/backups/MANIFEST-ID/part-RANDOM
+//     CLUSTER/segments/SHARD/MANIFEST-RUN/GROUP/RUN-NUMBER
+//     CLUSTER/probes/MANIFEST-RANDOM                      shows that all nodes share the location
+//
+// MANIFEST is the last manifest that the writer knew of. So a later manifest can judge whether an
+// object that it does not list may still be listed.
+
+package import EmberCluster
+
+/// The names of one cluster's objects.
+package struct ArchiveNames: Sendable {
+    /// What a name says about its object.
+    enum Kind: Hashable {
+        case manifest(UInt64)
+        case state(after: UInt64, id: UInt64)
+        case backup(after: UInt64, JobID)
+        case segment(ShardID, after: UInt64, run: UInt64, number: UInt64)
+        case probe(after: UInt64)
+    }
+
+    /// So many segments share a folder, because a directory is listed as a whole.
+    private static let groupSize = 4_096
+
+    /// Ends with `/`, as all folders here do.
+    package let folder: String
+
+    package init(of cluster: ClusterID) { folder = "\(cluster)/" }
+
+    package var manifests: String { folder + "manifests/" }
+
+    package func manifest(_ number: UInt64) -> String { manifests + number.hexadecimal }
+
+    package func state(_ state: ListedState) -> String {
+        "\(folder)states/\(state.manifest.hexadecimal)-\(state.id.hexadecimal)"
+    }
+
+    package func backup(_ id: JobID, after manifest: UInt64) -> BackupFolder {
+        BackupFolder("\(folder)backups/\(manifest.hexadecimal)-\(id)/")
+    }
+
+    package func segment(_ number: Int, of run: StreamRun) -> String {
+        "\(folder)segments/\(run.history.shard)/\(run.manifest.hexadecimal)-\(run.id.hexadecimal)/"
+            + "\(UInt64(number / Self.groupSize).hexadecimal)/"
+            + "\(run.id.hexadecimal)-\(UInt64(number).hexadecimal)"
+    }
+
+    package func probe(_ id: UInt64, after manifest: UInt64) -> String {
+        "\(folder)probes/\(manifest.hexadecimal)-\(id.hexadecimal)"
+    }
+
+    /// Nil for a name that this release does not write.
+    func kind(of name: String) -> Kind? {
+        guard name.hasPrefix(folder) else { return nil }
+        let words = name.dropFirst(folder.count).split(separator: "/")
+        func pair(_ index: Int) -> (first: UInt64, rest: Substring)? {
+            guard index < words.count, words[index].count >= 16 else { return nil }
+            return UInt64(hexadecimal: words[index].prefix(16)).map {
+                ($0, words[index].dropFirst(17))
+            }
+        }
+        switch (words.first, words.count) {
+        case ("manifests", 2):
+            return pair(1).flatMap { $0.rest.isEmpty ? .manifest($0.first) : nil }
+        case ("probes", 2): return pair(1).map { .probe(after: $0.first) }
+        case ("states", 2):
+            guard let (manifest, rest) = pair(1) else { return nil }
+            return UInt64(hexadecimal: rest).map { .state(after: manifest, id: $0) }
+        case ("backups", 3):
+            guard let (manifest, rest) = pair(1) else { return nil }
+            return JobID(String(rest)).map { .backup(after: manifest, $0) }
+        case ("segments", 5):
+            guard let shard = ShardID(hex: words[1]), let (manifest, _) = pair(2),
+                let (run, rest) = pair(4), let number = UInt64(hexadecimal: rest)
+            else { return nil }
+            return .segment(shard, after: manifest, run: run, number: number)
+        default: return nil
+        }
+    }
+}
+
+/// The objects of one backup. The directory of `emberctl backup` is such a folder too.
+package struct BackupFolder: Hashable, Sendable {
+    private let path: String
+
+    /// - Parameter path: Empty, or ends with `/`.
+    package init(_ path: String = "") { self.path = path }
+
+    /// The name of its ``BackupIndex``.
+    package var index: String { path + "backup" }
+
+    package func part(_ id: UInt64) -> String { "\(path)part-\(id.hexadecimal)" }
+}

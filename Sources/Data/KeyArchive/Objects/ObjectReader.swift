@@ -1,0 +1,93 @@
+import EmberCluster
+package import WireCodec
+
+/// Reads the plain bytes of one object. It returns none before their frame is checked.
+package final class ObjectReader {
+    /// The largest object of one value: a state with all its functions, or a manifest.
+    private static let valueByteLimit = 256 << 20
+
+    package let name: String
+    private let location: ArchiveLocation
+    /// Stored bytes of the object, from ``windowStart`` on.
+    private var window: [UInt8]
+    private var windowStart = 0
+    /// Whether the object ends with the window.
+    private var isWindowLast: Bool
+    private var position = ObjectPosition()
+    /// The frame that was decoded last.
+    private var current: (start: Int, frame: Frame, plain: [UInt8])?
+
+    /// - Parameter beginning: What a read of ``ObjectSizes/readByteCount`` has returned at 0.
+    package init(_ name: String, in location: ArchiveLocation, beginning: [UInt8]? = nil) {
+        self.name = name
+        self.location = location
+        window = beginning ?? []
+        isWindowLast = beginning.map { $0.count < location.sizes.readByteCount } ?? false
+    }
+
+    func seek(to position: ObjectPosition) { self.position = position }
+
+    /// Returns at least one byte, and at most `limit`. Returns none at the end of the object.
+    package func read(upTo limit: Int = .max) async throws(ArchiveError) -> ArraySlice<UInt8> {
+        while true {
+            let (frame, plain) = try await load()
+            let bytes = plain.dropFirst(position.skipped).prefix(limit)
+            position.skipped += bytes.count
+            guard bytes.isEmpty, !frame.isLast else { return bytes }
+            position = ObjectPosition(frame: position.frame + frame.byteCount)
+        }
+    }
+
+    /// Returns exactly so many bytes.
+    package func read(count: Int) async throws(ArchiveError) -> [UInt8] {
+        var bytes: [UInt8] = []
+        while bytes.count < count {
+            let piece = try await read(upTo: count - bytes.count)
+            guard !piece.isEmpty else { throw .damaged(name, "is cut short") }
+            bytes += piece
+        }
+        return bytes
+    }
+
+    /// Decodes the rest of the object.
+    func readValue<Value: WireCodable>() async throws(ArchiveError) -> Value {
+        var bytes: [UInt8] = []
+        while case let piece = try await read(), !piece.isEmpty {
+            bytes += piece
+            guard bytes.count <= Self.valueByteLimit else { throw .damaged(name, "is too large") }
+        }
+        return try decode(bytes)
+    }
+
+    /// - Parameter bytes: Of this object, which the error names.
+    package func decode<Value: WireCodable>(_ bytes: [UInt8]) throws(ArchiveError) -> Value {
+        do { return try Value(wireBytes: bytes) } catch {
+            throw .damaged(name, "cannot be read by this release: \(error)")
+        }
+    }
+
+    private func load() async throws(ArchiveError) -> (Frame, [UInt8]) {
+        if let current, current.start == position.frame { return (current.frame, current.plain) }
+        let start = position.frame
+        let frame = try Frame(try await fetch(from: start, count: Frame.headByteCount), of: name)
+        // One more byte shows whether something follows the last frame.
+        let bytes = try await fetch(from: start, count: frame.byteCount + (frame.isLast ? 1 : 0))
+        guard bytes.count <= frame.byteCount else {
+            throw .damaged(name, "has changed since it was written")
+        }
+        let plain = try frame.decode(bytes, of: name, at: start, with: location.codec)
+        current = (start, frame, plain)
+        return (frame, plain)
+    }
+
+    /// Returns fewer bytes only at the end of the object.
+    private func fetch(from start: Int, count: Int) async throws(ArchiveError) -> ArraySlice<UInt8>
+    {
+        if start < windowStart || start + count > windowStart + window.count && !isWindowLast {
+            let size = max(count, location.sizes.readByteCount)
+            window = try await location.store.read(name, from: start, count: size)
+            (windowStart, isWindowLast) = (start, window.count < size)
+        }
+        return window.dropFirst(start - windowStart).prefix(count)
+    }
+}

@@ -1,0 +1,135 @@
+// The ports of the archive: a location with objects, and the compression and encryption of their
+// bytes. The server has a directory and a bucket, and the simulator a store that fails.
+
+package import EmberCluster
+
+/// A location of objects. A name is a relative path of letters, digits, `-` and `/`.
+///
+/// Every call ends within a bounded time. After ``ArchiveError/unavailable(_:)`` a change may have
+/// happened, or may still happen. An object is seen whole or not at all.
+package protocol ObjectStore: Sendable {
+    /// Returns the bytes from the offset on. They are fewer than `count` only at the object's end.
+    ///
+    /// - Throws: ``ArchiveError/missing(_:)``.
+    func read(_ name: String, from offset: Int, count: Int) async throws(ArchiveError) -> [UInt8]
+
+    /// Makes an object, and returns when it is durable.
+    ///
+    /// - Throws: ``ArchiveError/exists(_:)`` if there is one of that name. It stays as it is.
+    func create(_ name: String, _ bytes: [UInt8]) async throws(ArchiveError)
+
+    /// Begins an object that comes in several parts. It may replace one of that name.
+    func beginUpload(_ name: String) async throws(ArchiveError) -> any ObjectUpload
+
+    /// Removes the objects. One that is missing is no error.
+    func remove(_ names: [String]) async throws(ArchiveError)
+
+    /// The next names below a folder, at any depth, ascending. Empty after the last one.
+    ///
+    /// - Parameter folder: Ends with `/`. The names begin with it.
+    func list(_ folder: String, after last: String?) async throws(ArchiveError) -> [String]
+
+    /// The folders at the top of the location, ascending and without `/`.
+    func folders() async throws(ArchiveError) -> [String]
+}
+
+/// An object on its way into a store. One task uses it.
+package protocol ObjectUpload: AnyObject {
+    /// All parts but the last have ``ObjectSizes/partByteCount``, because some stores need that.
+    func append(_ part: [UInt8]) async throws(ArchiveError)
+    /// Returns when the object is durable.
+    func finish() async throws(ArchiveError)
+    /// Gives the parts up, as far as that works.
+    func abort() async
+}
+
+/// Compresses and encrypts the frames of objects.
+package protocol FrameCodec: Sendable {
+    /// - Parameter context: Authenticated with the bytes, and not stored.
+    /// - Returns: The stored bytes, and the id of their key; 0 if they are not encrypted.
+    func encode(_ plain: [UInt8], context: [UInt8]) -> (bytes: [UInt8], key: UInt64)
+
+    /// Whether frames of this key are taken. With keys, 0 is usually not: anybody can write those.
+    func accepts(key: UInt64) -> Bool
+
+    /// - Parameter byteCount: Of the plain bytes.
+    /// - Returns: Nil unless the bytes are what ``encode(_:context:)`` has made.
+    func decode(_ stored: [UInt8], key: UInt64, context: [UInt8], byteCount: Int) -> [UInt8]?
+}
+
+/// The sizes of the pieces in which objects are written and read. Tests make them small.
+package struct ObjectSizes: Sendable {
+    /// Of a frame before compression. Higher: better compression, and more is read for one slot.
+    package var frameByteCount = 256 << 10
+    /// Of each part of an upload. S3 needs 5 MiB at least, and takes 10,000 parts.
+    package var partByteCount = 8 << 20
+    /// Of one read. Lower: more requests.
+    package var readByteCount = 2 << 20
+
+    package init() {}
+}
+
+/// A store, with the way in which its objects are written.
+package struct ArchiveLocation: Sendable {
+    package let store: any ObjectStore
+    package let codec: any FrameCodec
+    package let sizes: ObjectSizes
+
+    package init(
+        _ store: any ObjectStore, codec: any FrameCodec, sizes: ObjectSizes = ObjectSizes()
+    ) {
+        self.store = store
+        self.codec = codec
+        self.sizes = sizes
+    }
+}
+
+/// Why work on the archive has stopped.
+package enum ArchiveError: Error, Hashable, Sendable, CustomStringConvertible {
+    /// The location does not answer, or refuses. The text is a clause that says what to check.
+    case unavailable(String)
+    /// The node cannot go on now, and it or its successor will. The text is a clause.
+    case interrupted(String)
+    case missing(String)
+    case exists(String)
+    /// The object with this name, and a clause such as "is cut short".
+    case damaged(String, String)
+    /// The object is not encrypted with one of the keys at hand.
+    case wrongKey(String, isEncrypted: Bool)
+    /// The work cannot succeed until an operator has done what the text says.
+    case refused(String)
+
+    package var description: String {
+        switch self {
+        case .unavailable(let text), .interrupted(let text), .refused(let text): text
+        case .missing(let name): "the object \(name) is missing"
+        case .exists(let name): "the object \(name) exists already"
+        case .damaged(let name, let fault): "the object \(name) \(fault)"
+        case .wrongKey(let name, true):
+            "the object \(name) is encrypted with another key; add that key to the key file"
+        case .wrongKey(let name, false):
+            "the object \(name) is not encrypted; to accept that, add the line 'none' to the "
+                + "key file"
+        }
+    }
+
+    /// Whether the same work may succeed later without an operator.
+    package var isRetryable: Bool {
+        switch self {
+        case .unavailable, .interrupted, .exists: true
+        case .missing, .damaged, .wrongKey, .refused: false
+        }
+    }
+
+    /// The error for a client, or for the record of a job.
+    package var clusterError: ClusterError {
+        switch self {
+        case .unavailable, .interrupted, .exists: .notReady(description)
+        case .refused(let text): .unsupported(text)
+        case .missing(let name), .damaged(let name, _), .wrongKey(let name, _):
+            .blocked([
+                Blocker(code: .damagedArchive, subject: "object:\(name)", message: description)
+            ])
+        }
+    }
+}

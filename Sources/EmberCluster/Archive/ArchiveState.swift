@@ -1,0 +1,156 @@
+// The log's part of the archive (DESIGN D28). The manifests in the location say what can be
+// restored. The log says who writes the next one, and keeps what that one must add.
+
+/// The archive, as the log knows it.
+package struct ArchiveState: Hashable, Sendable {
+    /// Random numbers of leaders. The last one writes manifests. One of the others may have written
+    /// the manifest after ``ArchiveSummary/manifest``. Empty while the archive is off.
+    package var writers: [UInt64] = []
+    /// Whether an operator wants the next writer to go on with whatever the location has.
+    package var adoptsLocation = false
+    package var summary = ArchiveSummary()
+    /// Nil while nothing is in the way.
+    package var trouble: ArchiveTrouble?
+    /// No recorded manifest has these yet. Oldest first.
+    package var pending: [PendingRequest] = []
+    package var schedules: OrderedTable<BackupSchedule> = OrderedTable()
+
+    /// So many leaders in a row may fail to record a manifest.
+    package static let writerLimit = 16
+    /// Each snapshot carries them while the location is dead. One more, and the archive has a gap.
+    package static let pendingLimit = 4_096
+    /// Of a restore point or a schedule.
+    package static let nameByteLimit = 64
+
+    package init() {}
+
+    /// Whether a leader has had a location.
+    package var isOn: Bool { !writers.isEmpty }
+
+    /// Whether the text has 1 to 64 letters, digits, dots, dashes and underscores.
+    package static func isName(_ text: String) -> Bool {
+        (1...nameByteLimit).contains(text.utf8.count) && text != "." && text != ".."
+            && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || ".-_".contains($0)) }
+    }
+}
+
+/// The facts of the last recorded manifest that every node needs.
+package struct ArchiveSummary: Hashable, Sendable {
+    /// The end of a shard's stream in the archive. Members keep their key log from here on.
+    package struct Position: Identifiable, Hashable, Sendable {
+        package let history: History
+        package let offset: UInt64
+        /// Names the run of segments that ends here.
+        package let run: UInt64
+
+        package init(in history: History, offset: UInt64, run: UInt64) {
+            self.history = history
+            self.offset = offset
+            self.run = run
+        }
+
+        package var id: ShardID { history.shard }
+    }
+
+    /// Its number; 0 before the first one.
+    package var manifest: UInt64 = 0
+    /// The one of ``ArchiveState/writers`` that wrote it.
+    package var writer: UInt64 = 0
+    /// The manifest that has closed all streams. Runs that began before it are not listed.
+    package var closingManifest: UInt64 = 0
+    package var positions: OrderedTable<Position> = OrderedTable()
+    /// The latest times without a gap that can be restored, in Unix milliseconds.
+    package var window: ClosedRange<Int64>?
+    /// When the newest backup began, in Unix milliseconds.
+    package var lastBackupAt: Int64?
+    package var backupCount = 0
+    /// Of all listed objects, as the location stores them.
+    package var byteCount = 0
+
+    package init() {}
+}
+
+/// Why the archive does not go on.
+package struct ArchiveTrouble: Hashable, Sendable {
+    /// The raw values are in the log.
+    package enum Kind: UInt8, Hashable, Sendable, CaseIterable {
+        /// A node cannot use the location now, or has none.
+        case unavailable
+        /// The location has other manifests than the log knows. Only an operator ends that.
+        case diverged
+    }
+
+    package let kind: Kind
+    /// A clause of at most ``AuditRecord/textByteLimit`` bytes.
+    package let message: String
+
+    package init(_ kind: Kind, _ message: String) {
+        self.kind = kind
+        self.message = AuditRecord.truncated(message)
+    }
+}
+
+/// Something that the next manifest must take over from the log.
+package enum ArchiveRequest: Hashable, Sendable {
+    /// Slots have changed hands, or were opened or closed.
+    case tenures([Tenure])
+    /// The tenures of all slots. Earlier changes may be missing, so the archive has a gap.
+    case restart([Tenure])
+    case addPoint(RestorePoint)
+    case removePoint(String)
+    case removeBackup(JobID)
+}
+
+/// A request with the index of its entry.
+package struct PendingRequest: Hashable, Sendable {
+    package let index: Revision
+    package let request: ArchiveRequest
+
+    package init(_ request: ArchiveRequest, at index: Revision) {
+        self.index = index
+        self.request = request
+    }
+}
+
+/// A change of the archive's part of the log.
+public struct ArchiveChange: Hashable, Sendable {
+    package enum Step: Hashable, Sendable {
+        /// A leader with a location becomes the writer. The first one turns the archive on.
+        case claim(writer: UInt64)
+        /// The location has this manifest, with the requests up to that index.
+        case record(ArchiveSummary, through: Revision, by: UInt64)
+        case report(ArchiveTrouble?)
+        case request(ArchiveRequest)
+        case putSchedule(BackupSchedule)
+        case removeSchedule(String)
+        /// Turns the archive off. The next leader with a location goes on with what it finds there.
+        case reset
+    }
+
+    package let step: Step
+
+    package init(_ step: Step) { self.step = step }
+
+    /// The name of its entry in logs and metrics.
+    var name: String {
+        switch step {
+        case .claim: "claim_archive"
+        case .record: "record_manifest"
+        case .report: "report_archive"
+        case .request(.tenures), .request(.restart): "note_tenures"
+        case .request(.addPoint): "add_restore_point"
+        case .request(.removePoint): "remove_restore_point"
+        case .request(.removeBackup): "remove_backup"
+        case .putSchedule: "put_backup_schedule"
+        case .removeSchedule: "remove_backup_schedule"
+        case .reset: "reset_archive"
+        }
+    }
+}
+
+extension ClusterCommand {
+    /// The entry for one step of the archive.
+    package static func archive(_ step: ArchiveChange.Step) -> Self {
+        .changeArchive(ArchiveChange(step))
+    }
+}

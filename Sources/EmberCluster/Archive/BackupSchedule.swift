@@ -1,0 +1,144 @@
+/// When the leader starts backups, and how long it keeps them.
+package struct BackupSchedule: Identifiable, Hashable, Sendable {
+    /// Its name; see ``ArchiveState/isName(_:)``.
+    package let id: String
+    /// A ``CronLine``.
+    package var cron: String
+    /// So many of its newest backups stay, however old they are. At least 1.
+    package var keepCount = 7
+    /// Older backups than those stay for so long.
+    package var keepTime = Duration.zero
+    /// Unix milliseconds of its creation or its last start. The next backup is due after that.
+    package var coveredUntil: Int64
+
+    package static let countLimit = 16
+    /// Each manifest lists all backups.
+    package static let keepCountLimit = 1_000
+    /// Ten years.
+    package static let keepTimeLimit = Duration.seconds(3_650 * 86_400)
+
+    package init(_ name: String, cron: String, createdAt: Int64) {
+        id = name
+        self.cron = cron
+        coveredUntil = createdAt
+    }
+
+    /// When its next backup is due, in Unix milliseconds. Missed times count as one.
+    package var dueAt: Int64? { (try? CronLine(cron))?.next(after: coveredUntil) }
+
+    /// Why the log does not take the schedule.
+    package var refusal: ClusterError? {
+        guard ArchiveState.isName(id) else {
+            return .invalidArgument(
+                pointer: "name", message: "must have 1 to 64 letters, digits, '.', '-' and '_'")
+        }
+        guard (1...Self.keepCountLimit).contains(keepCount) else {
+            return .invalidArgument(
+                pointer: "/keep_count", message: "must be 1 to \(Self.keepCountLimit)")
+        }
+        guard (.zero...Self.keepTimeLimit).contains(keepTime) else {
+            return .invalidArgument(pointer: "/keep_ms", message: "must be at most ten years")
+        }
+        do { _ = try CronLine(cron) } catch { return error }
+        return dueAt == nil ? .invalidArgument(pointer: "/cron", message: "is never due") : nil
+    }
+}
+
+/// Times in UTC, as `crontab(5)` writes them: minute, hour, day of the month, month and day of the
+/// week. A field is a list of `*`, numbers and ranges, each with an optional `/step`.
+package struct CronLine: Hashable, Sendable {
+    package static let byteLimit = 256
+
+    private static let aliases = [
+        "@hourly": "0 * * * *", "@daily": "0 0 * * *", "@weekly": "0 0 * * 0",
+        "@monthly": "0 0 1 * *",
+    ]
+    private static let fields: [(name: String, range: ClosedRange<Int>)] = [
+        ("minute", 0...59), ("hour", 0...23), ("day of the month", 1...31), ("month", 1...12),
+        ("day of the week", 0...7),
+    ]
+
+    /// One bit for each number of each field.
+    private var masks: [UInt64] = []
+    /// If both fields of days are restricted, either of them is enough.
+    private let takesEitherDay: Bool
+
+    /// - Throws: ``ClusterError/invalidArgument(pointer:message:)``, which names the field.
+    package init(_ text: String) throws(ClusterError) {
+        let words = (Self.aliases[text] ?? text).split(separator: " ")
+        guard words.count == Self.fields.count, text.utf8.count <= Self.byteLimit else {
+            throw .invalidArgument(
+                pointer: "/cron", message: "needs five fields, as in '30 2 * * *', or '@daily'")
+        }
+        takesEitherDay = !words[2].hasPrefix("*") && !words[4].hasPrefix("*")
+        for (word, (name, range)) in zip(words, Self.fields) {
+            guard let mask = Self.mask(of: word, in: range) else {
+                throw .invalidArgument(
+                    pointer: "/cron",
+                    message: "the \(name) takes '*' and numbers from \(range.lowerBound) to "
+                        + "\(range.upperBound), as in '1,3-5' or '*/2'")
+            }
+            masks.append(mask)
+        }
+        // Sunday is 0 and 7.
+        masks[4] |= masks[4] >> 7
+    }
+
+    private static func mask(of field: Substring, in range: ClosedRange<Int>) -> UInt64? {
+        var mask: UInt64 = 0
+        for item in field.split(separator: ",", omittingEmptySubsequences: false) {
+            let parts = item.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
+            let ends = parts[0].split(
+                separator: "-", maxSplits: 1, omittingEmptySubsequences: false)
+            let isAll = parts[0] == "*"
+            // `5/10` goes on to the end of the range.
+            let goesOn = isAll || ends.count == 1 && parts.count == 2
+            guard let low = isAll ? range.lowerBound : Int(ends[0]),
+                let high = goesOn ? range.upperBound : Int(ends[ends.count - 1]),
+                let step = parts.count == 2 ? Int(parts[1]) : 1,
+                range.contains(low), range.contains(high), low <= high, (1...60).contains(step)
+            else { return nil }
+            for number in stride(from: low, through: high, by: step) { mask |= 1 << number }
+        }
+        return mask
+    }
+
+    /// The first time after this one, both in Unix milliseconds; nil for a date that never comes.
+    package func next(after time: Int64) -> Int64? {
+        let first = Int(min(max(time, 0), 1 << 50) / 60_000) + 1
+        // 29 February comes within eight years.
+        for day in first / 1_440..<first / 1_440 + 8 * 366 where includes(day: day) {
+            let minute = (max(first - day * 1_440, 0)..<1_440).first {
+                has($0 % 60, in: 0) && has($0 / 60, in: 1)
+            }
+            if let minute { return Int64(day * 1_440 + minute) * 60_000 }
+        }
+        return nil
+    }
+
+    private func has(_ number: Int, in field: Int) -> Bool { masks[field] >> number & 1 == 1 }
+
+    /// - Parameter day: Since 1970, which began on a Thursday.
+    private func includes(day: Int) -> Bool {
+        let date = Self.date(ofDay: day)
+        let (isDay, isWeekday) = (has(date.day, in: 2), has((day + 4) % 7, in: 4))
+        return has(date.month, in: 3) && (takesEitherDay ? isDay || isWeekday : isDay && isWeekday)
+    }
+
+    private static func date(ofDay day: Int) -> (month: Int, day: Int) {
+        // The Gregorian calendar repeats after 400 years.
+        var (year, rest) = (1_970, day % 146_097)
+        var leapDays: Int { year % 4 == 0 && (year % 100 != 0 || year % 400 == 0) ? 1 : 0 }
+        while rest >= 365 + leapDays {
+            rest -= 365 + leapDays
+            year += 1
+        }
+        var month = 1
+        for length in [31, 28 + leapDays, 31, 30, 31, 30, 31, 31, 30, 31, 30] {
+            guard rest >= length else { break }
+            rest -= length
+            month += 1
+        }
+        return (month, rest + 1)
+    }
+}

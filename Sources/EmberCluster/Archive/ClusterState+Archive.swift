@@ -1,0 +1,115 @@
+extension ClusterState {
+    /// The archive's part of ``automation``.
+    package var archive: ArchiveState {
+        get { automation.archive }
+        set { automation.archive = newValue }
+    }
+
+    /// Whether primaries put marks of time into their streams, and archive them.
+    package var archivesStreams: Bool { archive.isOn && settings.archivesContinuously }
+
+    mutating func changeArchive(_ change: ArchiveChange, _ index: Revision) -> ApplyOutcome {
+        if let refusal = refusal(of: change.step) { return .refused(refusal) }
+        let before = archive
+        switch change.step {
+        case .claim(let writer): claim(by: writer, index)
+        case .record(let summary, let through, let writer):
+            (archive.summary, archive.writers, archive.adoptsLocation) = (summary, [writer], false)
+            archive.pending.removeAll { $0.index <= through }
+        case .report(let trouble): archive.trouble = archive.isOn ? trouble : nil
+        case .request(let request): archive.pending.append(PendingRequest(request, at: index))
+        case .putSchedule(var schedule):
+            if let known = archive.schedules[schedule.id], known.cron == schedule.cron {
+                schedule.coveredUntil = known.coveredUntil
+            }
+            archive.schedules[schedule.id] = schedule
+        case .removeSchedule(let name): archive.schedules[name] = nil
+        case .reset:
+            (archive.writers, archive.adoptsLocation, archive.trouble) = ([], true, nil)
+            (archive.pending, archive.summary.positions) = ([], OrderedTable())
+        }
+        return archive == before ? .unchanged : .changed
+    }
+
+    private func refusal(of step: ArchiveChange.Step) -> ClusterError? {
+        switch step {
+        case .claim, .report, .removeSchedule, .reset: return nil
+        case .record(let summary, _, let writer):
+            let isNext =
+                archive.writers.last == writer && summary.manifest > archive.summary.manifest
+            return isNext ? nil : .notReady("another leader writes the manifests now")
+        case .request(let request):
+            guard archive.isOn else { return .archiveIsOff }
+            guard archive.pending.count < ArchiveState.pendingLimit else { return .overloaded }
+            guard case .removeBackup = request else { return nil }
+            return archiveJobs.first { $0.order.reading != nil }.map { .conflictingJob($0.id) }
+        case .putSchedule(let schedule):
+            let isFull =
+                archive.schedules[schedule.id] == nil
+                && archive.schedules.count >= BackupSchedule.countLimit
+            return isFull ? .tooManySchedules : schedule.refusal
+        }
+    }
+
+    private mutating func claim(by writer: UInt64, _ index: Revision) {
+        guard archive.writers.last != writer else { return }
+        if !archive.isOn { restartTenures(index) }
+        // The oldest writer is the one whose manifest is most likely to be in the location.
+        if archive.writers.count >= ArchiveState.writerLimit { archive.writers.remove(at: 1) }
+        archive.writers.append(writer)
+    }
+
+    // MARK: Tenures
+
+    /// Keeps the changes of owners that an entry has made, until a manifest has them.
+    mutating func noteTenures(
+        after former: (generations: SlotGenerations, open: OrderedTable<OpenSlot>),
+        _ index: Revision
+    ) {
+        var changed = generations.changes(since: former.generations)
+        for open in former.open.elements + openSlots.elements
+        where former.open[open.slot]?.opening != openSlots[open.slot]?.opening {
+            changed.insert(open.slot)
+        }
+        guard !changed.isEmpty else { return }
+        guard archive.pending.count < ArchiveState.pendingLimit else {
+            archive.pending = []
+            return restartTenures(index)
+        }
+        archive.pending.append(PendingRequest(.tenures(tenures(of: changed)), at: index))
+    }
+
+    private mutating func restartTenures(_ index: Revision) {
+        archive.pending.append(PendingRequest(.restart(tenures(of: .all)), at: index))
+    }
+
+    /// A slot without an owner stays with its last one, which still has the keys.
+    package func tenures(of slots: SlotSet) -> [Tenure] {
+        var tenures: [Tenure] = []
+        for slot in slots.slots {
+            guard let shard = generations.holder(of: slot) else { continue }
+            let importer = openSlots[slot].map { Tenure.Import(by: $0.target, opening: $0.opening) }
+            let generation = generations[slot]
+            if let last = tenures.last, last.shard == shard, last.generation == generation,
+                last.importer == nil, importer == nil
+            {
+                tenures[tenures.count - 1].slots.insert(slot)
+            } else {
+                tenures.append(
+                    Tenure(
+                        of: SlotSet(slot), by: shard, generation: generation, importer: importer,
+                        since: revision))
+            }
+        }
+        return tenures
+    }
+}
+
+extension ClusterError {
+    /// The cluster has no location for backups.
+    package static let archiveIsOff = ClusterError.unsupported(
+        "the cluster has no archive; start all nodes with the same --archive-url")
+
+    fileprivate static let tooManySchedules = ClusterError.invalidArgument(
+        pointer: "", message: "a cluster has at most \(BackupSchedule.countLimit) schedules")
+}

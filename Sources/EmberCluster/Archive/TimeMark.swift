@@ -1,0 +1,103 @@
+/// A unit of a shard's stream that says when the stream was there (DESIGN D28).
+package struct TimeMark: Hashable, Sendable {
+    /// Why the primary has written the mark. The raw values are in streams and objects.
+    package enum Kind: UInt8, Hashable, Sendable, CaseIterable {
+        case periodic
+        /// The next unit removes all keys.
+        case flush
+        /// A restore point, or the arrival of keys in an open slot.
+        case point
+        /// The store has no keys at all, so a replay can begin here without a base.
+        case empty
+    }
+
+    /// Unix milliseconds. Each mark of a stream is later than the one before it.
+    package let time: Int64
+    /// The revision of the topology that the store has followed before the mark.
+    package let revision: Revision
+    package let kind: Kind
+
+    /// The size of its unit, with the head.
+    package static let byteCount: UInt64 = 25
+
+    package init(_ kind: Kind, at time: Int64, revision: Revision) {
+        self.time = time
+        self.revision = revision
+        self.kind = kind
+    }
+}
+
+/// A mark, and where it is in its stream. A restore *cuts* each stream at one of them.
+package struct StreamCut: Hashable, Sendable {
+    /// Of the primary that has archived the mark.
+    package let history: History
+    /// The stream's offset behind the mark.
+    package let offset: UInt64
+    package let mark: TimeMark
+
+    package init(at mark: TimeMark, offset: UInt64, in history: History) {
+        self.history = history
+        self.offset = offset
+        self.mark = mark
+    }
+
+    package var shard: ShardID { history.shard }
+    /// The stream's offset before the mark.
+    package var start: UInt64 { offset - min(offset, TimeMark.byteCount) }
+}
+
+/// A name for one exact moment of the whole cluster.
+package struct RestorePoint: Identifiable, Hashable, Sendable {
+    /// Its name; see ``ArchiveState/isName(_:)``.
+    package let id: String
+    /// As in ``Job/createdBy``.
+    package let createdBy: String
+    /// One for each shard that had keys. All were taken under one pause of writes.
+    package let cuts: [StreamCut]
+
+    package init(_ name: String, createdBy: String, cuts: [StreamCut]) {
+        id = name
+        self.createdBy = createdBy
+        self.cuts = cuts
+    }
+
+    /// Its earliest mark, in Unix milliseconds.
+    package var time: Int64 { cuts.map(\.mark.time).min() ?? 0 }
+}
+
+/// From an entry of the log on, one shard has the keys of some slots.
+package struct Tenure: Hashable, Sendable {
+    /// The other half of an open slot.
+    package struct Import: Hashable, Sendable {
+        package let shard: ShardID
+        /// ``OpenSlot/opening``, which is the generation of that half.
+        package let opening: Revision
+
+        package init(by shard: ShardID, opening: Revision) {
+            self.shard = shard
+            self.opening = opening
+        }
+    }
+
+    /// A mark with this revision or a later one knows of the tenure.
+    package let revision: Revision
+    package var slots: SlotSet
+    package let shard: ShardID
+    package let generation: Revision
+    /// Nil unless the slot is open.
+    package let importer: Import?
+
+    package init(
+        of slots: SlotSet, by shard: ShardID, generation: Revision, importer: Import? = nil,
+        since revision: Revision
+    ) {
+        self.revision = revision
+        self.slots = slots
+        self.shard = shard
+        self.generation = generation
+        self.importer = importer
+    }
+
+    /// The owner, and then the importer.
+    package var shards: [ShardID] { [shard] + (importer.map { [$0.shard] } ?? []) }
+}

@@ -1,0 +1,353 @@
+// Backups, verifications and restores (DESIGN D28). Each primary does the work for its own slots,
+// and the log keeps the slots that are left, as it does for a key job.
+
+/// A job that writes a backup to the archive, or reads from there (DESIGN D28).
+public struct ArchiveOrder: Hashable, Sendable {
+    package enum Action: Hashable, Sendable {
+        case backup(BackupOrder)
+        /// Reads every byte of a backup.
+        case verify(ArchiveReading)
+        case restore(RestoreOrder)
+    }
+
+    package let action: Action
+
+    package init(_ action: Action) { self.action = action }
+
+    /// Nil for a backup.
+    package var reading: ArchiveReading? {
+        switch action {
+        case .backup: nil
+        case .verify(let reading): reading
+        case .restore(let order): order.reading
+        }
+    }
+
+    package var backup: BackupOrder? { if case .backup(let order) = action { order } else { nil } }
+
+    package var restore: RestoreOrder? {
+        if case .restore(let order) = action { order } else { nil }
+    }
+}
+
+/// The reason for a backup, which decides how long it is kept.
+package enum BackupOrigin: Hashable, Sendable {
+    /// It stays until a client removes it.
+    case request
+    case schedule(String)
+    /// It stays while the restorable window needs it.
+    case archive
+}
+
+/// The options of a backup.
+package struct BackupOrder: Hashable, Sendable {
+    package var origin = BackupOrigin.request
+    /// Whether slots without an owner are left out. Otherwise the job waits for them.
+    package var allowsUnassigned = false
+
+    package init(_ origin: BackupOrigin = .request) { self.origin = origin }
+}
+
+/// The keys of one moment in an archive.
+package struct ArchiveReading: Hashable, Sendable {
+    /// The cluster that wrote them.
+    package let cluster: ClusterID
+    package let backup: JobID
+    /// The streams are replayed over the backup up to these marks. Empty for the backup alone.
+    package let cuts: [StreamCut]
+    /// The moment, in Unix milliseconds. For a backup alone, its start.
+    package let time: Int64
+
+    package init(_ backup: JobID, of cluster: ClusterID, cuts: [StreamCut] = [], at time: Int64) {
+        self.cluster = cluster
+        self.backup = backup
+        self.cuts = cuts
+        self.time = time
+    }
+}
+
+/// The options of a restore.
+package struct RestoreOrder: Hashable, Sendable {
+    /// What happens to a key that the cluster has already. The raw values are in the log.
+    package enum Conflict: UInt8, Hashable, Sendable, CaseIterable {
+        /// The cluster was empty at the start. Keys that clients write meanwhile are kept.
+        case refuse
+        case keep
+        case replace
+    }
+
+    package let reading: ArchiveReading
+    /// A glob, as in `SCAN MATCH`; nil for all keys.
+    package var pattern: [UInt8]?
+    package var onConflict = Conflict.refuse
+    package var takesUsers = false
+    package var takesFunctions = false
+    package var takesSettings = false
+
+    package init(_ reading: ArchiveReading) { self.reading = reading }
+}
+
+/// One object of a backup. It has the keys of some slots, as one primary has read them.
+package struct BackupPart: Hashable, Sendable {
+    /// The raw values are in the log and in objects.
+    package enum Half: UInt8, Hashable, Sendable, CaseIterable {
+        /// The slots were not open.
+        case whole
+        /// Of a key that is in both halves of an open slot, the source's copy counts.
+        case source
+        case target
+    }
+
+    /// Random. It names the object within its backup.
+    package let id: UInt64
+    /// Of a backup that a client has fetched, only the shard is known.
+    package let history: History
+    /// Only these count. The object may have more.
+    package var slots = SlotSet()
+    package var half = Half.whole
+    /// The revision of the topology when it was read. For a half, that of its open slot.
+    package var revision: Revision = 0
+    /// No slot was read at a later offset of the stream.
+    package var offset: UInt64 = 0
+    /// A key that is in both halves of an open slot counts twice.
+    package var keyCount = 0
+    /// The size of the object.
+    package var byteCount = 0
+    /// Where the object's index begins.
+    package var indexPosition = 0
+
+    package init(_ id: UInt64, in history: History) {
+        self.id = id
+        self.history = history
+    }
+
+    package var shard: ShardID { history.shard }
+}
+
+/// The keys that a job has handled. Counts of different slots add up.
+package struct ArchiveCounts: Hashable, Sendable {
+    /// Keys that were saved or verified. For a restore, those that match its pattern.
+    package var keyCount = 0
+    /// Bytes of the objects of a backup. Otherwise, of the names and values of the keys.
+    package var byteCount = 0
+    package var createdCount = 0
+    package var replacedCount = 0
+    package var keptCount = 0
+    /// Keys whose time has passed since.
+    package var expiredCount = 0
+
+    /// Counts stop here, so that no sum overflows.
+    package static let limit = 1 << 60
+
+    package init() {}
+
+    package mutating func add(_ other: ArchiveCounts) {
+        keyCount = min(keyCount + other.keyCount, Self.limit)
+        byteCount = min(byteCount + other.byteCount, Self.limit)
+        createdCount = min(createdCount + other.createdCount, Self.limit)
+        replacedCount = min(replacedCount + other.replacedCount, Self.limit)
+        keptCount = min(keptCount + other.keptCount, Self.limit)
+        expiredCount = min(expiredCount + other.expiredCount, Self.limit)
+    }
+}
+
+/// The present state of a job of the archive, beside its order.
+package struct ArchiveJobRecord: Identifiable, Hashable, Sendable {
+    package let id: JobID
+    /// The last manifest at its start. The folder of a backup is named after it.
+    package var manifest: UInt64 = 0
+    /// No primary has finished these slots in the present phase.
+    package var pending = SlotSet.all
+    /// Whether a restore has verified all its objects, and writes keys.
+    package var isWriting = false
+    /// Of a running backup. A source half counts when its target half has followed.
+    package var parts: [BackupPart] = []
+    package var counts = ArchiveCounts()
+
+    /// Each snapshot carries them. A part has up to 256 MiB, or one slot.
+    package static let partLimit = 1 << 16
+
+    package init(of id: JobID) { self.id = id }
+
+    /// Whether the source has saved its half of the slot, as it is open at this revision.
+    package func hasSourceHalf(of slot: HashSlot, revision: Revision) -> Bool {
+        parts.contains { $0.half == .source && $0.revision == revision && $0.slots.contains(slot) }
+    }
+
+    fileprivate mutating func add(_ part: BackupPart) {
+        guard let slot = part.slots.ranges.first?.start, parts.count < Self.partLimit,
+            part.slots.subtracting(pending).isEmpty,
+            part.half != .target || hasSourceHalf(of: slot, revision: part.revision)
+        else { return }
+        if part.half != .target {
+            parts.removeAll { $0.half == .source && !$0.slots.intersection(part.slots).isEmpty }
+        }
+        parts.append(part)
+        if part.half != .source { pending = pending.subtracting(part.slots) }
+        counts.keyCount = parts.reduce(0) { min($0 + $1.keyCount, ArchiveCounts.limit) }
+        counts.byteCount = parts.reduce(0) { min($0 + $1.byteCount, ArchiveCounts.limit) }
+    }
+}
+
+/// A running job of the archive.
+package struct ArchiveJob: Sendable {
+    package let job: Job
+    package let order: ArchiveOrder
+    package let record: ArchiveJobRecord
+    /// The slots that the present phase waits for.
+    package let remaining: SlotSet
+
+    package var id: JobID { job.id }
+}
+
+/// Progress of a job of the archive.
+public struct ArchiveJobStep: Hashable, Sendable {
+    package enum Kind: Hashable, Sendable {
+        /// The location has this part, and the replicas in sync have the stream up to its offset.
+        case saved(BackupPart)
+        /// All objects that these slots need are whole.
+        case verified(SlotSet, ArchiveCounts)
+        /// The leader lets a verified restore write.
+        case beginWriting
+        /// The disk and the replicas in sync of this primary have the keys of these slots.
+        case written(SlotSet, ArchiveCounts, by: History)
+    }
+
+    package let kind: Kind
+
+    package init(_ kind: Kind) { self.kind = kind }
+}
+
+extension ArchiveOrder: JobOrder {
+    /// The primaries work on one after the other.
+    private static let runningLimit = 4
+
+    package var level: FeatureLevel { .seventh }
+    package var requiredRole: AccessRole { .admin }
+
+    /// The pattern comes last, because the audit cuts long texts.
+    package var auditFields: AuditFields {
+        let name = backup != nil ? "backup" : restore != nil ? "restore" : "verify"
+        return [
+            ("action", name), ("backup", reading?.backup),
+            ("at_ms", reading.flatMap { $0.cuts.isEmpty ? nil : $0.time }),
+            ("on_conflict", restore?.onConflict),
+            (
+                "pattern",
+                restore?.pattern.map { String(decoding: $0, as: UTF8.self).debugDescription }
+            ),
+        ]
+    }
+
+    /// An equal job does not stand for this one: a backup must have the writes before its request.
+    package func refusal(in state: ClusterState) -> ClusterError? {
+        guard state.archive.isOn else { return .archiveIsOff }
+        if let slot = state.slots.unassigned.ranges.first?.start,
+            backup?.allowsUnassigned != true || state.slots.assignedCount == 0
+        {
+            return .slotUnassigned(slot)
+        }
+        let running = state.archiveJobs
+        let isByItself = backup.map { $0.origin != .request } ?? false
+        let other = running.first {
+            running.count >= Self.runningLimit || restore != nil && $0.order.restore != nil
+                || isByItself && $0.order.backup != nil
+        }
+        return other.map { .conflictingJob($0.id) }
+    }
+
+    package func hasWorkLeft(_ id: JobID, in state: ClusterState) -> Bool {
+        guard let job = state.archiveJob(id) else { return false }
+        return !job.remaining.isEmpty || restore != nil && !job.record.isWriting
+    }
+
+    package func didStart(_ id: JobID, in state: inout ClusterState) {
+        var record = ArchiveJobRecord(of: id)
+        record.manifest = state.archive.summary.manifest
+        state.jobRecords.archiveJobs[id] = record
+        state.jobs.update(id) { $0.phase = backup == nil ? "verifying" : "copying" }
+        guard case .schedule(let name)? = backup?.origin, let job = state.jobs[id] else { return }
+        state.archive.schedules.update(name) { $0.coveredUntil = job.createdAt }
+    }
+
+    /// The slots of the shard are restored again.
+    package func didLoseWrites(_ id: JobID, of shard: ShardID, in state: inout ClusterState) {
+        let owned = state.slots.slots(of: shard)
+        state.jobRecords.archiveJobs.update(id) {
+            if $0.isWriting { $0.pending = $0.pending.union(owned) }
+        }
+    }
+
+    /// The location has the parts of a backup that has succeeded.
+    package func didEnd(in state: inout ClusterState) {
+        let jobs = state.jobs
+        state.jobRecords.archiveJobs.updateAll {
+            if jobs[$0.id]?.status != .running { $0.parts = [] }
+        }
+    }
+}
+
+extension ArchiveJobStep: JobUpdate {
+    package var name: String { "steer_archive_job" }
+    package var level: FeatureLevel { .seventh }
+    package var requiredRole: AccessRole { .admin }
+    package var auditFields: AuditFields? { nil }
+
+    package func apply(
+        to id: JobID, in state: inout ClusterState, at index: Revision
+    ) -> ApplyOutcome {
+        guard let job = state.archiveJob(id) else {
+            return .refused(state.jobs[id] == nil ? .unknownJob(id.description) : .jobEnded(id))
+        }
+        func leads(_ history: History) -> Bool {
+            state.shards[history.shard]?.primarySince == history.since
+        }
+        var record = job.record
+        switch kind {
+        case .saved(let part) where job.order.backup != nil && leads(part.history): record.add(part)
+        case .verified(let slots, let counts) where job.order.reading != nil && !record.isWriting:
+            // A count must have each slot once.
+            guard slots.subtracting(record.pending).isEmpty else { return .unchanged }
+            record.pending = record.pending.subtracting(slots)
+            record.counts.add(counts)
+        case .beginWriting where job.order.restore != nil && !record.isWriting:
+            guard record.pending.isEmpty else { return .unchanged }
+            (record.isWriting, record.pending, record.counts) = (true, .all, ArchiveCounts())
+            _ = state.set(\.phase, of: id, to: "writing", index)
+        case .written(let slots, let counts, let history) where record.isWriting && leads(history):
+            // A slot that has moved since is written again: its new shard may have lost keys.
+            let owned = slots.intersection(state.slots.slots(of: history.shard))
+            record.pending = record.pending.subtracting(owned)
+            record.counts.add(counts)
+        case .saved, .verified, .beginWriting, .written: break
+        }
+        guard record != job.record else { return .unchanged }
+        state.jobRecords.archiveJobs[id] = record
+        state.jobs.update(id) { $0.obstacles = [] }
+        return .changed
+    }
+}
+
+extension ClusterCommand {
+    /// Records progress of a job of the archive.
+    package static func steerArchiveJob(_ id: JobID, _ kind: ArchiveJobStep.Kind) -> Self {
+        .updateJob(id, .archive(ArchiveJobStep(kind)))
+    }
+}
+
+extension ClusterState {
+    /// The running jobs of the archive, oldest first.
+    package var archiveJobs: [ArchiveJob] {
+        jobRecords.archiveJobs.compactMap { archiveJob($0.id) }
+    }
+
+    /// Nil unless that is a running job of the archive.
+    package func archiveJob(_ id: JobID) -> ArchiveJob? {
+        guard let job = jobs[id], job.status == .running, case .archive(let order) = job.kind,
+            let record = jobRecords.archiveJobs[id]
+        else { return nil }
+        let leftOut = order.backup?.allowsUnassigned == true ? slots.unassigned : SlotSet()
+        return ArchiveJob(
+            job: job, order: order, record: record, remaining: record.pending.subtracting(leftOut))
+    }
+}

@@ -1,0 +1,37 @@
+/// One primary's part of a shard's stream. Offsets compare within a history.
+package struct History: Hashable, Sendable {
+    package let shard: ShardID
+    /// Revision at which the shard got this primary.
+    package let since: Revision
+    /// The primary's process. One that comes back without its keys cannot go on with a history.
+    package let boot: Boot
+
+    package init(shard: ShardID, since: Revision, boot: Boot) {
+        self.shard = shard
+        self.since = since
+        self.boot = boot
+    }
+
+    /// Redis' replication id: 40 hexadecimal digits.
+    package var replicationID: String {
+        // An odd factor keeps different revisions different.
+        let factor: UInt64 = 0x9E37_79B9_7F4A_7C15
+        return ShardID(
+            high: shard.high ^ (since &+ 1) &* factor,
+            middle: shard.middle ^ boot.rawValue &* factor,
+            low: shard.low
+        ).description
+    }
+}
+
+/// A position in a shard's stream: a store there has the effects of the history up to the offset,
+/// and those of the histories before it.
+package struct HistoryPosition: Hashable, Sendable {
+    package let history: History
+    package let offset: UInt64
+
+    package init(history: History, offset: UInt64) {
+        self.history = history
+        self.offset = offset
+    }
+}

@@ -1,0 +1,160 @@
+// What one node asks the others about the archive: for a restore point, and for dry runs.
+
+import ArchiveReplay
+import ClusterEngine
+import EmberCluster
+import KeyArchive
+import RDBFormat
+import Synchronization
+
+extension ClusterService {
+    /// A restore point holds writes back for so long at most, if a node fails in the middle.
+    private static let pauseLimit = Duration.milliseconds(500)
+    /// Slots may change hands within the pause, or a primary may be late.
+    private static let pauseAttemptLimit = 5
+
+    func answer(_ question: ArchiveQuestion) async -> ArchiveAnswer {
+        if question == .run { return reportRun() }
+        do throws(ArchiveError) {
+            let archive = try requireArchive()
+            switch question {
+            case .run: return reportRun()
+            case .probe(let name):
+                guard name.hasPrefix(ArchiveNames(of: view.state.id).folder), !name.contains(".")
+                else { throw .refused("that is no object of this cluster") }
+                try await archive.location.readProbe(name)
+                return .done
+            case .pause(let token):
+                guard await archive.stream.pauseWrites(token, for: Self.pauseLimit) else {
+                    throw .interrupted("it writes no marks now")
+                }
+                return .done
+            case .mark(let token):
+                guard let cut = await archive.stream.markPoint(token) else {
+                    throw .interrupted("its pause has ended early")
+                }
+                return .cut(cut)
+            case .preview(let order):
+                return await withTaskExecutorPreference(archive.executor) {
+                    await previewHere(order, in: archive)
+                }
+            }
+        } catch {
+            return .failed(error.clusterError)
+        }
+    }
+
+    // MARK: Restore points
+
+    /// Marks one moment in the streams of all shards. First all primaries hold writes back, and
+    /// then each writes a mark and goes on. So no write before a mark depends on one behind a mark.
+    ///
+    /// - Throws: ``ClusterError/notReady(_:)``, which names a primary that does not take part.
+    func cutAllStreams() async throws(ClusterError) -> [StreamCut] {
+        var obstacle = "slots keep changing hands"
+        for _ in 0..<Self.pauseAttemptLimit {
+            let view = try await linearizableView()
+            let state = view.state
+            let shards = state.tenures(of: .all).flatMap(\.shards)
+            let primaries = state.shards.filter { shards.contains($0.id) }.map(\.primary)
+            let token = control.randomNumber()
+            let paused = await survey(.archive(.pause(token)), of: primaries, in: view, width: .max)
+            let marks = await survey(.archive(.mark(token)), of: primaries, in: view, width: .max)
+            let cuts = primaries.compactMap { node -> StreamCut? in
+                if case .archive(.done)? = paused[node], case .archive(.cut(let cut))? = marks[node]
+                {
+                    return cut.mark.revision >= state.revision ? cut : nil
+                }
+                obstacle = "the primary \(state.address(of: node) ?? node.short) does not take part"
+                return nil
+            }
+            let after = try await linearizableView().state
+            if cuts.count == primaries.count, after.generations == state.generations,
+                after.openSlots == state.openSlots
+            {
+                return cuts
+            }
+            await control.sleep(for: Self.pauseLimit)
+        }
+        throw .notReady("no restore point was made, because \(obstacle)")
+    }
+
+    // MARK: Dry runs
+
+    /// Writes an object, and has all members read it.
+    ///
+    /// - Returns: The members that cannot read it, with the reason. One that is down is left out.
+    func probeLocation(in view: ClusterView) async throws(ClusterError) -> [JobObstacle] {
+        let name = ArchiveNames(of: view.state.id).probe(
+            control.randomNumber(), after: view.state.archive.summary.manifest)
+        let location = try await withArchive { archive throws(ArchiveError) in
+            try await archive.location.writeProbe(name)
+            return archive.location
+        }
+        let answers = await survey(.archive(.probe(name)), of: view.state.nodes.map(\.id), in: view)
+        try? await location.store.remove([name])
+        return view.state.nodes.compactMap { node in
+            guard case .archive(.failed(let error))? = answers[node.id] else { return nil }
+            return JobObstacle(address: node.address.resp, reason: error)
+        }
+    }
+
+    /// Has each primary count what the restore would change, for ``ArchiveQuestion/previewTime``.
+    ///
+    /// - Returns: The counts of each shard that has answered, and the slots that they cover.
+    /// - Throws: The first error of a primary, such as a damaged object.
+    func preview(
+        _ order: RestoreOrder, in view: ClusterView
+    ) async throws(ClusterError) -> [(shard: ShardID, slots: SlotSet, counts: ArchiveCounts)] {
+        let shards = view.state.shards.filter { !view.state.slots.slots(of: $0.id).isEmpty }
+        let answers = await survey(
+            .archive(.preview(order)), of: shards.map(\.primary), in: view, width: .max)
+        var found: [(shard: ShardID, slots: SlotSet, counts: ArchiveCounts)] = []
+        for shard in shards {
+            switch answers[shard.primary] {
+            case .archive(.counts(let slots, let counts))?: found.append((shard.id, slots, counts))
+            case .archive(.failed(let error))?: throw error
+            default: continue
+            }
+        }
+        return found
+    }
+
+    private func previewHere(_ order: RestoreOrder, in archive: NodeArchive) async -> ArchiveAnswer
+    {
+        guard !archive.state.withLock({ exchange(&$0.isPreviewing, with: true) }) else {
+            return .failed(.notReady("another dry run of a restore is counting keys"))
+        }
+        defer { archive.state.withLock { $0.isPreviewing = false } }
+        let (view, end) = (view, deadline(ArchiveQuestion.previewTime))
+        var (counted, counts) = (SlotSet(), ArchiveCounts())
+        do throws(ArchiveError) {
+            let reader = try await reader(of: order.reading, in: archive)
+            reader.checkpoint = { () throws(ArchiveError) in
+                if end <= now() { throw .interrupted("the time is over") }
+            }
+            let slots = view.state.slots(servedBy: view.selfID)
+            try await reader.read(slots, matching: order.pattern) { batch in
+                counts.add(await count(batch, replacing: order.onConflict == .replace))
+                counted = counted.union(batch.finished)
+                return true
+            }
+        } catch {
+            guard case .interrupted = error else { return .failed(error.clusterError) }
+        }
+        return .counts(counted, counts)
+    }
+
+    private func count(_ batch: KeyBatch, replacing: Bool) async -> ArchiveCounts {
+        let time = wallMilliseconds()
+        let alive = batch.keys.filter { $0.expiry == 0 || $0.expiry >= time }
+        let existing = await keys.perform { [keys] in alive.count { keys.describe($0.name) != nil }
+        }
+        var counts = ArchiveCounts()
+        (counts.keyCount, counts.byteCount) = (batch.keys.count, batch.byteCount)
+        counts.expiredCount = batch.keys.count - alive.count
+        counts.createdCount = alive.count - existing
+        if replacing { counts.replacedCount = existing } else { counts.keptCount = existing }
+        return counts
+    }
+}

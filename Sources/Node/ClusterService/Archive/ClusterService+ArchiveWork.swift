@@ -1,0 +1,225 @@
+// A primary's work on the jobs of the archive (DESIGN D28). It does that for its own slots, and
+// reports them to the log. So the work follows a slot through moves and failovers.
+
+import ArchiveReplay
+import BackupExport
+import ClusterEngine
+@_spi(Mutants) import EmberCluster
+import KeyArchive
+
+extension ClusterService {
+    func workOnArchiveJobs() async {
+        /// Since when the work on each job has failed.
+        var failures: [JobID: Instant] = [:]
+        while isRunning {
+            let view = await published.view(by: deadline(.seconds(60))) { view in
+                view.state.archiveJobs.contains { view.share(of: $0) != nil }
+            }
+            failures = failures.filter { view.state.archiveJob($0.key) != nil }
+            var pause = archiveSettings.interval / 20
+            for job in view.state.archiveJobs where isRunning {
+                guard let share = view.share(of: job) else { continue }
+                do throws(ArchiveError) {
+                    try await work(on: share, of: job, in: view.state)
+                    failures[job.id] = nil
+                } catch {
+                    if case .interrupted = error { continue }
+                    let isAhead = self.view.share(of: self.view.state.archiveJob(job.id)) != share
+                    let since = isAhead ? now() : failures[job.id] ?? now()
+                    failures[job.id] = since
+                    await report(error, of: job, failingSince: since)
+                    pause = archiveSettings.interval
+                }
+            }
+            await control.sleep(for: pause)
+        }
+    }
+
+    private func report(_ error: ArchiveError, of job: ArchiveJob, failingSince: Instant) async {
+        guard error.isRetryable, failingSince.duration(to: now()) < archiveSettings.stallLimit
+        else {
+            try? await end(job, .failed(error.clusterError))
+            return
+        }
+        // One obstacle is enough to find the cause, and each is an entry.
+        guard view.state.jobs[job.id]?.obstacles.isEmpty == true else { return }
+        let obstacle = JobObstacle(address: view.selfAddress.resp, reason: error.clusterError)
+        try? await commitForArchive(.obstructJob(job.id, [obstacle]))
+    }
+
+    private func work(
+        on share: ArchiveShare, of job: ArchiveJob, in state: ClusterState
+    ) async throws(ArchiveError) {
+        let archive = try requireArchive()
+        guard let history = await archive.stream.history(), history.shard == share.shard else {
+            throw .interrupted("this node is no primary yet")
+        }
+        guard let reading = job.order.reading else {
+            return try await save(share, of: job, in: history, state, to: archive)
+        }
+        let reader = try await reader(of: reading, in: archive)
+        reader.checkpoint = { () throws(ArchiveError) in try requireWork(on: job, in: history) }
+        var counts = ArchiveCounts()
+        if let order = job.order.restore, job.record.isWriting {
+            return try await restore(share.slots, by: order, of: job, from: reader, in: history)
+        } else if job.order.restore != nil {
+            try await reader.verify(share.slots)
+        } else {
+            try await reader.read(share.slots, matching: nil) { batch in
+                counts.keyCount += batch.keys.count
+                counts.byteCount += batch.byteCount
+                return true
+            }
+        }
+        try await commitForArchive(.steerArchiveJob(job.id, .verified(share.slots, counts)))
+    }
+
+    private func requireWork(on job: ArchiveJob, in history: History) throws(ArchiveError) {
+        let state = view.state
+        guard isRunning, state.jobs[job.id]?.status == .running,
+            state.shards[history.shard]?.primarySince == history.since
+        else { throw .interrupted("the job has ended, or has another node") }
+    }
+
+    func reader(
+        of reading: ArchiveReading, in archive: NodeArchive
+    ) async throws(ArchiveError) -> ArchiveReader {
+        guard let catalog = try await archive.location.catalog(of: reading.cluster) else {
+            throw .unavailable(
+                "it sees no manifest of cluster \(reading.cluster); all nodes need the same "
+                    + "directory or bucket")
+        }
+        return try await ArchiveReader(
+            reading, in: catalog, at: archive.location, archive.settings.reader,
+            seed: control.randomNumber())
+    }
+
+    // MARK: Backups
+
+    /// Writes one part.
+    private func save(
+        _ share: ArchiveShare, of job: ArchiveJob, in history: History, _ state: ClusterState,
+        to archive: NodeArchive
+    ) async throws(ArchiveError) {
+        try await confirmLocation(of: state)
+        var part = BackupPart(control.randomNumber(), in: history)
+        (part.half, part.revision) = (share.half, share.openRevision ?? state.revision)
+        let folder = ArchiveNames(of: state.id).backup(job.id, after: job.record.manifest)
+        let writer = PartWriter(part, of: share.slots, to: folder, in: archive.location)
+        let saved: BackupPart?
+        do throws(ArchiveError) {
+            try await export(share, to: writer) { () throws(ArchiveError) in
+                try requireWork(on: job, in: history)
+            }
+            saved = try await writer.finish()
+        } catch {
+            await writer.abort()
+            throw error
+        }
+        // A failover within the in-sync set then keeps all that the part has.
+        guard let saved, await archive.stream.secure(history) else {
+            if saved != nil { try await archive.location.store.remove([folder.part(part.id)]) }
+            throw .interrupted("no slot is confirmed")
+        }
+        try await commitForArchive(.steerArchiveJob(job.id, .saved(saved)))
+    }
+
+    private func export(
+        _ share: ArchiveShare, to writer: PartWriter, checkpoint: () throws(ArchiveError) -> Void
+    ) async throws(ArchiveError) {
+        let export: KeyExport
+        do throws(ClusterError) {
+            export = try await openExport(
+                of: share.shard, slots: share.slots, openRevision: share.openRevision,
+                hasOffsets: true
+            ).export
+        } catch {
+            throw .interrupted("\(error)")
+        }
+        var failure: ArchiveError?
+        _ = await export.run {
+            try? await linearizableView().state
+        } send: { bytes in
+            let before = writer.confirmed.count
+            do throws(ArchiveError) {
+                try checkpoint()
+                try bytes.withUnsafeBufferPointer { bytes throws(ArchiveError) in
+                    try writer.receive(UnsafeRawBufferPointer(bytes))
+                }
+                try await writer.upload()
+            } catch {
+                failure = error
+                return false
+            }
+            return writer.byteCount < archiveSettings.partByteLimit
+                || writer.confirmed.count == before
+        }
+        if let failure { throw failure }
+    }
+
+    // MARK: Restores
+
+    private func restore(
+        _ slots: SlotSet, by order: RestoreOrder, of job: ArchiveJob, from reader: ArchiveReader,
+        in history: History
+    ) async throws(ArchiveError) {
+        let stream = try requireArchive().stream
+        var (written, unserved, counts) = (SlotSet(), SlotSet(), ArchiveCounts())
+        var reportDue = deadline(archiveSettings.interval)
+        func report() async throws(ArchiveError) {
+            if !Mutant.restoreReportedEarly.isPlanted, await !stream.secure(history) {
+                throw .interrupted("the replicas or the disk do not have the keys")
+            }
+            let done = written.subtracting(unserved)
+            try await commitForArchive(
+                .steerArchiveJob(job.id, .written(done, counts, by: history)))
+            (written, counts, reportDue) = (
+                SlotSet(), ArchiveCounts(), deadline(archiveSettings.interval)
+            )
+        }
+        try await reader.read(slots, matching: order.pattern) { batch throws(ArchiveError) in
+            let result = try await stream.write(
+                batch.keys, replacing: order.onConflict == .replace, in: history)
+            counts.add(result.counts)
+            counts.keyCount += batch.keys.count
+            counts.byteCount += batch.byteCount
+            unserved = unserved.union(result.unserved)
+            written = written.union(batch.finished)
+            if reportDue <= now() { try await report() }
+            return true
+        }
+        try await report()
+    }
+}
+
+/// The next slots of a job that one primary can work on.
+private struct ArchiveShare: Hashable {
+    let shard: ShardID
+    let slots: SlotSet
+    var half = BackupPart.Half.whole
+    var openRevision: Revision?
+}
+
+extension ClusterView {
+    /// Nil if the job has no work for this node now.
+    fileprivate func share(of job: ArchiveJob?) -> ArchiveShare? {
+        guard let job, let shard = ledShard else { return nil }
+        var slots = job.remaining.intersection(state.slots.slots(of: shard))
+        // A restore writes to an open slot when it has closed.
+        if job.order.backup != nil || job.record.isWriting {
+            for open in state.openSlots { slots.remove(open.slot) }
+        }
+        guard slots.isEmpty else { return ArchiveShare(shard: shard, slots: slots) }
+        guard job.order.backup != nil else { return nil }
+        for open in state.openSlots where job.remaining.contains(open.slot) {
+            guard let revision = state.revision(ofOpen: open.slot) else { continue }
+            // Keys move from the source to the target, so the source is read first.
+            let isAtTarget = job.record.hasSourceHalf(of: open.slot, revision: revision)
+            guard shard == (isAtTarget ? open.target : open.source) else { continue }
+            return ArchiveShare(
+                shard: shard, slots: SlotSet(open.slot), half: isAtTarget ? .target : .source,
+                openRevision: revision)
+        }
+        return nil
+    }
+}

@@ -1,0 +1,62 @@
+// A primary's loop over its `StreamArchiver` (DESIGN D28).
+
+import ArchiveReplay
+import ClusterEngine
+import EmberCluster
+import KeyArchive
+import Synchronization
+
+extension ClusterService {
+    /// The location is confirmed again after so many intervals. A directory may have been unmounted.
+    private static let confirmationDistance = 10
+
+    func archiveStream() async {
+        guard let archive else { return }
+        let archiver = StreamArchiver(
+            of: archive.stream, to: archive.location, archive.settings.archiver)
+        var confirmedUntil = Instant.zero
+        while isRunning {
+            let (view, next) = (view, deadline(archive.settings.interval))
+            var (hasMore, trouble) = (false, String?.none)
+            if let shard = view.ledShard, view.state.archivesStreams {
+                do throws(ArchiveError) {
+                    if confirmedUntil <= now() {
+                        try await confirmLocation(of: view.state)
+                        confirmedUntil = deadline(
+                            archive.settings.interval * Self.confirmationDistance)
+                    }
+                    hasMore = try await archiver.step(
+                        of: shard, in: view.state, drawing: control.randomNumber())
+                } catch {
+                    if case .interrupted = error {} else { trouble = "\(error)" }
+                }
+            } else {
+                archiver.stop()
+            }
+            archive.state.withLock { [run = archiver.run, trouble] in
+                ($0.run, $0.trouble) = (run, trouble)
+            }
+            if !hasMore, now() < next { await control.sleep(for: now().duration(to: next)) }
+        }
+    }
+
+    /// This node's answer to ``ArchiveQuestion/run``.
+    func reportRun() -> ArchiveAnswer {
+        guard let archive else { return .run(nil, trouble: "it was started without --archive-url") }
+        guard archive.stream.hasKeyLog else {
+            let trouble =
+                "it keeps no keys on disk, which the continuous archive needs; start it with "
+                + "--persistence, or set continuous_archive to false"
+            return .run(nil, trouble: trouble)
+        }
+        return archive.state.withLock { .run($0.run, trouble: $0.trouble) }
+    }
+}
+
+extension ClusterView {
+    /// The shard whose primary this node is; nil while it replays its log.
+    var ledShard: ShardID? {
+        guard remembered == nil, isStable, let shard = selfNode?.shard else { return nil }
+        return state.shards[shard]?.primary == selfID ? shard : nil
+    }
+}

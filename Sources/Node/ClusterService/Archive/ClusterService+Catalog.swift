@@ -1,0 +1,158 @@
+// Reads of the archive for clients (DESIGN D28). Any node with a location answers them.
+
+import ArchiveReplay
+import ClusterEngine
+package import EmberCluster
+package import KeyArchive
+import Synchronization
+
+/// The keys that a client wants to restore.
+package enum RestoreMoment: Hashable, Sendable {
+    case backup(JobID)
+    /// In Unix milliseconds.
+    case time(Int64)
+    /// The end of the window.
+    case latest
+    case point(String)
+}
+
+extension ClusterService {
+    /// A request for the present moment waits so many idle intervals for the archive to pass it.
+    private static let catalogWait = 3
+
+    /// Runs work on the location.
+    ///
+    /// - Throws: ``ClusterError/archiveIsOff`` on a node without one.
+    func withArchive<Value>(
+        _ work: (NodeArchive) async throws(ArchiveError) -> Value
+    ) async throws(ClusterError) -> Value {
+        guard let archive else { throw .archiveIsOff }
+        do { return try await work(archive) } catch { throw error.clusterError }
+    }
+
+    /// The clusters that have written to the location.
+    package func archivedClusters() async throws(ClusterError) -> [ClusterID] {
+        try authorize(.admin)
+        return try await withArchive { archive throws(ArchiveError) in
+            try await archive.location.clusters()
+        }
+    }
+
+    /// The last manifest of a cluster; nil if the location has none.
+    ///
+    /// - Parameter cluster: Nil for this one. Its manifest is the last that this node's log knows.
+    package func catalog(of cluster: ClusterID?) async throws(ClusterError) -> Catalog? {
+        try authorize(.admin)
+        let state = view.state
+        let number = state.archive.summary.manifest
+        return try await withArchive { archive throws(ArchiveError) in
+            guard cluster ?? state.id == state.id, number > 0, state.archive.isOn,
+                state.archive.trouble?.kind != .diverged
+            else { return try await archive.location.catalog(of: cluster ?? state.id) }
+            if let known = archive.state.withLock({ $0.catalog }), known.cluster == state.id,
+                known.number >= number
+            {
+                return known
+            }
+            let catalog = try await archive.location.catalog(of: state.id, number: number)
+            archive.state.withLock { $0.catalog = catalog }
+            return catalog
+        }
+    }
+
+    /// This cluster's first manifest that satisfies the claim; nil if none does in some seconds.
+    func catalog(satisfying claim: (Catalog) -> Bool) async throws(ClusterError) -> Catalog? {
+        let end = deadline(archiveSettings.idleInterval * Self.catalogWait)
+        while true {
+            let number = view.state.archive.summary.manifest
+            if let catalog = try await catalog(of: nil), claim(catalog) { return catalog }
+            guard now() < end, isRunning else { return nil }
+            _ = await published.view(by: end) { $0.state.archive.summary.manifest != number }
+        }
+    }
+
+    /// Finds the backup and the marks of a moment.
+    ///
+    /// - Parameter cluster: The one that wrote the archive; nil for this one.
+    /// - Throws: ``ClusterError/invalidArgument(pointer:message:)``, which says what there is.
+    package func reading(
+        of moment: RestoreMoment, in cluster: ClusterID?
+    ) async throws(ClusterError) -> ArchiveReading {
+        guard var catalog = try await catalog(of: cluster) else {
+            throw .invalidArgument(
+                pointer: "/cluster_id", message: "names no cluster that has written to the location"
+            )
+        }
+        switch moment {
+        case .backup(let id):
+            guard let backup = catalog.backup(id) else {
+                throw .invalidArgument(pointer: "/backup_id", message: "names no backup")
+            }
+            return ArchiveReading(id, of: catalog.cluster, at: backup.startedAt)
+        case .point(let name):
+            guard let point = catalog.points.first(where: { $0.id == name }),
+                let reading = catalog.reading(of: point)
+            else { throw .invalidArgument(pointer: "/point", message: "names no restore point") }
+            return reading
+        case .latest: return try await reading(at: catalog.window.last?.end ?? 0, in: catalog)
+        case .time(let time):
+            let isRecent = catalog.window.last.map { $0.end < time && time <= wallMilliseconds() }
+            if isRecent == true, catalog.cluster == view.state.id, view.state.archivesStreams {
+                catalog = try await self.catalog { $0.window.last?.end ?? 0 >= time } ?? catalog
+            }
+            return try await reading(at: time, in: catalog)
+        }
+    }
+
+    private func reading(
+        at time: Int64, in catalog: Catalog
+    ) async throws(ClusterError) -> ArchiveReading {
+        let found = try await withArchive { archive throws(ArchiveError) in
+            try await archive.location.reading(at: time, in: catalog)
+        }
+        guard let found else {
+            throw .invalidArgument(
+                pointer: "/at",
+                message: "is not in the restorable window, which GET /v1/archive shows")
+        }
+        return found
+    }
+
+    /// The users, functions and settings that belong to the keys of a restore.
+    func savedState(
+        of reading: ArchiveReading
+    ) async throws(ClusterError) -> (state: ClusterState, wasClosed: Bool) {
+        let catalog = try await catalog(of: reading.cluster) ?? Catalog(of: reading.cluster)
+        return try await withArchive { archive throws(ArchiveError) in
+            let saved = try await archive.location.state(of: reading, in: catalog)
+            return (try saved.decoded(), saved.wasClosed)
+        }
+    }
+
+    /// The leader takes over the settings, functions and users that the restore asks for.
+    func takeOver(for order: RestoreOrder, of job: Job) async throws(ClusterError) {
+        guard order.takesUsers || order.takesFunctions || order.takesSettings else { return }
+        let (saved, wasClosed) = try await savedState(of: order.reading)
+        let service = acting(
+            for: Caller(
+                principal: Principal(name: "restore", role: .admin),
+                address: view.selfAddress.resp, action: "restore", reason: "operation \(job.id)"))
+        if order.takesSettings {
+            try await service.commit(.configure(SettingsChange(restoring: saved.settings)))
+        }
+        if order.takesFunctions { try await service.restoreFunctions(of: saved).commit() }
+        if order.takesUsers {
+            try await service.restoreUsers(of: saved, wasClosed: wasClosed).commit()
+        }
+    }
+}
+
+extension SettingsChange {
+    /// The settings that belong to the data. Parameters that they do not name stay as they are.
+    init(restoring settings: ClusterSettings) {
+        self.init(parameters: settings.parameters.mapValues { $0 })
+        for setting in ClusterSetting.all where setting.isRestored {
+            self[setting] = settings[setting]
+        }
+    }
+}

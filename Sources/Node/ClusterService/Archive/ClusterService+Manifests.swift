@@ -1,0 +1,327 @@
+// The leader's loop over the archive (DESIGN D28). It writes one numbered chain of manifests, starts
+// the backups that are due, and takes the jobs of the archive through their phases.
+//
+// 1) A leader commits a random number, and is the *writer* until another one does that.
+// 2) It compares the location's last manifest with the log. Only a former writer can have added one
+//    that the log does not know, and only one. Anything else is the work of a clone.
+// 3) It creates the next manifest only if there is none of that number, and then records it.
+
+import ArchiveReplay
+import ClusterEngine
+import EmberCluster
+import KeyArchive
+import Synchronization
+
+/// What the leader keeps between two manifests.
+private struct ManifestWriter {
+    var number: UInt64?
+    /// The last manifest; nil until it was compared with the log.
+    var catalog: Catalog?
+    /// Whether ``catalog`` must be written even if nothing changes.
+    var isAdopted = false
+    /// When the present trouble began.
+    var troubleSince: Instant?
+}
+
+extension ClusterService {
+    /// Trouble is reported when it has lasted for so many intervals.
+    private static let troubleDelay = 3
+
+    func leadArchive() async {
+        var writer = ManifestWriter()
+        let (hasLocation, interval) = (archive != nil, archiveSettings.interval)
+        while isRunning {
+            let view = await published.view(by: deadline(.seconds(60))) {
+                $0.leadsArchive(hasLocation: hasLocation)
+            }
+            guard view.leadsArchive(hasLocation: hasLocation), isRunning else { continue }
+            let next = deadline(interval)
+            var trouble: ArchiveTrouble?
+            do throws(ArchiveError) {
+                await advanceRestores(in: view)
+                trouble = try await lead(as: &writer)
+            } catch {
+                writer.catalog = nil
+                if case .interrupted = error {
+                    await control.sleep(for: interval / 10)
+                    continue
+                }
+                trouble = ArchiveTrouble(.unavailable, "node \(view.selfAddress.resp): \(error)")
+            }
+            await report(trouble, &writer)
+            repeat {
+                await control.sleep(for: interval / 10)
+            } while now() < next && isRunning
+                && !(trouble == nil && self.view.state.awaitsArchiveLeader)
+        }
+    }
+
+    private func report(_ trouble: ArchiveTrouble?, _ writer: inout ManifestWriter) async {
+        let since = writer.troubleSince ?? now()
+        writer.troubleSince = trouble == nil ? nil : since
+        let known = view.state.archive.trouble
+        let hasLasted = since.duration(to: now()) >= archiveSettings.interval * Self.troubleDelay
+        // The text of an error may differ with each attempt, and each report is an entry.
+        guard trouble?.kind != known?.kind || trouble != known && hasLasted,
+            trouble?.kind != .unavailable || hasLasted, view.isLeading
+        else { return }
+        try? await commitForArchive(.archive(.report(trouble)))
+        if trouble != nil { writer.troubleSince = now() }
+    }
+
+    /// - Returns: What is in the way of the archive, if the leader's own work has not failed.
+    private func lead(as writer: inout ManifestWriter) async throws(ArchiveError) -> ArchiveTrouble?
+    {
+        let archive = try requireArchive()
+        if writer.number == nil || writer.number != view.state.archive.writers.last {
+            let number = control.randomNumber()
+            try await commitForArchive(.archive(.claim(writer: number)))
+            (writer.number, writer.catalog) = (number, nil)
+        }
+        if writer.catalog == nil, let divergence = try await open(archive, as: &writer) {
+            for job in view.state.archiveJobs where job.order.backup != nil {
+                try await end(job, .failed(.unsupported(divergence.message)))
+            }
+            return divergence
+        }
+        let (runs, trouble) = await surveyRuns()
+        let catalog = try await writeManifest(with: runs, to: archive, as: &writer)
+        let state = view.state
+        for job in state.archiveJobs where job.remaining.isEmpty && job.order.restore == nil {
+            if job.order.backup == nil || catalog.backup(job.id) != nil {
+                try await end(job, .succeeded)
+            }
+        }
+        try await startDueBackup(after: catalog)
+        return trouble
+    }
+
+    // MARK: Manifests
+
+    /// Step 2. Returns the trouble if the location has another chain.
+    private func open(
+        _ archive: NodeArchive, as writer: inout ManifestWriter
+    ) async throws(ArchiveError) -> ArchiveTrouble? {
+        let state: ClusterState
+        do { state = try await linearizableView().state } catch { throw .interrupted("\(error)") }
+        var catalog = try await archive.location.catalog(of: state.id) ?? Catalog(of: state.id)
+        let known = state.archive.summary
+        writer.isAdopted = state.archive.adoptsLocation
+        if writer.isAdopted {
+            catalog.adopt(after: known.manifest)
+        } else if catalog.number == known.manifest + 1,
+            state.archive.writers.contains(catalog.writer)
+        {
+            try await record(catalog, in: archive, as: writer)
+        } else if catalog.number != known.manifest || catalog.writer != known.writer {
+            // A later writer may have gone on while this one has read.
+            guard (try? await linearizableView())?.state.archive.writers.last == writer.number
+            else {
+                throw .interrupted("another leader writes the manifests now")
+            }
+            let cause =
+                catalog.number < known.manifest
+                ? "the location was changed or emptied" : "a copy of this cluster writes there"
+            return ArchiveTrouble(
+                .diverged,
+                "the location's last manifest is not number \(known.manifest) of this cluster; "
+                    + cause)
+        }
+        writer.catalog = catalog
+        if !writer.isAdopted { publish(catalog, in: archive, sweeping: catalog.names.folder) }
+        return nil
+    }
+
+    private func surveyRuns() async -> (runs: [StreamRun], trouble: ArchiveTrouble?) {
+        let view = view
+        guard view.state.archivesStreams else { return ([], nil) }
+        let primaries = view.state.shards.map(\.primary)
+        let answers = await survey(.archive(.run), of: primaries, in: view)
+        var (runs, trouble) = ([StreamRun](), ArchiveTrouble?.none)
+        for node in primaries {
+            guard case .archive(.run(let run, trouble: let text))? = answers[node] else { continue }
+            if let run, view.state.nodes[node]?.shard == run.history.shard { runs.append(run) }
+            if let text, trouble == nil, let address = view.state.nodes[node]?.address.resp {
+                trouble = ArchiveTrouble(.unavailable, "node \(address): \(text)")
+            }
+        }
+        return (runs, trouble)
+    }
+
+    /// Step 3. Returns the last manifest, which may be the one before.
+    private func writeManifest(
+        with runs: [StreamRun], to archive: NodeArchive, as writer: inout ManifestWriter
+    ) async throws(ArchiveError) -> Catalog {
+        let (state, time) = (view.state, wallMilliseconds())
+        guard let last = writer.catalog, let number = writer.number,
+            state.archive.writers.last == number, state.id == last.cluster
+        else { throw .interrupted("another leader writes the manifests now") }
+        var next = last
+        next.advance(to: state, with: runs)
+        (next.writer, next.time) = (number, time)
+        try await addFinishedJobs(of: state, to: &next, at: archive.location)
+        try await addState(state, to: &next, at: archive.location)
+        // A restore or a verification may be reading what retention would drop.
+        if !state.archiveJobs.contains(where: { $0.order.reading?.cluster == state.id }) {
+            next.prune(for: state, at: time)
+        }
+        let age = Duration.milliseconds((time - last.time).magnitude)
+        let isDue = state.archivesStreams && age >= archive.settings.idleInterval
+        guard isDue || writer.isAdopted || next.hasNews(since: last) else { return last }
+        try await archive.location.write(next)
+        try await record(next, in: archive, as: writer)
+        (writer.catalog, writer.isAdopted) = (next, false)
+        if next.hasDropped(since: last) {
+            publish(next, in: archive, sweeping: next.names.folder)
+        } else if next.number.isMultiple(of: Catalog.keptManifestCount) {
+            publish(next, in: archive, sweeping: next.names.manifests)
+        }
+        return next
+    }
+
+    private func record(
+        _ catalog: Catalog, in archive: NodeArchive, as writer: ManifestWriter
+    ) async throws(ArchiveError) {
+        try await commitForArchive(
+            .archive(
+                .record(catalog.summary, through: catalog.appliedIndex, by: writer.number ?? 0)))
+        publish(catalog, in: archive, sweeping: nil)
+    }
+
+    private func publish(_ catalog: Catalog, in archive: NodeArchive, sweeping folder: String?) {
+        archive.state.withLock { state in
+            state.catalog = catalog
+            if state.sweep != catalog.names.folder { state.sweep = folder ?? state.sweep }
+        }
+    }
+
+    private func addFinishedJobs(
+        of state: ClusterState, to catalog: inout Catalog, at location: ArchiveLocation
+    ) async throws(ArchiveError) {
+        for job in state.archiveJobs where job.remaining.isEmpty {
+            if case .verify(let reading) = job.order.action {
+                catalog.noteVerified(reading.backup, at: catalog.time)
+            }
+            guard job.order.backup != nil, catalog.backup(job.id) == nil else { continue }
+            var index = BackupIndex(job.id, of: state.id, state: saved(state))
+            (index.startedAt, index.finishedAt) = (job.job.createdAt, catalog.time)
+            // A source half without its target half does not count.
+            index.parts = job.record.parts.filter {
+                $0.slots.intersection(job.record.pending).isEmpty
+            }
+            let folder = catalog.names.backup(job.id, after: job.record.manifest)
+            catalog.add(try await location.write(index, to: folder), of: job)
+        }
+    }
+
+    private func addState(
+        _ state: ClusterState, to catalog: inout Catalog, at location: ArchiveLocation
+    ) async throws(ArchiveError) {
+        let revision = max(state.access.revision, state.functions.revision, state.settings.revision)
+        guard state.archivesStreams, catalog.states.last?.revision != revision else { return }
+        // A change that came just before a restore point belongs to that point.
+        var time = catalog.time
+        for pending in state.archive.pending where pending.index > revision {
+            if case .addPoint(let point) = pending.request { time = min(time, point.time) }
+        }
+        let listed = ListedState(
+            control.randomNumber(), after: catalog.number, revision: revision, at: time)
+        try await location.write(saved(state), as: listed, for: catalog)
+        catalog.states.append(listed)
+    }
+
+    private func saved(_ state: ClusterState) -> SavedState {
+        var state = state
+        (state.archive, state.jobRecords.archiveJobs) = (ArchiveState(), OrderedTable())
+        let isOpen = user(named: User.defaultName, in: state)?.isOpen == true
+        return SavedState(bytes: ClusterBackup(state).bytes, wasClosed: !isOpen)
+    }
+
+    /// Removes the objects that no manifest lists any more, beside the leader's loop.
+    func sweepArchive() async {
+        guard let archive else { return }
+        while isRunning {
+            await control.sleep(for: archive.settings.interval)
+            guard let folder = archive.state.withLock({ $0.sweep.take() }) else { continue }
+            do throws(ArchiveError) {
+                var cursor: String?
+                while isRunning,
+                    case let page = try await archive.location.store.list(folder, after: cursor),
+                    !page.isEmpty, let catalog = archive.state.withLock({ $0.catalog })
+                {
+                    let garbage = page.filter(catalog.isGarbage)
+                    if !garbage.isEmpty { try await archive.location.store.remove(garbage) }
+                    cursor = page.last
+                }
+            } catch {
+                archive.state.withLock { $0.sweep = $0.sweep ?? folder }
+                await control.sleep(for: archive.settings.baseBackoff)
+            }
+        }
+    }
+
+    // MARK: Jobs
+
+    private func startDueBackup(after catalog: Catalog) async throws(ArchiveError) {
+        let (view, time) = (view, wallMilliseconds())
+        let (state, settings) = (view.state, archiveSettings)
+        let schedule = state.archive.schedules.first { $0.dueAt ?? .max <= time }
+        let interval = min(settings.baseInterval, state.settings.archiveWindow).wholeMilliseconds
+        guard
+            schedule != nil
+                || catalog.wantsBase(in: state, interval: interval, at: time)
+        else { return }
+        let order = ArchiveOrder(
+            .backup(BackupOrder(schedule.map { .schedule($0.id) } ?? .archive)))
+        guard order.refusal(in: state) == nil else { return }
+        // A base that has failed or was cancelled is not begun again at once.
+        if schedule == nil, let last = state.jobs.last(where: { $0.kind == .archive(order) }),
+            last.status != .succeeded,
+            (time - (last.endedAt ?? time)).magnitude < settings.baseBackoff.wholeMilliseconds
+        {
+            return
+        }
+        let job = makeJob(
+            .archive(order), createdBy: schedule.map { "schedule:\($0.id)" } ?? "archive")
+        try await commitForArchive(.createJob(job))
+    }
+
+    /// A restore that has verified its objects takes users and settings over, and then writes.
+    private func advanceRestores(in view: ClusterView) async {
+        for job in view.state.archiveJobs where job.remaining.isEmpty {
+            guard let order = job.order.restore else { continue }
+            if job.record.isWriting {
+                try? await end(job, .succeeded)
+                continue
+            }
+            do throws(ClusterError) {
+                try await takeOver(for: order, of: job.job)
+                try? await commitForArchive(.steerArchiveJob(job.id, .beginWriting))
+            } catch {
+                if !error.isRetryable { try? await end(job, .failed(error)) }
+                await control.sleep(for: archiveSettings.interval)
+            }
+        }
+    }
+
+    func end(_ job: ArchiveJob, _ status: Job.Status) async throws(ArchiveError) {
+        try await commitForArchive(.endJob(job.id, status, at: wallMilliseconds()))
+    }
+}
+
+extension ClusterView {
+    /// A cluster without slots may still become part of another one, so it begins no archive.
+    fileprivate func leadsArchive(hasLocation: Bool) -> Bool {
+        isLeading
+            && (state.archive.isOn
+                || hasLocation && state.slots.assignedCount > 0 && state.permits(.archive(.reset)))
+    }
+}
+
+extension ClusterState {
+    /// Whether a client waits for the leader's next step.
+    fileprivate var awaitsArchiveLeader: Bool {
+        archive.pending.contains { if case .tenures = $0.request { false } else { true } }
+            || archiveJobs.contains(where: \.remaining.isEmpty)
+    }
+}

@@ -1,0 +1,153 @@
+// What a node needs for its part in the archive (DESIGN D28): a location, and its shard's stream.
+
+package import ArchiveReplay
+package import EmberCluster
+package import KeyArchive
+package import RDBFormat
+import Synchronization
+
+/// The data thread of a primary, as the archive uses it. Each call ends within a bounded time.
+package protocol PrimaryStream: StreamSource {
+    /// Whether this node keeps its keys on a disk. The archiver reads the stream from there.
+    var hasKeyLog: Bool { get }
+
+    /// The history that this node writes; nil unless it is a primary.
+    func history() async -> History?
+
+    /// Waits until the disk and all replicas in sync have the stream up to its present end.
+    ///
+    /// - Returns: False if this node has left the history, or that takes more than some seconds.
+    func secure(_ history: History) async -> Bool
+
+    /// Writes whole values as a client would: it waits for the lease, for paused slots, for links
+    /// and for the disk. A large value replaces its key only when it is whole. No key is evicted.
+    ///
+    /// - Throws: ``ArchiveError/interrupted(_:)`` if this node has left the history;
+    ///   ``ArchiveError/unavailable(_:)`` if it has taken no key for some seconds, as with a full
+    ///   memory; ``ArchiveError/refused(_:)`` for a value that no store takes.
+    func write(
+        _ keys: [ImportedKey], replacing: Bool, in history: History
+    ) async throws(ArchiveError) -> WrittenKeys
+
+    /// Holds all writes back until ``markPoint(_:)`` with the same token, or for this long.
+    ///
+    /// - Returns: False unless this node is a primary that writes marks.
+    func pauseWrites(_ token: UInt64, for duration: Duration) async -> Bool
+
+    /// Writes a mark, and lets writes go on.
+    ///
+    /// - Returns: Nil unless the pause of this token has lasted until the mark.
+    func markPoint(_ token: UInt64) async -> StreamCut?
+}
+
+/// What has become of some keys of a restore.
+package struct WrittenKeys: Hashable, Sendable {
+    /// The keys that were created, replaced, kept, or had expired.
+    package var counts = ArchiveCounts()
+    /// The slots of the other keys. This node does not serve them alone any more.
+    package var unserved = SlotSet()
+
+    package init() {}
+}
+
+/// The pace of the archive. The simulator makes it faster.
+package struct ArchiveSettings: Sendable {
+    /// Between two segments of a shard, and between two manifests. A disaster loses the writes of
+    /// up to twice this time. Lower: as many more objects.
+    package var interval = Duration.seconds(1)
+    /// Between two manifests while no client writes. The window's end is so far behind then.
+    package var idleInterval = Duration.seconds(5)
+    /// Between two bases, at most. Higher: a restore replays more.
+    package var baseInterval = Duration.seconds(86_400)
+    /// A base that has failed is begun again after this time.
+    package var baseBackoff = Duration.seconds(30)
+    /// A job fails when a node has got nowhere with it for so long.
+    package var stallLimit = Duration.seconds(300)
+    /// A part of a backup ends with the next slots that are confirmed behind so many bytes. A
+    /// failover loses the work on one part.
+    package var partByteLimit = 256 << 20
+    package var archiver = StreamArchiver.Settings()
+    package var reader = ArchiveReader.Settings()
+
+    package init() {}
+}
+
+/// One node's access to the archive, and what its tasks share.
+package final class NodeArchive: Sendable {
+    struct State {
+        /// The segments of this primary, for the leader.
+        var run: StreamRun?
+        /// Why it has none, or no newer ones.
+        var trouble: String?
+        /// The last manifest of this cluster that was read or recorded here.
+        var catalog: Catalog?
+        /// The folder in which the leader wants garbage removed.
+        var sweep: String?
+        /// One dry run at a time has a scratch store.
+        var isPreviewing = false
+    }
+
+    package let location: ArchiveLocation
+    /// The location for people, without credentials.
+    package let url: String
+    package let settings: ArchiveSettings
+    let stream: any PrimaryStream
+    /// Runs the work that compresses, replays or waits for a disk; nil for the caller's executor.
+    let executor: (any TaskExecutor)?
+    let state = Mutex(State())
+
+    package init(
+        at location: ArchiveLocation, url: String, stream: any PrimaryStream,
+        settings: ArchiveSettings = ArchiveSettings(), executor: (any TaskExecutor)? = nil
+    ) {
+        self.location = location
+        self.url = url
+        self.stream = stream
+        self.settings = settings
+        self.executor = executor
+    }
+}
+
+extension ClusterService {
+    /// Does this node's part of the archive, until the task is cancelled or the node stops.
+    package func runArchive() async {
+        await withTaskExecutorPreference(archive?.executor) {
+            async let streams: Void = archiveStream()
+            async let jobs: Void = workOnArchiveJobs()
+            async let sweeps: Void = sweepArchive()
+            await leadArchive()
+            _ = await (streams, jobs, sweeps)
+        }
+    }
+
+    var isRunning: Bool { !Task.isCancelled && !published.isClosed }
+
+    var archiveSettings: ArchiveSettings { archive?.settings ?? ArchiveSettings() }
+
+    /// - Throws: ``ArchiveError/unavailable(_:)`` for a node without a location.
+    func requireArchive() throws(ArchiveError) -> NodeArchive {
+        guard let archive else { throw .unavailable("it was started without --archive-url") }
+        return archive
+    }
+
+    /// Commits an entry of the archive's own work.
+    func commitForArchive(_ command: ClusterCommand) async throws(ArchiveError) {
+        do { try await acting(for: .node).commit(command) } catch { throw .interrupted("\(error)") }
+    }
+
+    /// Reads the last manifest. So a node never writes to a location that the leader does not see.
+    func confirmLocation(of state: ClusterState) async throws(ArchiveError) {
+        let number = state.archive.summary.manifest
+        guard number > 0, state.archive.trouble?.kind != .diverged else {
+            throw .interrupted("the leader has not opened the archive")
+        }
+        let location = try requireArchive().location
+        do throws(ArchiveError) {
+            let name = ArchiveNames(of: state.id).manifest(number)
+            _ = try await ObjectReader(name, in: location).read(upTo: 1)
+        } catch {
+            guard case .missing = error else { throw .unavailable("\(error)") }
+            throw .unavailable("\(error); all nodes need the same directory or bucket")
+        }
+    }
+}

@@ -1,0 +1,85 @@
+// The way from the archive's tasks to the data thread and the key log (DESIGN D28). The runtime and
+// the simulator differ only in the two closures.
+
+package import ArchiveReplay
+package import ClusterService
+package import EmberCluster
+package import KeyArchive
+package import RDBFormat
+
+/// A call of ``PrimaryStream`` on its way to the data thread. The driver calls its closure exactly
+/// once, also when it has stopped.
+package enum ArchiveTask: Sendable {
+    package typealias Reply<Value> = @Sendable (Value) -> Void
+
+    case history(Reply<History?>)
+    case status(comparedWith: History?, Reply<StreamStatus?>)
+    case pauseWrites(UInt64, Duration, Reply<Bool>)
+    case markPoint(UInt64, Reply<StreamCut?>)
+    case secure(History, Reply<Bool>)
+    case write(
+        [ImportedKey], replacing: Bool, History, Reply<Result<WrittenKeys, ArchiveError>>)
+
+    /// Answers as a node that is no primary.
+    package func dismiss() {
+        switch self {
+        case .history(let reply): reply(nil)
+        case .status(_, let reply): reply(nil)
+        case .pauseWrites(_, _, let reply), .secure(_, let reply): reply(false)
+        case .markPoint(_, let reply): reply(nil)
+        case .write(_, _, _, let reply): reply(.failure(.interrupted("this node is no primary")))
+        }
+    }
+}
+
+/// The stream of a node, as its ``DataDriver`` and its key log have it.
+package struct DriverStream: PrimaryStream {
+    /// Reads as ``StreamSource/read(_:from:byteLimit:)`` does.
+    package typealias KeyLogReader =
+        @Sendable (History, _ offset: UInt64, _ byteLimit: Int) async -> [UInt8]?
+
+    private let submit: @Sendable (ArchiveTask) -> Void
+    private let keyLog: KeyLogReader?
+
+    /// - Parameters:
+    ///   - keyLog: Nil when the keys are in memory only.
+    ///   - submit: Hands the task to the data thread, or dismisses it if that has ended.
+    package init(keyLog: KeyLogReader?, submit: @escaping @Sendable (ArchiveTask) -> Void) {
+        self.keyLog = keyLog
+        self.submit = submit
+    }
+
+    package var hasKeyLog: Bool { keyLog != nil }
+
+    package func history() async -> History? { await ask { .history($0) } }
+
+    package func status(comparedWith history: History?) async -> StreamStatus? {
+        await ask { .status(comparedWith: history, $0) }
+    }
+
+    package func read(_ history: History, from offset: UInt64, byteLimit: Int) async -> [UInt8]? {
+        await keyLog?(history, offset, byteLimit)
+    }
+
+    package func pauseWrites(_ token: UInt64, for duration: Duration) async -> Bool {
+        await ask { .pauseWrites(token, duration, $0) }
+    }
+
+    package func markPoint(_ token: UInt64) async -> StreamCut? {
+        await ask { .markPoint(token, $0) }
+    }
+
+    package func secure(_ history: History) async -> Bool { await ask { .secure(history, $0) } }
+
+    package func write(
+        _ keys: [ImportedKey], replacing: Bool, in history: History
+    ) async throws(ArchiveError) -> WrittenKeys {
+        try await ask { .write(keys, replacing: replacing, history, $0) }.get()
+    }
+
+    private func ask<Value: Sendable>(
+        _ task: (@escaping ArchiveTask.Reply<Value>) -> ArchiveTask
+    ) async -> Value {
+        await withCheckedContinuation { answer in submit(task { answer.resume(returning: $0) }) }
+    }
+}
