@@ -199,6 +199,10 @@ let data: [Target] = [
         ["EmberCluster", "RESPCodec", "Keyspace", "CommandGrammar", "RDBSpecimens", "RDBFormat"]),
     // A value in each encoding of RDB files.
     .target(name: "RDBSpecimens", path: "Tests/Data/RDBSpecimens", swiftSettings: strict),
+    // An object store in memory, whose calls a test can make fail.
+    .target(
+        name: "ArchiveKit", dependencies: ["KeyArchive"], path: "Tests/Data/ArchiveKit",
+        swiftSettings: strict),
     // Random requests of every command on keys, and the comparison of two servers' replies.
     .target(
         name: "CommandGrammar", dependencies: ["EmberCluster"], path: "Tests/Data/CommandGrammar",

@@ -1,0 +1,151 @@
+package import KeyArchive
+import Synchronization
+
+/// An object store in memory. A test can make its calls fail, change its objects, and count.
+package final class MemoryStore: ObjectStore {
+    /// A call of the port, with the name of its object or folder.
+    package struct Call: Hashable, Sendable {
+        package enum Kind: Hashable, Sendable {
+            case read, create, beginUpload, appendPart, finishUpload, abortUpload, remove, list
+        }
+
+        package let kind: Kind
+        package let name: String
+    }
+
+    /// How a call fails. Both kinds throw ``ArchiveError/unavailable(_:)``.
+    package enum Fault: Sendable {
+        /// Nothing changes.
+        case refusal
+        /// The change happens.
+        case lostReply
+    }
+
+    private struct State {
+        var objects: [String: [UInt8]] = [:]
+        var calls: [Call] = []
+        var partSizes: [String: [Int]] = [:]
+        var fault: @Sendable (Call) -> Fault? = { _ in nil }
+    }
+
+    private final class Upload: ObjectUpload {
+        private let store: MemoryStore
+        private let name: String
+        private var parts: [[UInt8]] = []
+
+        init(_ name: String, in store: MemoryStore) {
+            self.name = name
+            self.store = store
+        }
+
+        func append(_ part: [UInt8]) throws(ArchiveError) {
+            try store.perform(.appendPart, name) { _ in parts.append(part) }
+        }
+
+        func finish() throws(ArchiveError) {
+            try store.perform(.finishUpload, name) {
+                $0.objects[name] = Array(parts.joined())
+                $0.partSizes[name] = parts.map(\.count)
+            }
+        }
+
+        func abort() { try? store.perform(.abortUpload, name) { _ in parts = [] } }
+    }
+
+    private let state = Mutex(State())
+    private let pageSize: Int
+
+    /// - Parameter pageSize: Names in one reply of a listing.
+    package init(pageSize: Int = 7) { self.pageSize = pageSize }
+
+    /// This store with a ``PlainCodec``.
+    package func location(key: UInt64 = 0, sizes: ObjectSizes = ObjectSizes()) -> ArchiveLocation {
+        ArchiveLocation(self, codec: PlainCodec(key: key), sizes: sizes)
+    }
+
+    // MARK: For tests
+
+    /// The stored bytes of an object. Access to them is no call, and never fails.
+    package subscript(name: String) -> [UInt8]? {
+        get { state.withLock { $0.objects[name] } }
+        set { state.withLock { $0.objects[name] = newValue } }
+    }
+
+    /// Of all objects, ascending.
+    package var names: [String] { state.withLock { $0.objects.keys.sorted() } }
+    /// All calls so far, also those that failed.
+    package var calls: [Call] { state.withLock { $0.calls } }
+
+    package func count(of kind: Call.Kind) -> Int { calls.count { $0.kind == kind } }
+
+    /// The sizes of the parts in which the object was uploaded; empty for one request.
+    package func partSizes(of name: String) -> [Int] { state.withLock { $0.partSizes[name] ?? [] } }
+
+    /// Decides about each later call. The closure may use the store's objects.
+    package func fail(_ fault: @escaping @Sendable (Call) -> Fault?) {
+        state.withLock { $0.fault = fault }
+    }
+
+    /// Later calls succeed.
+    package func heal() { fail { _ in nil } }
+
+    /// Flips one bit of an object, by default in its middle.
+    package func damage(_ name: String, at offset: Int? = nil) {
+        guard let count = self[name]?.count else { preconditionFailure("no object \(name)") }
+        self[name]?[offset ?? count / 2] ^= 1
+    }
+
+    // MARK: The port
+
+    package func read(_ name: String, from offset: Int, count: Int) throws(ArchiveError) -> [UInt8]
+    {
+        guard let bytes = try perform(.read, name, { $0.objects[name] }) else {
+            throw .missing(name)
+        }
+        return Array(bytes.dropFirst(offset).prefix(count))
+    }
+
+    package func create(_ name: String, _ bytes: [UInt8]) throws(ArchiveError) {
+        let isNew = try perform(.create, name) { state in
+            guard state.objects[name] == nil else { return false }
+            state.objects[name] = bytes
+            return true
+        }
+        guard isNew else { throw .exists(name) }
+    }
+
+    package func beginUpload(_ name: String) throws(ArchiveError) -> any ObjectUpload {
+        try perform(.beginUpload, name) { _ in }
+        return Upload(name, in: self)
+    }
+
+    package func remove(_ names: [String]) throws(ArchiveError) {
+        for name in names { try perform(.remove, name) { $0.objects[name] = nil } }
+    }
+
+    package func list(_ folder: String, after last: String?) throws(ArchiveError) -> [String] {
+        try perform(.list, folder) { _ in }
+        return Array(names.filter { $0.hasPrefix(folder) && $0 > last ?? "" }.prefix(pageSize))
+    }
+
+    package func folders() throws(ArchiveError) -> [String] {
+        try perform(.list, "") { _ in }
+        let nested = names.filter { $0.contains("/") }
+        return Set(nested.map { String($0.prefix { $0 != "/" }) }).sorted()
+    }
+
+    private func perform<Value: Sendable>(
+        _ kind: Call.Kind, _ name: String, _ change: (inout State) -> Value
+    ) throws(ArchiveError) -> Value {
+        let call = Call(kind: kind, name: name)
+        let decide = state.withLock { state in
+            state.calls.append(call)
+            return state.fault
+        }
+        let fault = decide(call)
+        guard fault != .refusal else { throw .unavailable("the test's store refuses") }
+        let value = state.withLock { change(&$0) }
+        guard fault != .lostReply else { throw .unavailable("the test's store lost a reply") }
+        return value
+    }
+}
