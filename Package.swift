@@ -108,6 +108,8 @@ let platform: [Target] = [
     Layer.platform.systemLibrary("CSodium", pkgConfig: "libsodium"),
     Layer.platform.systemLibrary("CIsal", pkgConfig: "libisal"),
     Layer.platform.systemLibrary("CGnuTLS", pkgConfig: "gnutls", package: "libgnutls28-dev"),
+    Layer.platform.systemLibrary("CCurl", pkgConfig: "libcurl", package: "libcurl4-gnutls-dev"),
+    Layer.platform.systemLibrary("CZstd", pkgConfig: "libzstd"),
     // The process that reports the death of its node. It cannot run Swift.
     Layer.platform.cTarget("CWitness", ["CSodium", "CIsal"]),
     // The processor's cycle counter, which Swift cannot read.
@@ -294,6 +296,12 @@ let server: [Target] = [
             "SlotMigration", "KeyStorage", "KeyImport", "BusSecurity", "HostSystem", nioCore,
             nioPosix, nioConcurrency, logging, "DataPath", "TransportSecurity", "RDBFormat",
         ]),
+    Layer.server.target(
+        "ObjectStorage",
+        [
+            "EmberCluster", "KeyArchive", "HostSystem", "BusSecurity", "JSONCoding", "CCurl",
+            "CGnuTLS", "CZstd",
+        ]),
     Layer.server.executable(
         "ember-node",
         [
@@ -358,7 +366,6 @@ let simulation: [Target] = [
 
 /// Clients of the REST API, for operators.
 let tools: [Target] = [
-    Layer.tools.systemLibrary("CCurl", pkgConfig: "libcurl", package: "libcurl4-gnutls-dev"),
     Layer.tools.systemLibrary("CYAML", pkgConfig: "yaml-0.1", package: "libyaml-dev"),
     Layer.tools.executable(
         "emberctl",

@@ -102,6 +102,10 @@ enum ImportRules {
             "NIOConcurrencyHelpers", "Logging", "Glibc", "Synchronization", "DataPath",
             "TransportSecurity", "RDBFormat",
         ],
+        "ObjectStorage": [
+            "EmberCluster", "KeyArchive", "HostSystem", "BusSecurity", "JSONCoding", "CCurl",
+            "CGnuTLS", "CZstd", "Dispatch", "Glibc", "Synchronization",
+        ],
         "BusSecurity": ["EmberCluster", "CSodium"],
         "SecretHashing": ["EmberCluster", "CSodium"],
         "ember-node": [
@@ -123,6 +127,7 @@ enum ImportRules {
         "CMicrohttpd": [],
         "CSodium": [],
         "CIsal": [],
+        "CZstd": [],
         "CGnuTLS": [],
         "CJansson": [],
         "CStaticFiles": [],

@@ -1,20 +1,23 @@
-// The four primitives that the bus takes from libsodium, wrapped once: XChaCha20-Poly1305 seals and
-// opens, BLAKE2b derives, the system's generator draws.
+// The four primitives that the bus and the archive take from libsodium, wrapped once:
+// XChaCha20-Poly1305 seals and opens, BLAKE2b derives, the system's generator draws.
 //
 // XChaCha20's nonce has 24 bytes, so that every process can draw its own part at random: AES-GCM's
 // 12 allow about 2³² random nonces a key, which a thousand gossiping nodes use up in a day.
 
 import CSodium
 
-enum Sodium {
+/// Authenticated encryption, hashes and random bytes.
+package enum Sodium {
     static let keyByteCount = 32
-    static let nonceByteCount = 24
+    /// Enough for random nonces.
+    package static let nonceByteCount = 24
     static let tagByteCount = 16
 
     /// Safe to ask again and from any thread.
     private static let isReady: Bool = sodium_init() >= 0
 
-    static func randomBytes(_ count: Int) -> [UInt8] {
+    /// Bytes from the system's generator.
+    package static func randomBytes(_ count: Int) -> [UInt8] {
         precondition(isReady, "libsodium found no source of randomness")
         return [UInt8](unsafeUninitializedCapacity: count) { buffer, initialized in
             randombytes_buf(buffer.baseAddress!, count)
@@ -23,7 +26,7 @@ enum Sodium {
     }
 
     /// BLAKE2b-256 of `input`, keyed when there is a key.
-    static func hash(_ input: [UInt8], key: [UInt8] = []) -> [UInt8] {
+    package static func hash(_ input: [UInt8], key: [UInt8] = []) -> [UInt8] {
         precondition(isReady, "libsodium does not start")
         return [UInt8](unsafeUninitializedCapacity: keyByteCount) { buffer, initialized in
             let status = crypto_generichash(
@@ -34,7 +37,7 @@ enum Sodium {
     }
 
     /// Appends the ciphertext and its tag to `output`.
-    static func seal(
+    package static func seal(
         _ plain: UnsafeRawBufferPointer, bound header: UnsafeRawBufferPointer, nonce: [UInt8],
         key: [UInt8], into output: inout [UInt8]
     ) {
@@ -49,7 +52,7 @@ enum Sodium {
     }
 
     /// Nil when anything was changed on the way, or another key sealed it.
-    static func open(
+    package static func open(
         _ sealed: UnsafeRawBufferPointer, bound header: UnsafeRawBufferPointer, nonce: [UInt8],
         key: [UInt8]
     ) -> [UInt8]? {

@@ -4,6 +4,7 @@
 import ClusterService
 import EmberCluster
 import Glibc
+import HostSystem
 import Logging
 import SecretHashing
 

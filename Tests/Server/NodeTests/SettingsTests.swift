@@ -3,6 +3,7 @@ import ClusterEngine
 import EmberCluster
 import Glibc
 import GossipProtocol
+import HostSystem
 import Logging
 import NodeRuntime
 import RESPAdapter

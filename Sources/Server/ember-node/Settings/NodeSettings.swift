@@ -6,6 +6,7 @@ import ClusterService
 import EmberCluster
 import GossipProtocol
 import HTTPServer
+import HostSystem
 import Logging
 import NodeRuntime
 import RESPAdapter

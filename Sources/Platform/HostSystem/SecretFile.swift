@@ -1,29 +1,24 @@
-// Reads the secrets of the bus, and bootstrap tokens. They stand in files, because other users of
-// the machine can see a command line.
+// Reads the secrets of the bus, bootstrap tokens and the keys of the archive. They stand in files,
+// because other users of the machine can see a command line.
 
-import BusSecurity
-import Glibc
+package import Glibc
 
-enum SecretFile {
-    /// - Throws: Also when the file is not private; see ``isPrivate(mode:owner:)``.
-    static func read(_ file: String) throws(SecretProblem) -> KeyRing {
-        let text = try contents(of: file)
-        do throws(SecretFileError) {
-            return try KeyRing(secretFile: text)
-        } catch {
-            throw SecretProblem("\(file): \(error)")
-        }
-    }
-
+/// A small file that only its owner may read.
+package enum SecretFile {
     private static let byteLimit = 64 << 10
 
     /// Only the owner has access, or the owner is root and one group may read. PostgreSQL has the
     /// same rule. Kubernetes mounts secrets in the second way.
-    static func isPrivate(mode: mode_t, owner: uid_t) -> Bool {
+    package static func isPrivate(mode: mode_t, owner: uid_t) -> Bool {
         mode & (owner == 0 ? 0o037 : 0o077) == 0
     }
 
-    static func contents(of file: String) throws(SecretProblem) -> String {
+    /// Returns the text of the file.
+    ///
+    /// - Parameter mustBePrivate: False for a file whose mode another program decides.
+    package static func contents(
+        of file: String, mustBePrivate: Bool = true
+    ) throws(SecretProblem) -> String {
         let descriptor = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         guard descriptor >= 0 else {
             throw SecretProblem("\(file): \(String(cString: strerror(errno)))")
@@ -33,7 +28,7 @@ enum SecretFile {
         guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
             throw SecretProblem("\(file) is not a file")
         }
-        guard isPrivate(mode: status.st_mode, owner: status.st_uid) else {
+        guard !mustBePrivate || isPrivate(mode: status.st_mode, owner: status.st_uid) else {
             throw SecretProblem("\(file) can be read by others; run: chmod 600 \(file)")
         }
         guard status.st_size <= byteLimit else {
@@ -56,8 +51,8 @@ enum SecretFile {
 }
 
 /// Why a secret file cannot be used, with its name.
-struct SecretProblem: Error, CustomStringConvertible {
-    let description: String
+package struct SecretProblem: Error, CustomStringConvertible {
+    package let description: String
 
-    init(_ description: String) { self.description = description }
+    package init(_ description: String) { self.description = description }
 }

@@ -1,0 +1,73 @@
+import BusSecurity
+import EmberCluster
+package import HostSystem
+import Synchronization
+
+/// The keys of a key file: one for each line, as 64 hexadecimal digits. The first key encrypts, and
+/// all decrypt. A line `none` accepts objects that are not encrypted. `#` begins a comment.
+package final class ArchiveKeys: Sendable {
+    struct Key: Equatable {
+        /// Stands in each frame. It is never 0, and reveals nothing of the key.
+        let id: UInt64
+        let bytes: [UInt8]
+
+        init?(hexadecimal text: Substring) {
+            let digits = text.compactMap { $0.isASCII ? $0.hexDigitValue : nil }.map { UInt8($0) }
+            guard text.count == 64, digits.count == 64 else { return nil }
+            let secret = stride(from: 0, to: 64, by: 2).map { digits[$0] << 4 | digits[$0 + 1] }
+            let hash = Sodium.hash(Array("ember archive key id".utf8), key: secret)
+            id = max(1, UInt64(littleEndianBytes: hash.prefix(8)))
+            bytes = Sodium.hash(Array("ember archive frames".utf8), key: secret)
+        }
+    }
+
+    struct Ring: Equatable {
+        var keys: [Key] = []
+        var acceptsPlain = false
+    }
+
+    /// The path of the key file.
+    package let file: String
+    private let current: Mutex<Ring>
+
+    /// Reads the file, which must be private. No error shows a line of it.
+    package init(file: String) throws(SecretProblem) {
+        self.file = file
+        current = Mutex(try Self.read(file))
+    }
+
+    var ring: Ring { current.withLock { $0 } }
+
+    /// The ids of the keys, in the order of the file.
+    package var ids: [UInt64] { ring.keys.map(\.id) }
+
+    /// Reads the file again. After an error the keys stay as they were.
+    ///
+    /// - Returns: Whether they have changed.
+    package func reload() throws(SecretProblem) -> Bool {
+        let next = try Self.read(file)
+        return current.withLock { exchange(&$0, with: next) } != next
+    }
+
+    private static func read(_ file: String) throws(SecretProblem) -> Ring {
+        let advice = "make a key with: openssl rand -hex 32"
+        let lines = try SecretFile.contents(of: file)
+            .split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+        var ring = Ring()
+        for (number, line) in zip(1..., lines) {
+            let words = line.prefix { $0 != "#" }.split(whereSeparator: \.isWhitespace)
+            if words.isEmpty { continue }
+            if words == ["none"] {
+                ring.acceptsPlain = true
+            } else if words.count == 1, let key = Key(hexadecimal: words[0]) {
+                ring.keys.append(key)
+            } else {
+                throw SecretProblem(
+                    "\(file): line \(number) is neither 64 hexadecimal digits nor 'none'; \(advice)"
+                )
+            }
+        }
+        guard ring != Ring() else { throw SecretProblem("\(file) has no key; \(advice)") }
+        return ring
+    }
+}

@@ -1,0 +1,62 @@
+import HostSystem
+package import KeyArchive
+
+/// How a location is reached, beside its URL.
+package struct LocationOptions: Sendable {
+    /// Where the name of the bucket stands in a request.
+    package enum Addressing: String, CaseIterable, Sendable {
+        /// In the host name at AWS, and in the path with any other endpoint.
+        case auto
+        case path
+        case host
+    }
+
+    /// The URL of the S3 server; nil for the variables of AWS, and then for AWS itself.
+    package var endpoint: String?
+    /// Nil for the variables and files of AWS, and then for `us-east-1`.
+    package var region: String?
+    /// Nil for `auto`.
+    package var addressing: Addressing?
+    /// A PEM file with the authorities of the server; nil for those of the system.
+    package var caFile: String?
+    /// The file of ``ArchiveKeys``; nil if objects are not encrypted.
+    package var keyFile: String?
+    /// The variables of the process, of which those of AWS count.
+    package var environment: [String: String] = [:]
+
+    package init(
+        endpoint: String? = nil, region: String? = nil, addressing: Addressing? = nil,
+        caFile: String? = nil, keyFile: String? = nil
+    ) {
+        self.endpoint = endpoint
+        self.region = region
+        self.addressing = addressing
+        self.caFile = caFile
+        self.keyFile = keyFile
+    }
+}
+
+extension ArchiveLocation {
+    /// Checks the URL and the options, and reads the key file. It does not reach the location.
+    ///
+    /// - Parameter url: `file:///dir`, an absolute path, or `s3://bucket/prefix`.
+    /// - Throws: ``ArchiveError/refused(_:)``, with what to change.
+    package init(url: String, options: LocationOptions) throws(ArchiveError) {
+        let keys: ArchiveKeys?
+        do throws(SecretProblem) { keys = try options.keyFile.map(ArchiveKeys.init) } catch {
+            throw .refused("\(error)")
+        }
+        self.init(try Self.store(at: url, options: options), codec: ObjectCodec(keys: keys))
+    }
+
+    private static func store(
+        at url: String, options: LocationOptions
+    ) throws(ArchiveError) -> any ObjectStore {
+        let path = url.hasPrefix("file://") ? String(url.dropFirst("file://".count)) : url
+        guard path.hasPrefix("/") else {
+            // The text is not repeated, because it may have a password.
+            throw .refused("this is no location; write s3://BUCKET/PREFIX or file:///DIRECTORY")
+        }
+        return DirectoryStore(path: path)
+    }
+}
