@@ -28,6 +28,8 @@ extension ClusterState {
             (archive.writers, archive.adoptsLocation, archive.trouble) = ([], true, nil)
             (archive.pending, archive.summary.positions) = ([], OrderedTable())
         }
+        // `If-Match` names this revision for a schedule.
+        if archive.schedules != before.schedules { revision = index }
         return archive == before ? .unchanged : .changed
     }
 

@@ -129,6 +129,10 @@ public struct Blocker: Hashable, Sendable {
         case stopsServing = "stops_serving"
         /// An object of the archive is missing or damaged, or needs another key.
         case damagedArchive = "damaged_archive"
+        /// A node cannot use the location of the archive. It never enters the log.
+        case archiveUnavailable = "archive_unavailable"
+        /// A restore point has the name. It never enters the log.
+        case nameTaken = "name_taken"
 
         /// The names that a client can give to make a change in spite of its harm.
         public static let overrides: [Code] = [.stopsWrites, .losesKeys, .noMemory, .stopsServing]

@@ -83,6 +83,8 @@ package struct RestoreOrder: Hashable, Sendable {
     package var takesUsers = false
     package var takesFunctions = false
     package var takesSettings = false
+    /// The name of the token that its client uses. No saved token replaces that one.
+    package var keptToken: String?
 
     package init(_ reading: ArchiveReading) { self.reading = reading }
 }

@@ -65,7 +65,26 @@ extension ChangeSummary {
             let fields = list(("user", token.user), ("role", token.role.name))
             self.init(name, of: "token:\(token.name)", fields)
         case .changeAccess(.removeToken(let token, _)): self.init(name, of: "token:\(token)")
+        case .changeArchive(let change): self.init(name, of: change.step, in: whole)
         default: self.init(name, of: whole)
+        }
+    }
+
+    private init(_ name: String, of step: ArchiveChange.Step, in cluster: String) {
+        switch step {
+        case .request(.addPoint(let point)):
+            self.init(name, of: "point:\(point.id)", list(("at_ms", point.time)))
+        case .request(.removePoint(let point)): self.init(name, of: "point:\(point)")
+        case .request(.removeBackup(let id)): self.init(name, of: "backup:\(id)")
+        case .putSchedule(let schedule):
+            let fields = list(
+                ("keep_count", schedule.keepCount),
+                ("keep_ms", schedule.keepTime.wholeMilliseconds),
+                ("cron", schedule.cron.debugDescription))
+            self.init(name, of: "schedule:\(schedule.id)", fields)
+        case .removeSchedule(let schedule): self.init(name, of: "schedule:\(schedule)")
+        case .request(.tenures), .request(.restart), .claim, .record, .report, .reset:
+            self.init(name, of: cluster)
         }
     }
 }

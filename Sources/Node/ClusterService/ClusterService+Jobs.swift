@@ -128,6 +128,7 @@ extension ClusterService {
         // The job may have been made through another node a moment ago.
         if let id = JobID(text), view.state.jobs[id] == nil { _ = try await planningView() }
         let job = try job(text)
+        if let role = job.kind.served?.cancellingRole { try authorize(role) }
         guard !job.status.isEnded else { return .unchanged(try await cancelled(job.id)) }
         func end() -> ClusterCommand { .endJob(job.id, .cancelled, at: wallMilliseconds()) }
         let first = job.kind.served?.stoppingPhase.map { .advanceJob(job.id, phase: $0) } ?? end()

@@ -28,7 +28,9 @@ extension ClusterService {
             let slots = state.slots.slots(of: shard.id)
             return slots.isEmpty ? nil : .visitKeys(slots.ranges, at: shard.id)
         }
-        plan.warnings = view.obstacles(of: order, in: .all).map { .waits("\($0.reason)") }
+        plan.warnings = view.obstacles(in: .all, writes: order.changesKeys).map {
+            .waits("\($0.reason)")
+        }
         guard case .primaries(.preview(let found)) = try await control.call(.query(.preview(order)))
         else { throw .internal("the primaries have answered another question") }
         plan.matches = ChangePlan.Matches(found: found, slotCount: state.slots.assignedCount)
@@ -48,43 +50,11 @@ extension ClusterService {
 
 extension KeyJobOrder: ServedJob {
     func obstacles(of job: Job, in view: ClusterView) -> [JobObstacle] {
-        view.obstacles(of: self, in: view.state.remainingSlots(ofKeyJob: job.id))
+        view.obstacles(in: view.state.remainingSlots(ofKeyJob: job.id), writes: changesKeys)
     }
 
     func update(for change: MigrationOptionsChange) -> Job.Update? {
         change.isPaused.map { .keyJob(.pause($0)) }
-    }
-}
-
-extension ClusterView {
-    /// A key job waits for shards without a working primary or a required replica, and for open
-    /// slots.
-    fileprivate func obstacles(of order: KeyJobOrder, in slots: SlotSet) -> [JobObstacle] {
-        let shards = state.shards.compactMap { shard -> JobObstacle? in
-            let writes = order.changesKeys ? missingReplica(in: shard) : nil
-            guard let found = obstacle(in: shard, to: "operation") ?? writes else { return nil }
-            return state.slots.slots(of: shard.id).intersection(slots).isEmpty ? nil : found
-        }
-        let open = state.openSlots.filter { slots.contains($0.slot) }.map { open in
-            let blocker = Blocker(
-                code: .servesSlots, subject: "shard:\(open.source)",
-                message:
-                    "slot \(open.slot) is open; the keys are visited when operation \(open.job) "
-                    + "has finished its move, or is cancelled")
-            return JobObstacle(
-                address: state.primary(of: open.slot)?.address.resp ?? "",
-                reason: .blocked([blocker]))
-        }
-        return Array((shards + open).prefix(JobObstacle.countLimit))
-    }
-
-    private func missingReplica(in shard: Shard) -> JobObstacle? {
-        guard state.settings.requiresReplicas, !shard.hasOtherInSync else { return nil }
-        let blocker = Blocker(
-            code: .noCandidate, subject: "shard:\(shard.id)",
-            message: "shard \(shard.id.short) has no replica in sync, so it refuses writes")
-        return JobObstacle(
-            address: state.nodes[shard.primary]?.address.resp ?? "", reason: .blocked([blocker]))
     }
 }
 

@@ -28,7 +28,7 @@ package struct ChangePlan: Hashable, Sendable {
         case automate(ClusterID)
         case moveSlots([SlotRange], to: ShardID)
         case importKeys(from: String)
-        /// The shard gets the keys of these slots from an upload.
+        /// The shard gets the keys of these slots from an upload or a restore.
         case receiveKeys([SlotRange], at: ShardID)
         /// The primary of the shard visits the keys of these slots for a key job.
         case visitKeys([SlotRange], at: ShardID)
@@ -121,6 +121,8 @@ package struct ChangePlan: Hashable, Sendable {
     package var zones: [JoinTarget: String] = [:]
     /// Nil unless the change is a key job.
     package var matches: Matches?
+    /// Nil unless the change is a restore whose keys were counted.
+    package var restore: RestorePreview?
     package var revision: Revision
 }
 

@@ -55,10 +55,7 @@ extension ClusterService {
                 throw .notReady("the primary of shard \(shard.id.short) does not answer")
             }
             shards.insert(shard.id)
-            plan.steps.append(.receiveKeys(slots.ranges, at: shard.id))
-            if settings.requiresReplicas, !shard.hasOtherInSync {
-                plan.blockers.append(.lacksReplica(shard.id))
-            }
+            plan.addReceiver(shard, of: slots, under: settings)
         }
         plan.checkKeys(keys.sum(of: upload.slots), beside: upload, merges: request.merges, state)
         var terms = request.terms(from: state.settings, to: settings)
@@ -97,6 +94,14 @@ extension ClusterState {
 }
 
 extension ChangePlan {
+    /// Adds the step of a shard that gets keys, and a blocker if it would refuse them.
+    mutating func addReceiver(_ shard: Shard, of slots: SlotSet, under settings: ClusterSettings) {
+        steps.append(.receiveKeys(slots.ranges, at: shard.id))
+        if settings.requiresReplicas, !shard.hasOtherInSync {
+            blockers.append(.lacksReplica(shard.id))
+        }
+    }
+
     /// The slots must be empty, unless their keys can be those of an unfinished run of the upload.
     fileprivate mutating func checkKeys(
         _ count: UInt64, beside upload: ImportUpload, merges: Bool, _ state: ClusterState
@@ -139,5 +144,5 @@ extension ImportUpload {
 }
 
 extension SlotWeights {
-    fileprivate func sum(of slots: SlotSet) -> UInt64 { slots.slots.reduce(0) { $0 + self[$1] } }
+    func sum(of slots: SlotSet) -> UInt64 { slots.slots.reduce(0) { $0 + self[$1] } }
 }

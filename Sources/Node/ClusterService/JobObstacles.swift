@@ -40,3 +40,39 @@ extension ClusterView {
             reason: .blocked(by: .primaryUnreachable, of: "shard:\(shard.id)", message: message))
     }
 }
+
+extension ClusterView {
+    /// Work on the keys of these slots waits for shards without a working primary.
+    ///
+    /// - Parameter writes: Whether it also waits for a replica that writes need.
+    func obstacles(
+        in slots: SlotSet, writes: Bool = false, waitsForOpenSlots: Bool = true
+    ) -> [JobObstacle] {
+        let shards = state.shards.compactMap { shard -> JobObstacle? in
+            let replica = writes ? missingReplica(in: shard) : nil
+            guard let found = obstacle(in: shard, to: "operation") ?? replica else { return nil }
+            return state.slots.slots(of: shard.id).intersection(slots).isEmpty ? nil : found
+        }
+        let open = state.openSlots.filter { waitsForOpenSlots && slots.contains($0.slot) }.map {
+            open in
+            let blocker = Blocker(
+                code: .servesSlots, subject: "shard:\(open.source)",
+                message:
+                    "slot \(open.slot) is open; the keys are visited when operation \(open.job) "
+                    + "has finished its move, or is cancelled")
+            return JobObstacle(
+                address: state.primary(of: open.slot)?.address.resp ?? "",
+                reason: .blocked([blocker]))
+        }
+        return Array((shards + open).prefix(JobObstacle.countLimit))
+    }
+
+    private func missingReplica(in shard: Shard) -> JobObstacle? {
+        guard state.settings.requiresReplicas, !shard.hasOtherInSync else { return nil }
+        let blocker = Blocker(
+            code: .noCandidate, subject: "shard:\(shard.id)",
+            message: "shard \(shard.id.short) has no replica in sync, so it refuses writes")
+        return JobObstacle(
+            address: state.nodes[shard.primary]?.address.resp ?? "", reason: .blocked([blocker]))
+    }
+}

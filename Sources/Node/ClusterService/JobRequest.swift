@@ -18,6 +18,9 @@ package enum JobRequest: Sendable {
     case plan(PlanOrder)
     /// Asks for leave to stop nodes. Wait for it with ``ClusterService/waitForGrant(of:within:)``.
     case maintenance(MaintenanceOrder)
+    /// A backup, a verification, or a restore whose moment is resolved.
+    case archive(ArchiveOrder)
+    case keyRestore(KeyRestoreRequest)
 }
 
 /// What the service does differently for the jobs of one kind.
@@ -26,6 +29,8 @@ protocol ServedJob {
 
     /// The phase in which a cancelled job waits for ``stop(_:by:)``; by default nil, for none.
     var stoppingPhase: String? { get }
+    /// The role of a client that may cancel it; by default that of an operator.
+    var cancellingRole: AccessRole { get }
 
     /// Why a running job does not go on. By default what its record says.
     func obstacles(of job: Job, in view: ClusterView) -> [JobObstacle]
@@ -39,6 +44,7 @@ protocol ServedJob {
 
 extension ServedJob {
     var stoppingPhase: String? { nil }
+    var cancellingRole: AccessRole { .operator }
     func obstacles(of job: Job, in view: ClusterView) -> [JobObstacle] { job.obstacles }
     func update(for change: MigrationOptionsChange) -> Job.Update? { nil }
     func resume(_ job: Job, for request: Request, by service: ClusterService) throws {}
@@ -49,10 +55,11 @@ extension Job.Kind {
     /// Nil for the kinds that need nothing of the service once they have started.
     var served: (any ServedJob)? {
         switch self {
-        case .bootstrap, .join, .failover, .membership, .plan, .maintenance, .archive: nil
+        case .bootstrap, .join, .failover, .membership, .plan, .maintenance: nil
         case .migration(let plan): plan
         case .keyImport(let order): order
         case .keyJob(let order): order
+        case .archive(let order): order
         }
     }
 }
@@ -126,6 +133,11 @@ extension ClusterService {
         case .plan(let order): applyPlan(order, createdBy: author, idempotencyKey: key)
         case .maintenance(let order):
             try requestMaintenance(order, createdBy: author, idempotencyKey: key)
+        case .archive(let order):
+            try await startArchiveJob(order, createdBy: author, idempotencyKey: key)
+        case .keyRestore(let request):
+            try await startArchiveJob(
+                order(for: request, idempotencyKey: key), createdBy: author, idempotencyKey: key)
         }
     }
 }

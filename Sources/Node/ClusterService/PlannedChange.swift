@@ -21,6 +21,12 @@ package struct PlannedChange<Value> {
     /// For a use case that has nothing to change, and knows its result.
     static func unchanged(_ value: Value) -> Self { Self(plan: nil) { value } }
 
+    /// A change whose dry run shows this blocker, and whose commit throws it.
+    static func refused(_ error: ClusterError, in state: ClusterState) -> Self {
+        let plan = ChangePlan(blockers: [error], revision: state.revision)
+        return Self(plan: { _ in plan }) { () throws(ClusterError) in throw error }
+    }
+
     /// Makes the change, and returns when this node has applied it.
     @discardableResult
     package func commit() async throws(ClusterError) -> Value { try await steps() }

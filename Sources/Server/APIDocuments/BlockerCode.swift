@@ -34,7 +34,7 @@ public enum BlockerCode: String, Hashable, Sendable, CaseIterable {
     case roleTooHigh = "role_too_high"
     /// The users of a backup would lock out the client that restores them.
     case locksOut = "locks_out"
-    /// Another token has the name.
+    /// Another token, library, function or restore point has the name.
     case nameTaken = "name_taken"
     /// The joining node has users of its own, which it would lose.
     case discardsUsers = "discards_users"
@@ -82,4 +82,8 @@ public enum BlockerCode: String, Hashable, Sendable, CaseIterable {
     case unsupportedData = "unsupported_data"
     /// An import cannot read or write some keys at the moment. It tries again.
     case importStalled = "import_stalled"
+    /// An object of the archive is missing or damaged, or needs another key.
+    case damagedArchive = "damaged_archive"
+    /// A node cannot use the location of the archive. The message says why.
+    case archiveUnavailable = "archive_unavailable"
 }

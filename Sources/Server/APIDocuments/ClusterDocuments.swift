@@ -44,6 +44,8 @@ public struct ClusterDocument: Codable, Hashable, Sendable {
     public var active_operations: [ActiveOperationDocument]
     /// The automations of the leader that are paused now.
     public var pauses: [PauseDocument]
+    /// Missing while the cluster has no archive.
+    public var archive: ArchiveSummaryDocument?
 
     package init(
         id: String, health: String, conditions: [ClusterConditionDocument], node_id: String,

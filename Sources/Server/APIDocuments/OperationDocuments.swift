@@ -12,6 +12,9 @@ public enum OperationKind: String, Hashable, Sendable, CaseIterable {
     case membership
     case plan
     case maintenance
+    case backup
+    case verification
+    case keyRestore = "key_restore"
 }
 
 /// Whether an operation runs, and how it ended.
@@ -63,6 +66,8 @@ public struct OperationDocument: Codable, Hashable, Sendable {
     public var key_operation: KeyOperationDocument?
     /// Missing unless it is a maintenance.
     public var maintenance: MaintenanceDocument?
+    /// Missing unless it is a backup, a verification or a restore of keys.
+    public var archive: ArchiveOperationDocument?
     /// Null until a failover is decided or skipped.
     @Nullable public var failover: FailoverDocument?
 
@@ -91,7 +96,7 @@ public struct OperationDocument: Codable, Hashable, Sendable {
     /// The member of its kind; nil if it has none.
     package var details: (any OperationDetails)? {
         let members: [(any OperationDetails)?] = [
-            migration, `import`, key_operation, maintenance, failover,
+            migration, `import`, key_operation, maintenance, archive, failover,
         ]
         return members.lazy.compactMap(\.self).first
     }
@@ -150,6 +155,10 @@ public struct OperationRequestDocument: Codable, Hashable, Sendable {
     public var plan: PlanOrderDocument?
     /// The body of `POST /v1/maintenances`.
     public var maintenance: MaintenanceRequestDocument?
+    /// The body of `POST /v1/backups`.
+    public var backup: BackupRequestDocument?
+    /// The body of `POST /v1/restores`. A restore point and `latest` stand as their time.
+    public var key_restore: KeyRestoreRequestDocument?
 
     package init() {}
 }
@@ -196,6 +205,8 @@ public struct PlanDocument: Codable, Hashable, Sendable {
     public var based_on_revision: UInt64
     /// For a key operation: the keys that match now.
     public var matches: KeyOperationResultDocument?
+    /// For a restore of keys: the keys that it would write.
+    public var restore: RestorePreviewDocument?
 
     package init(
         plan: [PlanStepDocument], blockers: [BlockerDocument], warnings: [String],
@@ -247,6 +258,14 @@ public struct PlanStepDocument: Codable, Hashable, Sendable {
         case releaseReplica = "release_replica"
         case handOver = "hand_over"
         case endMaintenance = "end_maintenance"
+        case backUp = "back_up"
+        case verifyBackup = "verify_backup"
+        case removeBackup = "remove_backup"
+        case putBackupSchedule = "put_backup_schedule"
+        case removeBackupSchedule = "remove_backup_schedule"
+        case addRestorePoint = "add_restore_point"
+        case removeRestorePoint = "remove_restore_point"
+        case resetArchive = "reset_archive"
     }
 
     /// An ``Action``.

@@ -23,6 +23,9 @@ extension BlockerCode {
         case .stopsServing: self = .stopsServing
         case .losesKeys: self = .losesKeys
         case .contradictsSpec: self = .contradictsSpec
+        case .damagedArchive: self = .damagedArchive
+        case .archiveUnavailable: self = .archiveUnavailable
+        case .nameTaken: self = .nameTaken
         }
     }
 }

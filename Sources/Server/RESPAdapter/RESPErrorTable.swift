@@ -67,7 +67,8 @@ package enum RESPErrorTable {
             return "ERR \(first.message); to do it anyway, use emberctl with --override "
                 + first.code.rawValue
         case .servesSlots, .hasReplicas, .lastNode, .olderRelease, .noCandidate, .noMemory,
-            .noClusterSecret, .limitReached, .roleTooHigh, .locksOut, .contradictsSpec:
+            .noClusterSecret, .limitReached, .roleTooHigh, .locksOut, .contradictsSpec,
+            .damagedArchive, .archiveUnavailable, .nameTaken:
             return "ERR \(blockers.map(\.message).joined(separator: "; "))"
         }
     }

@@ -55,7 +55,7 @@ package struct NodeMemory: Hashable, Sendable, Codable {
     }
 
     /// Applies those parameters of the cluster that have changed, as the node does.
-    mutating func follow(_ new: [String: String], after old: [String: String]) {
+    package mutating func follow(_ new: [String: String], after old: [String: String]) {
         let names = Limit.parameters
         if new[names.byteCount] != old[names.byteCount] {
             limit.byteCount = new[names.byteCount].flatMap { Int($0) } ?? ownLimit.byteCount

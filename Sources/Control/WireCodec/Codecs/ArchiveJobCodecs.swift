@@ -61,6 +61,7 @@ extension RestoreOrder: WireCodable {
         writer.bool(takesUsers)
         writer.bool(takesFunctions)
         writer.bool(takesSettings)
+        writer.optionalText(keptToken)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -72,6 +73,7 @@ extension RestoreOrder: WireCodable {
         takesUsers = try reader.bool("takes users")
         takesFunctions = try reader.bool("takes functions")
         takesSettings = try reader.bool("takes settings")
+        keptToken = try reader.optionalText("kept token", limit: User.nameByteLimit)
     }
 }
 

@@ -59,26 +59,29 @@ extension ClusterService {
     /// of the same name. The caller stays an admin, and the cluster is closed afterwards if it is
     /// now, or if the backup's was.
     ///
-    /// - Parameter wasClosed: The cluster of the backup refused clients without credentials. Its
-    ///   state does not show that if only the token files of its nodes had closed it.
+    /// - Parameters:
+    ///   - wasClosed: The cluster of the backup refused clients without credentials. Its state
+    ///     does not show that if only the token files of its nodes had closed it.
+    ///   - keptToken: The name of a token that is not replaced; by default that of the caller.
     /// - Throws: ``ClusterError/blocked(_:)`` without a cluster secret, and if the caller would be
     ///   locked out.
     package func restoreUsers(
-        of backup: ClusterState, wasClosed: Bool
+        of backup: ClusterState, wasClosed: Bool, keeping keptToken: String? = nil
     ) async throws(ClusterError) -> PlannedChange<AccessOutcome> {
         try authorize(.admin)
         if receipt != nil { return await unchangedAccess() }
         let view = try await planningView()
         var warnings: [ChangePlan.Warning] = []
         let users = restoredUsers(of: backup, wasClosed: wasClosed, in: view.state, &warnings)
-        let tokens = restoredTokens(of: backup, in: view.state, &warnings)
+        let kept = keptToken ?? tokenOfCaller(replacedBy: backup, in: view.state)
+        if let kept { warnings.append(.keepsToken(kept)) }
+        let tokens = backup.access.tokens.filter { $0.name != kept }
         let command = ClusterCommand.changeAccess(.restore(users, tokens))
         do throws(ClusterError) {
             if !users.isEmpty || !tokens.isEmpty { try requireClusterSecret() }
             try requireAdminRole(among: users)
         } catch {
-            let plan = ChangePlan(blockers: [error], revision: view.state.revision)
-            return PlannedChange(plan: { _ in plan }) { () throws(ClusterError) in throw error }
+            return .refused(error, in: view.state)
         }
         return PlannedChange { view throws(ClusterError) in
             var plan = try Self.plan(entry: command, in: view)
@@ -107,17 +110,13 @@ extension ClusterService {
         return users.isEmpty && backup.access.tokens.isEmpty ? [] : withDefault(users, in: state)
     }
 
-    private func restoredTokens(
-        of backup: ClusterState, in state: ClusterState, _ warnings: inout [ChangePlan.Warning]
-    ) -> [Token] {
-        var tokens = backup.access.tokens.elements
+    /// The name of the caller's token, if the backup has another token of that name.
+    func tokenOfCaller(replacedBy backup: ClusterState, in state: ClusterState) -> String? {
         guard case .token(let hash)? = caller.login?.credential,
             let own = state.access.tokens.first(where: { $0.hash == hash }),
             let saved = backup.access.tokens[own.name], saved.hash != hash
-        else { return tokens }
-        warnings.append(.keepsToken(own.name))
-        tokens.removeAll { $0.name == own.name }
-        return tokens
+        else { return nil }
+        return own.name
     }
 
     private func requireAdminRole(among users: [User]) throws(ClusterError) {

@@ -142,7 +142,10 @@ extension ClusterService {
         }
         if order.takesFunctions { try await service.restoreFunctions(of: saved).commit() }
         if order.takesUsers {
-            try await service.restoreUsers(of: saved, wasClosed: wasClosed).commit()
+            try await service.restoreUsers(
+                of: saved, wasClosed: wasClosed, keeping: order.keptToken
+            )
+            .commit()
         }
     }
 }

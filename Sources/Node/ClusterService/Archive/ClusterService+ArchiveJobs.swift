@@ -1,0 +1,299 @@
+// The start of backups, verifications and restores, with their plans (DESIGN D28).
+
+import ClusterEngine
+package import EmberCluster
+import KeyArchive
+import RDBFormat
+
+/// A restore as a client asks for it. Its moment is not resolved yet.
+package struct KeyRestoreRequest: Sendable {
+    let moment: RestoreMoment
+    let cluster: ClusterID?
+    /// A glob, as in `SCAN MATCH`; nil for all keys.
+    package var pattern: [UInt8]?
+    package var onConflict = RestoreOrder.Conflict.refuse
+    package var takesUsers = false
+    package var takesFunctions = false
+    package var takesSettings = false
+
+    /// - Parameter cluster: The one that wrote the archive; nil for this one.
+    package init(of moment: RestoreMoment, in cluster: ClusterID? = nil) {
+        self.moment = moment
+        self.cluster = cluster
+    }
+
+    fileprivate func order(_ reading: ArchiveReading) -> RestoreOrder {
+        var order = RestoreOrder(reading)
+        order.pattern = pattern
+        order.onConflict = onConflict
+        order.takesUsers = takesUsers
+        order.takesFunctions = takesFunctions
+        order.takesSettings = takesSettings
+        return order
+    }
+}
+
+extension ChangePlan {
+    /// The keys that a restore would write.
+    package struct RestorePreview: Hashable, Sendable {
+        package let reading: ArchiveReading
+        /// All keys of these slots are counted.
+        package var slots = SlotSet()
+        package var counts = ArchiveCounts()
+    }
+}
+
+extension ClusterService {
+    private typealias ShardCounts = (shard: ShardID, slots: SlotSet, counts: ArchiveCounts)
+
+    /// Resolves the moment of a restore. A job that has the same key keeps its moment.
+    func order(
+        for request: KeyRestoreRequest, idempotencyKey key: String?
+    ) async throws(ClusterError) -> ArchiveOrder {
+        let state = try await archiveView().state
+        if let earlier = state.archiveOrder(withKey: key)?.restore {
+            var order = request.order(earlier.reading)
+            order.keptToken = earlier.keptToken
+            return ArchiveOrder(.restore(order))
+        }
+        var order = request.order(try await reading(of: request.moment, in: request.cluster))
+        if order.takesUsers {
+            let saved = try await savedState(of: order.reading).state
+            order.keptToken = tokenOfCaller(replacedBy: saved, in: state)
+        }
+        return ArchiveOrder(.restore(order))
+    }
+
+    /// The order to verify a backup; nil if the archive has none with this id.
+    ///
+    /// - Parameter cluster: The one that wrote it; nil for this one.
+    package func verification(
+        of id: JobID, in cluster: ClusterID?
+    ) async throws(ClusterError) -> ArchiveOrder? {
+        let state = try await archiveView().state
+        if let earlier = state.archiveOrder(withKey: context?.key?.text),
+            case .verify(let reading) = earlier.action, reading.backup == id
+        {
+            return earlier
+        }
+        guard let catalog = try await catalog(of: cluster), let backup = catalog.backup(id) else {
+            return nil
+        }
+        return ArchiveOrder(.verify(ArchiveReading(id, of: catalog.cluster, at: backup.startedAt)))
+    }
+
+    /// The blockers of the plan also refuse the real request.
+    func startArchiveJob(
+        _ order: ArchiveOrder, createdBy author: String, idempotencyKey key: String?
+    ) async throws(ClusterError) -> PlannedChange<Job> {
+        let view = try await archiveView()
+        // The first request has passed the checks, and its job may have written keys since.
+        let isRepeat = view.state.archiveOrder(withKey: key) != nil
+        return PlannedChange { _ throws(ClusterError) in
+            let plan = try Self.plan(.archive(order), key, in: view)
+            return isRepeat ? plan : try await check(order, in: view, adding: plan)
+        } commit: { () throws(ClusterError) in
+            if !isRepeat {
+                let first = try Self.plan(.archive(order), key, in: view)
+                if let refusal = first.blockers.first { throw refusal }
+                let plan = try await check(order, in: view, adding: first)
+                if let refusal = plan.overriding(context?.overrides ?? []).blockers.first {
+                    throw refusal
+                }
+            }
+            return try await start(.archive(order), createdBy: author, idempotencyKey: key)
+        }
+    }
+
+    private func check(
+        _ order: ArchiveOrder, in view: ClusterView, adding first: ChangePlan
+    ) async throws(ClusterError) -> ChangePlan {
+        var plan = first
+        let state = view.state
+        if order.restore == nil, let refusal = state.archive.refusalOfWrites {
+            plan.blockers.append(refusal)
+        }
+        plan.warnings += view.obstacles(in: .all, waitsForOpenSlots: order.restore != nil)
+            .map { .waits("\($0.reason)") }
+        switch order.action {
+        case .backup:
+            plan.steps = [.change(ChangeSummary("back_up", of: "cluster:\(state.id)"))]
+            if isDryRun { plan.blockers += await refusalsOfLocation(in: view) }
+        case .verify(let reading):
+            plan.steps = [.change(ChangeSummary("verify_backup", of: "backup:\(reading.backup)"))]
+        case .restore(let restore): try await check(restore, in: view, into: &plan)
+        }
+        return plan
+    }
+
+    private func refusalsOfLocation(in view: ClusterView) async -> [ClusterError] {
+        let obstacles: [JobObstacle]
+        do { obstacles = try await probeLocation(in: view) } catch {
+            obstacles = [JobObstacle(address: view.selfAddress.resp, reason: error)]
+        }
+        return obstacles.map {
+            let message =
+                "node \($0.address) cannot use the location: \($0.reason.clause); all nodes need "
+                + "the same directory or bucket, and the same key"
+            return .archiveUnavailable(message, at: "address:\($0.address)")
+        }
+    }
+
+    // MARK: Restores
+
+    private func check(
+        _ order: RestoreOrder, in view: ClusterView, into plan: inout ChangePlan
+    ) async throws(ClusterError) {
+        let state = view.state
+        let shards = state.shards.filter { !state.slots.slots(of: $0.id).isEmpty }
+        var memory = await self.memory(of: shards.map(\.primary), in: view)
+        let settings = try await planTakeover(for: order, in: view, memory: memory, into: &plan)
+        for shard in shards {
+            plan.addReceiver(shard, of: state.slots.slots(of: shard.id), under: settings)
+            memory[shard.primary]?.follow(settings.parameters, after: state.settings.parameters)
+        }
+        if order.onConflict == .refuse, let refusal = try await refusalOfKeys(in: state) {
+            plan.blockers.append(refusal)
+        }
+        // Counting takes seconds, so a real request does it only for a limit of memory.
+        let isLimited = shards.contains { memory[$0.primary]?.limit.byteCount ?? 0 > 0 }
+        let isAccepted = context?.overrides.contains(.noMemory) == true
+        guard isDryRun || isLimited && !isAccepted && plan.blockers.isEmpty else { return }
+        let found: [ShardCounts]
+        do { found = try await preview(order, in: view) } catch {
+            guard case .blocked = error else { throw error }
+            return plan.blockers.append(error)
+        }
+        var whole = ChangePlan.RestorePreview(reading: order.reading)
+        for shard in shards {
+            let share = found.first { $0.shard == shard.id }
+            whole.slots = whole.slots.union(share?.slots ?? SlotSet())
+            whole.counts.add(share?.counts ?? ArchiveCounts())
+            if let share, !share.slots.isEmpty, let memory = memory[shard.primary] {
+                if let harm = Self.shortage(of: memory, for: share, in: state) { plan.add(harm) }
+            } else if memory[shard.primary]?.limit.byteCount != 0 {
+                plan.warnings.append(.roomUnknown(shard.id))
+            }
+        }
+        plan.restore = whole
+    }
+
+    /// Adds what ``takeOver(for:of:)`` will do, as if the caller did it now.
+    ///
+    /// - Returns: The settings under which the keys are written.
+    private func planTakeover(
+        for order: RestoreOrder, in view: ClusterView, memory: [NodeID: NodeMemory],
+        into plan: inout ChangePlan
+    ) async throws(ClusterError) -> ClusterSettings {
+        var settings = view.state.settings
+        guard order.takesUsers || order.takesFunctions || order.takesSettings else {
+            return settings
+        }
+        let (saved, wasClosed) = try await savedState(of: order.reading)
+        if order.takesSettings {
+            let change = SettingsChange(restoring: saved.settings)
+            plan.add(try Self.plan(.configure(change), as: .configure(view.state.id), in: view))
+            plan.addHarm(of: .apply(.configure(change)), in: view, memory: memory)
+            settings = change.changed(settings)
+        }
+        if order.takesFunctions,
+            let show = try await unconditional.restoreFunctions(of: saved).plan
+        {
+            plan.add(try await show(view))
+        }
+        if order.takesUsers,
+            let show = try await unconditional.restoreUsers(of: saved, wasClosed: wasClosed).plan
+        {
+            plan.add(try await show(view))
+        }
+        return settings
+    }
+
+    private func refusalOfKeys(in state: ClusterState) async throws(ClusterError) -> ClusterError? {
+        let keys = try await weighSlots(.keys)
+        let count = keys.sum(of: .all)
+        guard count == 0 else {
+            let message =
+                "the cluster has \(count) keys already; set on_conflict to keep or replace, which "
+                + "says what becomes of keys of the same name"
+            return .blocked(by: .holdsKeys, of: "cluster:\(state.id)", message: message)
+        }
+        let silent = state.shards.first {
+            !state.slots.slots(of: $0.id).subtracting(keys.slots).isEmpty
+        }
+        guard let silent else { return nil }
+        throw .notReady("the primary of shard \(silent.id.short) does not answer")
+    }
+
+    /// A restore evicts no key. A key that replaces another one counts as needing no more memory.
+    private static func shortage(
+        of memory: NodeMemory, for share: ShardCounts, in state: ClusterState
+    ) -> Harm? {
+        let (counts, limit) = (share.counts, memory.limit.byteCount)
+        guard limit > 0, counts.createdCount > 0 else { return nil }
+        let size = Double(counts.byteCount / max(1, counts.keyCount) + ImportedKey.storeOverhead)
+        let scale = Double(state.slots.slots(of: share.shard).count) / Double(share.slots.count)
+        let need = Int(min(Double(counts.createdCount) * size * scale, 1e18))
+        guard need > limit - memory.byteCount else { return nil }
+        let message =
+            "shard \(share.shard.short) uses \(memory.byteCount) bytes and would get about \(need) "
+            + "more, but its maxmemory is \(limit); raise that limit, add shards, or use a pattern"
+        return Harm(code: .noMemory, subject: "shard:\(share.shard)", message: message)
+    }
+}
+
+extension ChangePlan {
+    fileprivate mutating func add(_ other: ChangePlan) {
+        steps += other.steps
+        blockers += other.blockers
+        warnings += other.warnings
+    }
+}
+
+extension ClusterState {
+    fileprivate func archiveOrder(withKey key: String?) -> ArchiveOrder? {
+        guard let key,
+            case .archive(let order)? = jobs.first(where: { $0.idempotencyKey == key })?
+                .kind
+        else { return nil }
+        return order
+    }
+}
+
+extension ClusterError {
+    /// Its text, without the words that say that it may be repeated.
+    fileprivate var clause: String {
+        if case .notReady(let text) = self { text } else { description }
+    }
+}
+
+extension ArchiveOrder: ServedJob {
+    var cancellingRole: AccessRole { requiredRole }
+
+    func obstacles(of job: Job, in view: ClusterView) -> [JobObstacle] {
+        guard let running = view.state.archiveJob(job.id) else { return job.obstacles }
+        let (state, isWriting) = (view.state, running.record.isWriting)
+        var found = view.obstacles(
+            in: running.remaining, writes: isWriting, waitsForOpenSlots: isWriting)
+        // A backup also reads the target's half of an open slot.
+        for open in state.openSlots where backup != nil && running.remaining.contains(open.slot) {
+            let other = state.shards[open.target].flatMap { view.obstacle(in: $0, to: "operation") }
+            if let other, !found.contains(other) { found.append(other) }
+        }
+        let leader = view.leader?.address.resp ?? ""
+        if let slot = running.remaining.intersection(state.slots.unassigned).ranges.first?.start {
+            found.append(JobObstacle(address: leader, reason: .slotUnassigned(slot)))
+        }
+        found += job.obstacles.map {
+            JobObstacle(address: $0.address, reason: .archiveUnavailable($0.reason.clause))
+        }
+        // The leader ends the other jobs with a manifest.
+        let trouble =
+            !state.archive.isOn
+            ? "the archive is off" : restore == nil ? state.archive.trouble?.message : nil
+        if let trouble, job.obstacles.isEmpty {
+            found.append(JobObstacle(address: leader, reason: .archiveUnavailable(trouble)))
+        }
+        return Array(found.prefix(JobObstacle.countLimit))
+    }
+}
