@@ -1,5 +1,5 @@
-// What nodes ask each other about the archive. On the bus they are bytes: one for the case, and then
-// its values.
+// The questions of nodes about the archive, and their answers. On the bus each is one byte for the
+// case, and then its values.
 
 package import EmberCluster
 package import KeyArchive

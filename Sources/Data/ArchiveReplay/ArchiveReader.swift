@@ -124,7 +124,11 @@ package final class ArchiveReader {
                 scratch.add(slot)
                 continue
             }
-            scratch.add(slot, from: reader.part, at: reader.offset(of: slot))
+            let offset = reader.offset(of: slot)
+            guard source.ranges.first?.listed.start ?? 0 <= offset else {
+                throw .refused("the archive lacks effects on slot \(slot); choose another time")
+            }
+            scratch.add(slot, from: reader.part, at: offset)
             try await reader.readKeys(of: slot) { keys throws(ArchiveError) in
                 if scratch.slots.contains(slot) { try scratch.load(keys, into: slot) }
                 try makeRoom(in: scratch)

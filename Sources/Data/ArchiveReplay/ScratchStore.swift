@@ -111,7 +111,7 @@ final class ScratchStore {
 
     private func take(_ head: EffectHead, _ unit: UnsafeRawBufferPointer) throws(ArchiveError) {
         let body = UnsafeRawBufferPointer(rebasing: unit[EffectHead.byteCount...])
-        if head.kind == .mark { return freeze(at: TimeMark(body: body)?.revision ?? 0) }
+        if head.kind == .mark { return take(markAt: TimeMark(body: body)?.revision ?? 0) }
         guard let slot = head.slot else { return try takeSeveralSlots(body) }
         guard slots.contains(slot) else { return }
         if head.kind == .slotEmptied || head.kind == .slotKept {
@@ -133,7 +133,13 @@ final class ScratchStore {
         progress[slot.index] = state
     }
 
-    private func freeze(at revision: Revision) {
+    private func take(markAt revision: Revision) {
+        // An empty store has the generations of the topology that it follows.
+        if source.beginsEmpty, offset == source.ranges.first?.listed.start {
+            for slot in slots.slots where progress[slot.index].generation <= revision {
+                progress[slot.index].isOfGeneration = true
+            }
+        }
         for share in leaving where share.until <= revision {
             for slot in share.slots.slots { progress[slot.index].isFrozen = true }
         }

@@ -110,7 +110,7 @@ extension ArchiveLocation {
         while offset < range.end {
             let batch = numbers.prefix(Self.prefetchCount).map { names.segment($0, of: run) }
             guard !batch.isEmpty else {
-                throw .damaged(names.segment(run.segmentCount - 1, of: run), "is cut short")
+                throw .damaged(names.segment(max(0, run.segmentCount - 1), of: run), "is cut short")
             }
             numbers = numbers.dropFirst(batch.count)
             for (name, fetched) in zip(batch, await beginnings(of: batch)) where offset < range.end
@@ -161,11 +161,14 @@ extension ArchiveLocation {
         guard let base = catalog.base(at: time) else { return nil }
         var cuts: [StreamCut] = []
         for runs in catalog.runs(at: time) {
+            var latest: StreamCut?
             for listed in runs {
                 guard let cut = try await cut(at: time, in: listed, catalog.names) else { continue }
-                cuts.append(cut)
-                break
+                if latest?.offset ?? 0 < cut.offset { latest = cut }
+                // Up to its fork, a run repeats the one before it, which may have later marks.
+                guard listed.origin == .continuation, cut.offset <= listed.run.fork else { break }
             }
+            if let latest { cuts.append(latest) }
         }
         return ArchiveReading(base.id, of: catalog.cluster, cuts: cuts, at: time)
     }

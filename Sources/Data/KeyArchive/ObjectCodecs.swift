@@ -5,7 +5,21 @@ import EmberCluster
 package import WireCodec
 
 /// No list of a manifest is longer. Its reader takes no more than the bytes can hold anyway.
-private let listLimit = 1 << 24
+private let listLimit = 1 << 20
+
+// An object is bad input. Its numbers must survive arithmetic, and fit into entries of the log.
+extension WireReader {
+    fileprivate mutating func quantity(_ field: StaticString) throws(WireError) -> UInt64 {
+        UInt64(try number(field, limit: ArchiveCounts.limit))
+    }
+
+    /// In Unix milliseconds.
+    fileprivate mutating func time(_ field: StaticString) throws(WireError) -> Int64 {
+        let time = try signedVarint(field)
+        guard time.magnitude < 1 << 48 else { throw error(field, .malformed("it is no time")) }
+        return time
+    }
+}
 
 extension SavedState: WireCodable {
     package func encode(into writer: inout WireWriter) {
@@ -32,8 +46,8 @@ extension BackupIndex: WireCodable {
 
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(try reader.value(), of: try reader.value(), state: try reader.value())
-        startedAt = try reader.signedVarint("started at")
-        finishedAt = try reader.signedVarint("finished at")
+        startedAt = try reader.time("started at")
+        finishedAt = try reader.time("finished at")
         parts = try reader.list("parts", limit: ArchiveJobRecord.partLimit)
     }
 }
@@ -65,7 +79,7 @@ extension PartIndex.Entry: WireCodable {
         position = try reader.value()
         byteCount = try reader.number("byte count", limit: ArchiveCounts.limit)
         keyCount = try reader.number("key count", limit: ArchiveCounts.limit)
-        offset = try reader.counter("offset")
+        offset = try reader.quantity("offset")
     }
 }
 
@@ -100,20 +114,20 @@ extension StreamRun: WireCodable {
 
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(
-            try reader.uint64("id"), in: try reader.value(), after: try reader.counter("manifest"),
+            try reader.uint64("id"), in: try reader.value(), after: try reader.quantity("manifest"),
             basis: try reader.uint64("basis"))
         origin = try reader.choice("origin")
         fork = try reader.uint64("fork")
-        start = try reader.counter("start")
-        end = try reader.counter("end")
+        start = try reader.quantity("start")
+        end = try reader.quantity("end")
         segmentCount = try reader.number("segment count", limit: ArchiveCounts.limit)
         byteCount = try reader.number("byte count", limit: ArchiveCounts.limit)
-        startTime = try reader.signedVarint("start time")
+        startTime = try reader.time("start time")
         last = try reader.value()
-        knownEnd = try reader.counter("known end")
-        knownTime = try reader.signedVarint("known time")
+        knownEnd = try reader.quantity("known end")
+        knownTime = try reader.time("known time")
         for _ in 0..<(try reader.count("flushes", limit: Self.flushLimit)) {
-            flushes.append(try reader.signedVarint("flush"))
+            flushes.append(try reader.time("flush"))
         }
     }
 }
@@ -134,11 +148,11 @@ extension ListedRun: WireCodable {
         self.init(try reader.value(as: StreamRun.self))
         origin = try reader.choice("origin")
         firstSegment = try reader.number("first segment", limit: ArchiveCounts.limit)
-        start = try reader.counter("start")
-        startTime = try reader.signedVarint("start time")
+        start = try reader.quantity("start")
+        startTime = try reader.time("start time")
         formerByteCount = try reader.number("former byte count", limit: ArchiveCounts.limit)
-        epoch = try reader.counter("epoch")
-        manifest = try reader.counter("manifest")
+        epoch = try reader.quantity("epoch")
+        manifest = try reader.quantity("manifest")
     }
 }
 
@@ -157,8 +171,8 @@ extension ShardStream: WireCodable {
         runs = try reader.list("runs", limit: listLimit)
         isLive = try reader.bool("is live")
         isOpen = try reader.bool("is open")
-        floor = try reader.counter("floor")
-        awaited = try reader.counter("awaited")
+        floor = try reader.quantity("floor")
+        awaited = try reader.quantity("awaited")
     }
 }
 
@@ -172,9 +186,9 @@ extension ListedBackup.Base: WireCodable {
 
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(
-            anchor: try reader.counter("anchor"), epoch: try reader.counter("epoch"),
+            anchor: try reader.quantity("anchor"), epoch: try reader.quantity("epoch"),
             ends: try reader.list("ends", limit: listLimit),
-            startTime: try reader.optionalTime("start time"))
+            startTime: try reader.bool("start time") ? reader.time("start time") : nil)
     }
 }
 
@@ -193,11 +207,11 @@ extension ListedBackup: WireCodable {
 
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(try reader.value(as: JobID.self))
-        manifest = try reader.counter("manifest")
+        manifest = try reader.quantity("manifest")
         origin = try reader.value()
-        startedAt = try reader.signedVarint("started at")
-        finishedAt = try reader.signedVarint("finished at")
-        verifiedAt = try reader.optionalTime("verified at")
+        startedAt = try reader.time("started at")
+        finishedAt = try reader.time("finished at")
+        verifiedAt = try reader.bool("verified at") ? reader.time("verified at") : nil
         keyCount = try reader.number("key count", limit: ArchiveCounts.limit)
         byteCount = try reader.number("byte count", limit: ArchiveCounts.limit)
         base = try reader.optional("base")
@@ -213,8 +227,8 @@ extension RestorableSpan: WireCodable {
 
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(
-            start: try reader.signedVarint("start"), end: try reader.signedVarint("end"),
-            epoch: try reader.counter("epoch"))
+            start: try reader.time("start"), end: try reader.time("end"),
+            epoch: try reader.quantity("epoch"))
     }
 }
 
@@ -228,8 +242,8 @@ extension ListedState: WireCodable {
 
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(
-            try reader.uint64("id"), after: try reader.counter("manifest"),
-            revision: try reader.counter("revision"), at: try reader.signedVarint("time"))
+            try reader.uint64("id"), after: try reader.quantity("manifest"),
+            revision: try reader.quantity("revision"), at: try reader.time("time"))
     }
 }
 
@@ -242,8 +256,8 @@ extension ListedTenure: WireCodable {
 
     init(from reader: inout WireReader) throws(WireError) {
         self.init(
-            tenure: try reader.value(), manifest: try reader.counter("manifest"),
-            epoch: try reader.counter("epoch"))
+            tenure: try reader.value(), manifest: try reader.quantity("manifest"),
+            epoch: try reader.quantity("epoch"))
     }
 }
 
@@ -254,7 +268,7 @@ extension RunningBackup: WireCodable {
     }
 
     init(from reader: inout WireReader) throws(WireError) {
-        self.init(id: try reader.value(), anchor: try reader.counter("anchor"))
+        self.init(id: try reader.value(), anchor: try reader.quantity("anchor"))
     }
 }
 
@@ -280,13 +294,13 @@ extension Catalog: WireCodable {
 
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(of: try reader.value())
-        number = try reader.counter("number")
+        number = try reader.quantity("number")
         writer = try reader.uint64("writer")
-        time = try reader.signedVarint("time")
-        appliedIndex = try reader.counter("applied index")
-        epoch = try reader.counter("epoch")
-        closingManifest = try reader.counter("closing manifest")
-        quietManifest = try reader.counter("quiet manifest")
+        time = try reader.time("time")
+        appliedIndex = try reader.quantity("applied index")
+        epoch = try reader.quantity("epoch")
+        closingManifest = try reader.quantity("closing manifest")
+        quietManifest = try reader.quantity("quiet manifest")
         streams = OrderedTable(try reader.list("streams", limit: listLimit))
         tenures = try reader.list("tenures", limit: listLimit)
         backups = try reader.list("backups", limit: listLimit)

@@ -68,7 +68,7 @@ package struct ArchiveReading: Hashable, Sendable {
 
 /// The options of a restore.
 package struct RestoreOrder: Hashable, Sendable {
-    /// What happens to a key that the cluster has already. The raw values are in the log.
+    /// The rule for a key that the cluster has already. The raw values are in the log.
     package enum Conflict: UInt8, Hashable, Sendable, CaseIterable {
         /// The cluster was empty at the start. Keys that clients write meanwhile are kept.
         case refuse

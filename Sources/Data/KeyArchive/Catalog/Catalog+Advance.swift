@@ -20,7 +20,7 @@ extension Catalog {
         followShards(of: state)
         for run in runs where streams[run.history.shard]?.isLive == true {
             let isCurrent = state.shards[run.history.shard]?.primarySince == run.history.since
-            if isCurrent, run.last.revision <= state.revision { list(run) }
+            if isCurrent, run.last.revision <= state.revision { list(run, in: state) }
         }
         if !state.hasRunningMigration { quietManifest = number }
         coverBases()
@@ -67,7 +67,15 @@ extension Catalog {
     }
 
     /// Whether this manifest says more than that time has passed since the other one.
-    package func hasNews(since other: Catalog) -> Bool { withoutTime != other.withoutTime }
+    package func hasNews(since other: Catalog) -> Bool {
+        // The last writes before a silence cannot be restored until the window has passed them.
+        if let end = other.spans.last?.end, spans.last?.end != end,
+            streams.contains(where: { $0.head?.last.time ?? .min > end })
+        {
+            return true
+        }
+        return withoutTime != other.withoutTime
+    }
 
     private var withoutTime: Catalog {
         var bare = self
@@ -83,7 +91,8 @@ extension Catalog {
 
     // MARK: The log
 
-    /// All that earlier manifests list is older than a backup that this one sees first.
+    /// Begins a new part of each run for a new backup. The segments of earlier manifests are older
+    /// than that backup, so retention can drop them when it has become the oldest base.
     private mutating func noteBackups(in state: ClusterState) {
         let jobs = state.archiveJobs.filter { $0.order.backup != nil }.map(\.id)
         running.removeAll { !jobs.contains($0.id) }
@@ -151,7 +160,7 @@ extension Catalog {
 
     // MARK: Streams
 
-    private mutating func list(_ run: StreamRun) {
+    private mutating func list(_ run: StreamRun, in state: ClusterState) {
         guard var stream = streams[run.history.shard] else { return }
         if let head = stream.head, head.id == run.id {
             guard run.knownEnd >= head.knownEnd else { return }
@@ -165,6 +174,12 @@ extension Catalog {
             if run.origin == .continuation, run.fork < stream.floor { listed.origin = .gap }
             if listed.origin != .continuation { stream.floor = run.start + TimeMark.byteCount }
             if listed.origin == .gap, !Mutant.gapIgnored.isPlanted { noteGap() }
+            // The shard has lost its keys, and the archive may lack their last changes.
+            if listed.origin == .empty, stream.isOpen,
+                neededStreams(in: state).contains(where: { $0.id == stream.id })
+            {
+                isSpanOpen = false
+            }
             (listed.epoch, listed.manifest) = (epoch, number)
             stream.runs.append(listed)
             stream.isOpen = true
@@ -188,8 +203,9 @@ extension Catalog {
             let coverage = base.ends.map { streams[$0.history.shard]?.coverage(of: $0) ?? .lost }
             if coverage.contains(.lost) { backups[index].base = nil }
             guard coverage.allSatisfy({ $0 == .covered }) else { continue }
-            let times = base.ends.compactMap { streams[$0.history.shard]?.runs.last?.run.knownTime }
-            backups[index].base?.startTime = times.max()
+            // A successor's run may not have come as far as the run before it.
+            let runs = base.ends.flatMap { streams[$0.history.shard]?.runs ?? [] }
+            backups[index].base?.startTime = runs.map(\.run.knownTime).max()
             for end in base.ends {
                 streams.update(end.history.shard) { stream in
                     let last = stream.runs.lastIndex { $0.run.history == end.history } ?? 0
@@ -239,7 +255,7 @@ extension Catalog {
         guard let last = backups.last(where: { $0.base?.epoch == epoch }), let base = last.base
         else { return true }
         let replayed = streams.flatMap(\.runs).filter { $0.manifest > base.anchor }
-            .reduce(0) { min($0 + $1.run.byteCount - $1.formerByteCount, ArchiveCounts.limit) }
+            .reduce(0) { min($0 + $1.byteCount, ArchiveCounts.limit) }
         let age = now - last.finishedAt
         // A busy cluster gets a base up to 24 times as often.
         return age >= interval

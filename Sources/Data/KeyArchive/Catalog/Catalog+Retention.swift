@@ -1,4 +1,4 @@
-// What the catalog gives up, and which objects may then be removed. Retention never breaks the
+// Retention drops entries of the catalog, whose objects are garbage then. It never breaks the
 // window: it first moves the window's start to a base, and then drops what is before that base.
 
 @_spi(Mutants) package import EmberCluster
@@ -7,7 +7,7 @@ extension Catalog {
     /// So many manifests stay, for readers that have listed them a moment ago.
     package static let keptManifestCount: UInt64 = 32
 
-    /// Drops what neither the window nor a schedule needs any more.
+    /// Drops the backups and segments that neither the window nor a schedule needs any more.
     ///
     /// - Parameter now: In Unix milliseconds.
     package mutating func prune(for state: ClusterState, at now: Int64) {

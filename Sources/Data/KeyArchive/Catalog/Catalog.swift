@@ -5,7 +5,7 @@ package import EmberCluster
 
 /// A backup in a manifest.
 package struct ListedBackup: Identifiable, Hashable, Sendable {
-    /// What a replay over the backup needs.
+    /// The facts that a replay over the backup needs.
     package struct Base: Hashable, Sendable {
         /// The runs of later manifests have all effects since the backup, and all copies of slots
         /// that were moving then.
@@ -175,9 +175,7 @@ package struct Catalog: Hashable, Sendable {
         summary.window = window.last.map { $0.start...$0.end }
         summary.lastBackupAt = backups.map(\.startedAt).max()
         summary.backupCount = backups.count
-        let sizes =
-            backups.map(\.byteCount)
-            + streams.flatMap(\.runs).map { max(0, $0.run.byteCount - $0.formerByteCount) }
+        let sizes = backups.map(\.byteCount) + streams.flatMap(\.runs).map(\.byteCount)
         summary.byteCount = sizes.reduce(0) { min($0 + $1, ArchiveCounts.limit) }
         return summary
     }

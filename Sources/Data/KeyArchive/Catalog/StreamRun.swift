@@ -3,7 +3,7 @@ package import EmberCluster
 /// The segments that one primary has written one after the other. They are numbered from 0, and
 /// each ends with a mark.
 package struct StreamRun: Hashable, Sendable {
-    /// What comes before a run. The raw values are in manifests.
+    /// The stream before a run. The raw values are in manifests.
     package enum Origin: UInt8, Hashable, Sendable, CaseIterable {
         /// The run before it, up to this one's start.
         case continuation
@@ -40,7 +40,7 @@ package struct StreamRun: Hashable, Sendable {
     /// The times of its latest marks before a flush, ascending.
     package var flushes: [Int64] = []
 
-    /// A restore needs only the first of many flushes in a row, and the audit has them all.
+    /// Each manifest repeats them. The audit has the times of earlier flushes too.
     package static let flushLimit = 16
 
     package init(_ id: UInt64, in history: History, after manifest: UInt64, basis: UInt64) {
@@ -77,6 +77,9 @@ package struct ListedRun: Hashable, Sendable {
     }
 
     package var segments: Range<Int> { firstSegment..<max(firstSegment, run.segmentCount) }
+
+    /// Of its own segments.
+    var byteCount: Int { max(0, run.byteCount - formerByteCount) }
 
     /// The part that follows this one, without segments yet.
     var next: ListedRun {
@@ -129,14 +132,15 @@ package struct ShardStream: Identifiable, Hashable, Sendable {
         guard let index = runs.lastIndex(where: { $0.run.history == position.history }) else {
             return isLive && head?.history.since ?? 0 <= position.history.since ? .waiting : .lost
         }
-        var isCovered = runs[index].run.knownEnd >= position.offset
+        // Only a mark behind the position shows that the shard knew its slots of that moment.
+        var isCovered = runs[index].run.knownEnd > position.offset
         for later in runs[(index + 1)...] where later.firstSegment == 0 {
             // A replay begins anew there, and needs no base.
             if later.origin == .empty { return .covered }
             guard later.origin == .continuation, later.run.fork >= position.offset else {
                 return .lost
             }
-            isCovered = isCovered || later.run.knownEnd >= position.offset
+            isCovered = isCovered || later.run.knownEnd > position.offset
         }
         return isCovered ? .covered : isOpen ? .waiting : .lost
     }

@@ -14,7 +14,7 @@ package import EmberCluster
 
 /// The names of one cluster's objects.
 package struct ArchiveNames: Sendable {
-    /// What a name says about its object.
+    /// The kind of an object, and the numbers in its name.
     enum Kind: Hashable {
         case manifest(UInt64)
         case state(after: UInt64, id: UInt64)

@@ -123,13 +123,13 @@ package enum ArchiveError: Error, Hashable, Sendable, CustomStringConvertible {
 
     /// The error for a client, or for the record of a job.
     package var clusterError: ClusterError {
-        switch self {
-        case .unavailable, .interrupted, .exists: .notReady(description)
-        case .refused(let text): .unsupported(text)
+        // A text may quote a server, and the log takes none of more than 4,096 bytes.
+        let text = String(description.unicodeScalars.prefix(1_000))
+        return switch self {
+        case .unavailable, .interrupted, .exists: .notReady(text)
+        case .refused: .unsupported(text)
         case .missing(let name), .damaged(let name, _), .wrongKey(let name, _):
-            .blocked([
-                Blocker(code: .damagedArchive, subject: "object:\(name)", message: description)
-            ])
+            .blocked([Blocker(code: .damagedArchive, subject: "object:\(name)", message: text)])
         }
     }
 }

@@ -1,4 +1,4 @@
-// What one node asks the others about the archive: for a restore point, and for dry runs.
+// The questions of one node to the others about the archive: for a restore point, and for dry runs.
 
 import ArchiveReplay
 import ClusterEngine

@@ -8,6 +8,9 @@ import ClusterEngine
 import KeyArchive
 
 extension ClusterService {
+    /// An interruption that lasts for so many intervals is an obstacle, and slows the attempts.
+    private static let interruptionLimit = 5
+
     func workOnArchiveJobs() async {
         /// Since when the work on each job has failed.
         var failures: [JobID: Instant] = [:]
@@ -18,33 +21,44 @@ extension ClusterService {
             failures = failures.filter { view.state.archiveJob($0.key) != nil }
             var pause = archiveSettings.interval / 20
             for job in view.state.archiveJobs where isRunning {
-                guard let share = view.share(of: job) else { continue }
+                guard let share = view.share(of: job) else {
+                    failures[job.id] = nil
+                    continue
+                }
                 do throws(ArchiveError) {
                     try await work(on: share, of: job, in: view.state)
                     failures[job.id] = nil
                 } catch {
-                    if case .interrupted = error { continue }
                     let isAhead = self.view.share(of: self.view.state.archiveJob(job.id)) != share
                     let since = isAhead ? now() : failures[job.id] ?? now()
                     failures[job.id] = since
-                    await report(error, of: job, failingSince: since)
-                    pause = archiveSettings.interval
+                    if await report(error, of: job, failingFor: since.duration(to: now())) {
+                        pause = archiveSettings.interval
+                    }
                 }
             }
             await control.sleep(for: pause)
         }
     }
 
-    private func report(_ error: ArchiveError, of job: ArchiveJob, failingSince: Instant) async {
-        guard error.isRetryable, failingSince.duration(to: now()) < archiveSettings.stallLimit
-        else {
+    /// - Returns: False for a short interruption, after which the work goes on at once.
+    private func report(
+        _ error: ArchiveError, of job: ArchiveJob, failingFor duration: Duration
+    ) async -> Bool {
+        if case .interrupted = error {
+            // It never ends the job: this node may be cut off, while its successor does the work.
+            guard duration >= archiveSettings.interval * Self.interruptionLimit else {
+                return false
+            }
+        } else if !error.isRetryable || duration >= archiveSettings.stallLimit {
             try? await end(job, .failed(error.clusterError))
-            return
+            return true
         }
         // One obstacle is enough to find the cause, and each is an entry.
-        guard view.state.jobs[job.id]?.obstacles.isEmpty == true else { return }
+        guard view.state.jobs[job.id]?.obstacles.isEmpty == true else { return true }
         let obstacle = JobObstacle(address: view.selfAddress.resp, reason: error.clusterError)
         try? await commitForArchive(.obstructJob(job.id, [obstacle]))
+        return true
     }
 
     private func work(

@@ -1,5 +1,5 @@
-// The leader's loop over the archive (DESIGN D28). It writes one numbered chain of manifests, starts
-// the backups that are due, and takes the jobs of the archive through their phases.
+// The leader's loop over the archive (DESIGN D28). It writes one numbered chain of manifests,
+// starts the backups that are due, and takes the jobs of the archive through their phases.
 //
 // 1) A leader commits a random number, and is the *writer* until another one does that.
 // 2) It compares the location's last manifest with the log. Only a former writer can have added one
@@ -12,7 +12,7 @@ import EmberCluster
 import KeyArchive
 import Synchronization
 
-/// What the leader keeps between two manifests.
+/// The leader's state between two manifests.
 private struct ManifestWriter {
     var number: UInt64?
     /// The last manifest; nil until it was compared with the log.
@@ -69,7 +69,7 @@ extension ClusterService {
         if trouble != nil { writer.troubleSince = now() }
     }
 
-    /// - Returns: What is in the way of the archive, if the leader's own work has not failed.
+    /// - Returns: A divergence, or the trouble of a primary.
     private func lead(as writer: inout ManifestWriter) async throws(ArchiveError) -> ArchiveTrouble?
     {
         let archive = try requireArchive()
@@ -79,8 +79,12 @@ extension ClusterService {
             (writer.number, writer.catalog) = (number, nil)
         }
         if writer.catalog == nil, let divergence = try await open(archive, as: &writer) {
-            for job in view.state.archiveJobs where job.order.backup != nil {
-                try await end(job, .failed(.unsupported(divergence.message)))
+            for job in view.state.archiveJobs where job.order.restore == nil {
+                if job.order.backup != nil {
+                    try await end(job, .failed(.unsupported(divergence.message)))
+                } else if job.remaining.isEmpty {
+                    try await end(job, .succeeded)
+                }
             }
             return divergence
         }
@@ -152,7 +156,11 @@ extension ClusterService {
     private func writeManifest(
         with runs: [StreamRun], to archive: NodeArchive, as writer: inout ManifestWriter
     ) async throws(ArchiveError) -> Catalog {
-        let (state, time) = (view.state, wallMilliseconds())
+        // The state must have every job and move that the runs show, also on a deposed leader.
+        guard let state = runs.isEmpty ? view.state : try? await linearizableView().state else {
+            throw .interrupted("this node may not be the leader any more")
+        }
+        let time = wallMilliseconds()
         guard let last = writer.catalog, let number = writer.number,
             state.archive.writers.last == number, state.id == last.cluster
         else { throw .interrupted("another leader writes the manifests now") }
@@ -168,6 +176,11 @@ extension ClusterService {
         let age = Duration.milliseconds((time - last.time).magnitude)
         let isDue = state.archivesStreams && age >= archive.settings.idleInterval
         guard isDue || writer.isAdopted || next.hasNews(since: last) else { return last }
+        // A location that was emptied or unmounted would take a manifest without its objects.
+        if last.number > 0, !writer.isAdopted {
+            _ = try await archive.location.store.read(
+                last.names.manifest(last.number), from: 0, count: 1)
+        }
         try await archive.location.write(next)
         try await record(next, in: archive, as: writer)
         (writer.catalog, writer.isAdopted) = (next, false)

@@ -1,4 +1,4 @@
-// What a node needs for its part in the archive (DESIGN D28): a location, and its shard's stream.
+// A node's part in the archive (DESIGN D28) needs a location, and its shard's stream.
 
 package import ArchiveReplay
 package import EmberCluster
@@ -40,7 +40,7 @@ package protocol PrimaryStream: StreamSource {
     func markPoint(_ token: UInt64) async -> StreamCut?
 }
 
-/// What has become of some keys of a restore.
+/// The outcome of writing some keys of a restore.
 package struct WrittenKeys: Hashable, Sendable {
     /// The keys that were created, replaced, kept, or had expired.
     package var counts = ArchiveCounts()
