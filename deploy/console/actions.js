@@ -9,6 +9,8 @@
 // - `verdict(plan, isRefused)`: an element above the steps. Any plan can then be confirmed.
 // - `pin(plan)`: changes to the request, so that the node does what was shown or refuses.
 // - `describe(plan, values)`: elements that show the plan, in place of its steps.
+// - `preview(plan)`: elements above the steps, such as the counts of a dry run.
+// - `needsKey`: a repeat would be refused, so the request has an `Idempotency-Key`.
 // - `role`: the role that it needs, if that is not operator.
 // - `startsOperation`, `needsReason`, `commandLacksReason`, `isDangerous(values)`.
 

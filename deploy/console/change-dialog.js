@@ -151,7 +151,7 @@ class ChangeDialog {
     const change = { headers: {}, ...attempt.change, ...action.pin?.(plan, values) };
     if (values.reason) change.headers["X-Reason"] = asHeader(values.reason);
     // If the reply is lost, a second click starts no second operation.
-    if (action.startsOperation) change.headers["Idempotency-Key"] = key;
+    if (action.startsOperation || action.needsKey) change.headers["Idempotency-Key"] = key;
     [this.isSending, attempt.error] = [true, null];
     this.draw();
     try {
@@ -207,13 +207,14 @@ async function sendWithRetries(change) {
 
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
-function planView({ values, plan, error, remark }, { title, describe, verdict }) {
+function planView({ values, plan, error, remark }, { title, describe, preview, verdict }) {
   const blockers = error?.problem?.blockers ?? plan?.blockers ?? [];
   const isRefused = error?.problem?.blockers?.length > 0;
   return [
     remark && notice("info", remark),
     !plan && !error && muted("Asking the cluster…"),
     plan && verdict?.(plan, isRefused),
+    plan && preview?.(plan),
     plan?.plan.length === 0 &&
       blockers.length === 0 &&
       !verdict &&

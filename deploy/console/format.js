@@ -45,6 +45,12 @@ export const duration = known((ms) => {
     : `${Math.round(ms / 86_400_000)} days`;
 });
 
+/** `5 min ago`. The clock of the browser can be behind that of the node. */
+export const age = known((time) => {
+  const ms = Date.now() - Date.parse(time);
+  return ms < 10_000 ? "just now" : `${duration(ms)} ago`;
+});
+
 export const latency = known((ns) => {
   const [unit, name] = ns < 999_500 ? [1e3, "µs"] : ns < 999_500_000 ? [1e6, "ms"] : [1e9, "s"];
   return `${threeDigits(ns / unit)} ${name}`;

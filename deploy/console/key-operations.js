@@ -17,7 +17,7 @@ const RATES = [
   ["0", "No limit"],
 ];
 /** In milliseconds, by the words of `emberctl`. */
-const UNITS = { s: 1e3, m: 6e4, h: 36e5, d: 864e5 };
+export const DURATION_UNITS = { s: 1e3, m: 6e4, h: 36e5, d: 864e5 };
 const CONDITIONS = {
   "": "Keys that would live longer",
   if_none: "Keys without an expiry",
@@ -126,7 +126,7 @@ export const expireKeys = (filter) =>
       field("Change", select("condition", Object.entries(CONDITIONS))),
     ],
     body: ({ ttl, condition }) => ({
-      ttl_ms: Number.parseInt(ttl, 10) * UNITS[ttl.at(-1)],
+      ttl_ms: Number.parseInt(ttl, 10) * DURATION_UNITS[ttl.at(-1)],
       condition: condition || undefined,
     }),
     flags: ({ ttl, condition }) => [

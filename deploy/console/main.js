@@ -1,5 +1,6 @@
 // The frame of the console: the header, the navigation, and the page that the URL names.
 
+import { backupsPage } from "./backups.js";
 import { el, patch } from "./dom.js";
 import { auditPage, eventsPage } from "./events.js";
 import { capitalized, clock, count, shortID } from "./format.js";
@@ -33,6 +34,7 @@ const SECTIONS = [
   { name: "spec", letter: "d", page: specPage },
   { name: "maintenances", letter: "m", page: maintenancesPage },
   { name: "keys", letter: "k", page: keysPage, role: "admin" },
+  { name: "backups", letter: "b", page: backupsPage, role: "admin" },
   { name: "operations", letter: "p", page: operationsPage, item: operationPage },
   { name: "functions", letter: "f", page: functionsPage, item: libraryPage },
   { name: "events", letter: "e", page: eventsPage },

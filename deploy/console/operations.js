@@ -2,6 +2,7 @@
 
 import { acknowledge, actionButton, steering } from "./actions.js";
 import { withQuery } from "./api.js";
+import { archiveCard } from "./backups.js";
 import { el } from "./dom.js";
 import { eventsCard } from "./events.js";
 import { failoverCards, lossSummary } from "./failover.js";
@@ -21,7 +22,7 @@ import {
 import { changesKeys, keyOperationCard } from "./key-operations.js";
 import { read } from "./live.js";
 import { maintenanceActions, maintenanceState, scopeName } from "./maintenances.js";
-import { cluster } from "./model.js";
+import { SLOT_COUNT, cluster } from "./model.js";
 import { route } from "./route.js";
 import { slotMap } from "./slot-map.js";
 import { pageLinks, table } from "./table.js";
@@ -52,6 +53,8 @@ const KINDS = {
   drain: "Drains",
   membership: "Members",
   key_operation: "Keys",
+  backup: "Backups",
+  key_restore: "Restores",
 };
 const MEMBER_STEPS = {
   add_replica: "Add replica",
@@ -65,6 +68,8 @@ const isRunning = (operation) => operation.state === "running";
 
 function titleOf({ kind, request }) {
   if (request?.import?.upload) return "Import (restore)";
+  if (kind === "key_restore") return "Restore keys";
+  if (kind === "verification") return "Verify backup";
   if (kind === "plan") return "Apply plan";
   if (kind === "membership") return MEMBER_STEPS[request?.membership?.action] ?? "Change members";
   return capitalized(request?.key_operation ? `${request.key_operation.action} keys` : words(kind));
@@ -86,8 +91,16 @@ const stateBadge = (operation) =>
       (isRunning(operation) && workOf(operation)?.is_paused ? "paused" : operation.state),
   );
 
-/** Operations that copy something have an object with `percent`, named like what they do. */
-const workOf = (operation) => Object.values(operation).find((value) => value?.percent != null);
+/**
+ * Operations that copy something have an object with `percent`, named like what they do. Those of
+ * the archive count the slots of their present phase.
+ */
+const workOf = ({ archive, ...others }) =>
+  archive
+    ? { percent: 100 * (1 - archive.slots_left / SLOT_COUNT) }
+    : Object.values(others).find((value) => value?.percent != null);
+
+const archived = ({ keys, byte_count }) => `${plural(keys, "key")}, ${bytes(byte_count)}`;
 
 /** In milliseconds. The clock of the browser can be behind that of the node. */
 const elapsed = ({ created_at, ended_at }) =>
@@ -95,7 +108,7 @@ const elapsed = ({ created_at, ended_at }) =>
 
 /** A bar, and a line with the amount, the rate and the time that is left. */
 function progress(operation) {
-  const { migration, key_operation: keys, phase } = operation;
+  const { migration, key_operation: keys, archive, phase } = operation;
   const work = workOf(operation);
   if (!work) return muted(words(phase));
   const isActive = isRunning(operation) && !work.is_paused;
@@ -108,6 +121,8 @@ function progress(operation) {
         `${Math.floor(work.percent)}%`,
         migration && `${count(migration.slots_moved)} of ${plural(migration.slots_total, "slot")}`,
         keys && keysDone(operation),
+        archive && isActive && phase,
+        archive && archived(archive),
         isActive && work.keys_per_second > 0 && `${keys ? "at most " : ""}${rate} keys/s`,
         isActive && work.eta_ms != null && `${duration(work.eta_ms)} left`,
       ]
@@ -124,6 +139,7 @@ function outcome(operation) {
   if (error) return muted(error.detail);
   if (operation.migration) return muted(`${plural(operation.migration.slots_moved, "slot")} moved`);
   if (operation.key_operation) return muted(keysDone(operation));
+  if (operation.archive) return muted(archived(operation.archive));
   return failover && muted(lossSummary(failover));
 }
 
@@ -216,6 +232,7 @@ export function operationPage(id) {
     ),
     failover && failoverCards(failover),
     operation.key_operation && keyOperationCard(operation),
+    operation.archive && archiveCard(operation),
     migration && isRunning(operation) && [slotMap(), movesCard(migration)],
     eventsCard([id]),
   ];

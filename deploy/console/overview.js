@@ -4,7 +4,7 @@ import { actionButton, moveSlots, pauseFailover, rebalance, resumeFailover } fro
 import { loadCharts } from "./charts.js";
 import { el } from "./dom.js";
 import { lossSummary } from "./failover.js";
-import { UNKNOWN, capitalized, count, plural } from "./format.js";
+import { UNKNOWN, age, capitalized, count, plural } from "./format.js";
 import { icon } from "./icons.js";
 import { read } from "./live.js";
 import { maintenancesCard } from "./maintenances.js";
@@ -14,7 +14,7 @@ import { problemsCard } from "./problems.js";
 import { shardsCard } from "./shards.js";
 import { slotMap } from "./slot-map.js";
 import { readSpec, shapeBadge } from "./spec.js";
-import { facts, muted, nodeLink, notice, subjectLink, time, toneOf } from "./widgets.js";
+import { badge, facts, muted, nodeLink, notice, subjectLink, time, toneOf } from "./widgets.js";
 
 /** These conditions do not count for the health. */
 const ADVISORY = ["tolerates_failure", "automation_enabled"];
@@ -54,6 +54,11 @@ function recentFailover() {
     ". ",
     el("a", { href: `#/operations/${last.id}` }, "See the timeline"),
   );
+}
+
+function lastBackup({ state = "off", last_backup_at } = {}) {
+  if (state === "off") return "no archive";
+  return [last_backup_at ? age(last_backup_at) : "never", state !== "ok" && [" ", badge(state)]];
 }
 
 function verdict(summary) {
@@ -104,6 +109,7 @@ function verdict(summary) {
       pause
         ? ["Failover paused until", time(pause.expires_at)]
         : ["Durability", summary.durability],
+      ["Last backup", el("a.ref", { href: "#/backups" }, lastBackup(summary.archive))],
       autopilotPause && ["Autopilot paused until", time(autopilotPause.expires_at)],
     ),
   );

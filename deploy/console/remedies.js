@@ -13,6 +13,7 @@ import {
   resumeAutopilot,
   resumeFailover,
 } from "./actions.js";
+import { backUp, resetArchive } from "./backup-actions.js";
 import { el } from "./dom.js";
 import { cluster } from "./model.js";
 import { applyPlan } from "./spec.js";
@@ -74,6 +75,8 @@ const ACTIONS = {
     ]),
   "DELETE /v1/cluster/pauses/failover": resumeFailover,
   "DELETE /v1/cluster/pauses/autopilot": resumeAutopilot,
+  "POST /v1/backups": backUp,
+  "POST /v1/archive/reset": resetArchive,
 };
 
 /** The same for requests that only read. Each returns a label and a page. */
@@ -87,6 +90,9 @@ const PAGES = {
   "GET /v1/operations/*": ({ id }) => ["See the operation", `operations/${id}`],
   "GET /v1/shards/*/failover_preview": ({ id }) => ["See the shard", `shards/${id}`],
   "GET /v1/shards/*/replication": ({ id }) => ["See the shard", `shards/${id}`],
+  "GET /v1/archive": () => ["See the archive", "backups"],
+  "GET /v1/backups": () => ["See the backups", "backups"],
+  "GET /v1/backup_schedules": () => ["See the schedules", "backups"],
   "GET /readyz": ({ node_id }) => ["See its checks", `nodes/${node_id}`],
 };
 

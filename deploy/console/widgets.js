@@ -17,9 +17,9 @@ import { route, setQuery } from "./route.js";
 
 /** The colour and the icon of a state. Other states are plain. */
 const TONES = {
-  good: ["healthy", "alive", "succeeded", "fit", "granted"],
-  warn: ["degraded", "suspect", "warning", "paused", "waiting"],
-  bad: ["failing", "dead", "failed", "critical", "refusal"],
+  good: ["healthy", "alive", "succeeded", "fit", "granted", "ok"],
+  warn: ["degraded", "suspect", "warning", "paused", "waiting", "unavailable"],
+  bad: ["failing", "dead", "failed", "critical", "refusal", "diverged"],
   info: ["running", "info"],
 };
 

@@ -38,6 +38,15 @@ static const struct ember_static_file files[] = {
     {"console/api.js", (text){
 #embed "../../../deploy/console/api.js" suffix(, 0)
     }},
+    {"console/backup-actions.js", (text){
+#embed "../../../deploy/console/backup-actions.js" suffix(, 0)
+    }},
+    {"console/backup-timeline.js", (text){
+#embed "../../../deploy/console/backup-timeline.js" suffix(, 0)
+    }},
+    {"console/backups.js", (text){
+#embed "../../../deploy/console/backups.js" suffix(, 0)
+    }},
     {"console/base.css", (text){
 #embed "../../../deploy/console/base.css" suffix(, 0)
     }},

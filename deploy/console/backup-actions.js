@@ -1,0 +1,296 @@
+// The changes of backups, restore points and schedules, and the restore. Each is a description as
+// in actions.js. `contents` is what a location has of one cluster: `{archive, backups, points}`.
+
+import { request, requestAll, withQuery } from "./api.js";
+import { field, select } from "./change-dialog.js";
+import { el, patch } from "./dom.js";
+import { bytes, clock, count, plural, preciseClock, shortID, shortOperationID } from "./format.js";
+import { DURATION_UNITS } from "./key-operations.js";
+import { SLOT_COUNT, cluster } from "./model.js";
+import { option } from "./shell.js";
+import { facts, muted } from "./widgets.js";
+
+/** In milliseconds. A client sends `FLUSHALL` to one shard after the other. */
+const FLUSH_SPREAD = 5_000;
+const CONFLICTS = {
+  keep: "Keep them",
+  replace: "Replace them",
+  refuse: "Refuse: the cluster must be empty",
+};
+const PARTS = ["users", "functions", "settings"];
+
+const post = (path, body) => ({ method: "POST", path, body });
+const input = (name, value, more) => el("input", { name, value, autocomplete: "off", ...more });
+const nameField = (value, placeholder) =>
+  field(
+    "Name",
+    input("name", value, {
+      required: true,
+      readOnly: Boolean(value),
+      pattern: "[\\w.][\\w.\\-]{0,63}",
+      placeholder,
+    }),
+  );
+
+/** The id of a cluster, unless it is this one. */
+export const foreign = (id) => (id && id !== cluster.summary.id ? id : undefined);
+
+export const clusterOptions = ({ cluster_ids }) =>
+  [...new Set([cluster.summary.id, ...cluster_ids])].map((id) => [
+    id,
+    foreign(id) ? `Cluster ${shortID(id)}` : "This cluster",
+  ]);
+
+/** `{at, shards}`, newest first. Flushes of several shards in a row count as one, at the first. */
+export function flushMoments({ flushes }) {
+  const moments = [];
+  for (const { at, shard_id } of flushes.toSorted((a, b) => Date.parse(a.at) - Date.parse(b.at))) {
+    const [last] = moments;
+    const isNear = last && Date.parse(at) - Date.parse(last.at) <= FLUSH_SPREAD;
+    if (isNear && !last.shards.includes(shard_id)) last.shards.push(shard_id);
+    else moments.unshift({ at, shards: [shard_id] });
+  }
+  return moments;
+}
+
+export const backUp = () => ({
+  label: "Back up now",
+  about: "Each primary writes its keys to the archive while clients go on.",
+  role: "admin",
+  startsOperation: true,
+  request: () => post("/v1/backups", {}),
+  command: () => ["backup", "create"],
+});
+
+export const verifyBackup = ({ id, cluster_id }) => ({
+  label: "Verify",
+  title: `Verify backup ${shortOperationID(id)}`,
+  about: "The primaries read every byte of it. No key changes.",
+  role: "admin",
+  startsOperation: true,
+  request: () => post(withQuery(`/v1/backups/${id}/verify`, { cluster_id: foreign(cluster_id) })),
+  command: () => ["backup", "verify", id, ...option("--from-cluster", foreign(cluster_id))],
+});
+
+const removal = (title, about, path, command) => ({
+  label: "Delete",
+  title,
+  about,
+  role: "admin",
+  request: () => ({ method: "DELETE", path }),
+  command: () => command,
+  isDangerous: () => true,
+});
+
+export const deleteBackup = ({ id }) =>
+  removal(
+    `Delete backup ${shortOperationID(id)}`,
+    "Its objects leave the archive. That cannot be undone.",
+    `/v1/backups/${id}`,
+    ["backup", "delete", id],
+  );
+
+export const createPoint = () => ({
+  label: "Create point",
+  title: "Create a restore point",
+  about: "It names one exact moment of all shards. Writes pause briefly for it.",
+  role: "admin",
+  needsKey: true,
+  fields: () => nameField("", "before-deployment"),
+  request: ({ name }) => post("/v1/restore_points", { name }),
+  command: ({ name }) => ["restore-point", "create", name],
+});
+
+export const deletePoint = ({ name }) =>
+  removal(
+    `Delete restore point ${name}`,
+    "Only the name goes. Its time can still be restored.",
+    `/v1/restore_points/${name}`,
+    ["restore-point", "delete", name],
+  );
+
+/** `604800000` becomes `7d`. */
+function durationText(ms) {
+  const unit = Object.entries(DURATION_UNITS).findLast(([, size]) => ms % size === 0);
+  return ms > 0 ? (unit ? `${ms / unit[1]}${unit[0]}` : `${Math.ceil(ms / 1_000)}s`) : "";
+}
+
+/** Without a schedule the form asks for a name. */
+export const setSchedule = ({ name = "", cron = "0 3 * * *", keep_count = 7, keep_ms } = {}) => ({
+  label: name ? "Edit" : "Add schedule",
+  title: name ? `Edit schedule ${name}` : undefined,
+  confirmation: "Save schedule",
+  about: "The leader starts a backup at these times, and deletes the ones that it need not keep.",
+  role: "admin",
+  fields: () => [
+    nameField(name, "nightly"),
+    field("Cron line, in UTC", input("cron", cron, { required: true })),
+    field("Keep the newest", input("keep", keep_count, { required: true, type: "number", min: 1 })),
+    field(
+      "Keep older ones for",
+      input("time", durationText(keep_ms), {
+        pattern: "[0-9]+[smhd]",
+        placeholder: "Optional, such as 12h or 30d",
+      }),
+    ),
+  ],
+  request: ({ name, cron, keep, time }) => ({
+    method: "PUT",
+    path: `/v1/backup_schedules/${name}`,
+    body: {
+      cron,
+      keep_count: Number(keep),
+      keep_ms: time ? Number.parseInt(time, 10) * DURATION_UNITS[time.at(-1)] : 0,
+    },
+  }),
+  command: ({ name, cron, keep, time }) => [
+    ...["backup", "schedule", "set", name, cron, "--keep", keep],
+    ...option("--keep-for", time),
+  ],
+});
+
+export const deleteSchedule = ({ name }) =>
+  removal(
+    `Delete schedule ${name}`,
+    "It starts no further backup.",
+    `/v1/backup_schedules/${name}`,
+    ["backup", "schedule", "delete", name],
+  );
+
+export const resetArchive = () => ({
+  label: "Reset archive",
+  about:
+    "The cluster goes on with what the location has. " +
+    "First stop any copy of it that writes there.",
+  role: "admin",
+  request: () => post("/v1/archive/reset"),
+  command: () => ["archive", "reset"],
+  isDangerous: () => true,
+});
+
+/** Pairs of a moment and its label. A moment is `latest`, `time`, or a kind, a colon and a name. */
+const momentOptions = ({ archive, backups, points }) => [
+  ...(archive.windows.length > 0
+    ? [
+        ["latest", "The latest moment"],
+        ["time", "A time"],
+      ]
+    : []),
+  ...flushMoments(archive).map(({ at }) => [`flush:${at}`, `Before the flush at ${clock(at)}`]),
+  ...points.map(({ name, at }) => [`point:${name}`, `Point ${name}, ${clock(at)}`]),
+  ...backups.map(({ id, started_at }) => [
+    `backup:${id}`,
+    `Backup ${shortOperationID(id)}, ${clock(started_at)}`,
+  ]),
+];
+
+/** The member of the request for the chosen moment, its option of `emberctl`, and their value. */
+function target({ moment, time }) {
+  const [, kind, name] = moment.match(/^(\w+):?(.*)/s);
+  if (kind === "backup") return ["backup_id", "--backup", name];
+  if (kind === "point") return ["point", "--point", name];
+  return ["at", "--at", kind === "time" ? new Date(time).toISOString() : name || kind];
+}
+
+/** The value of a field for a local time. */
+const localTime = (time) =>
+  new Date(time - new Date(time).getTimezoneOffset() * 60_000).toISOString().slice(0, -1);
+
+/** The source cluster and its moments. The field for a time shows only while it counts. */
+function momentFields(contents, moment, time) {
+  const { archive } = contents;
+  const moments = select("moment", momentOptions(contents), { chosen: moment, required: true });
+  const sources = select("source", clusterOptions(archive), { chosen: archive.cluster_id });
+  const value = localTime(time ?? Date.parse(archive.windows.at(-1)?.end_at ?? new Date()));
+  const when = input("time", value, { type: "datetime-local", step: "any", required: true });
+  const whenField = field("Local time", when);
+  moments.oninput = () => {
+    when.disabled = moments.value !== "time";
+    whenField.hidden = when.disabled;
+  };
+  sources.oninput = async () => {
+    const id = sources.value;
+    const path = (name) => withQuery(`/v1/${name}`, { cluster_id: foreign(id) });
+    patch(moments);
+    const options = await Promise.all([
+      request(path("archive")),
+      requestAll(path("backups")),
+      requestAll(path("restore_points")),
+    ]).then(
+      ([archive, backups, points]) => momentOptions({ archive, backups, points }),
+      (error) => [["", error.message]],
+    );
+    if (sources.value !== id) return;
+    patch(moments, [...select("", options.length > 0 ? options : [["", "It has none"]]).children]);
+    moments.dispatchEvent(new Event("input", { bubbles: true }));
+  };
+  moments.oninput();
+  return [field("From", sources), field("Moment", moments), whenField];
+}
+
+const chosenParts = (values) => PARTS.filter((part) => values[part]);
+
+/** The form begins with `moment`. `time` is in Unix milliseconds, for the moment `time`. */
+export const restore = (contents, moment, time) => ({
+  label: "Restore",
+  title: "Restore keys",
+  about: "The keys of that moment are written into this cluster. No other key is deleted.",
+  role: "admin",
+  startsOperation: true,
+  fields: () => [
+    momentFields(contents, moment, time),
+    field("Pattern", input("pattern", "", { placeholder: "All keys, or such as session:*" })),
+    field(
+      "Keys that exist",
+      select("on_conflict", Object.entries(CONFLICTS), {
+        chosen: foreign(contents.archive.cluster_id) ? "refuse" : "keep",
+      }),
+    ),
+    el(
+      "fieldset.parts",
+      el("legend", "Also restore"),
+      PARTS.map((name) => el("label", el("input", { type: "checkbox", name }), name)),
+    ),
+  ],
+  request(values) {
+    const [member, , value] = target(values);
+    const parts = chosenParts(values);
+    return post("/v1/restores", {
+      [member]: value,
+      cluster_id: foreign(values.source),
+      pattern: values.pattern || undefined,
+      on_conflict: values.on_conflict,
+      with: parts.length > 0 ? parts : undefined,
+    });
+  },
+  command: (values) => [
+    ...["restore", ...target(values).slice(1)],
+    ...option("--from-cluster", foreign(values.source)),
+    // A leading dash would begin an option. With a backslash the pattern means the same.
+    ...option("--match", values.pattern.replace(/^-/, "\\-")),
+    ...option("--on-conflict", values.on_conflict !== "refuse" && values.on_conflict),
+    ...chosenParts(values).flatMap((part) => ["--with", part]),
+  ],
+  preview: (plan) => plan.restore && restoreCounts(plan.restore),
+  isDangerous: (values) => values.on_conflict === "replace" || chosenParts(values).length > 0,
+});
+
+/** The counts of a restore, or of its dry run, as pairs for `facts`. */
+export const restoredKeys = (counts) =>
+  ["Created", "Replaced", "Kept", "Expired"].map((name) => [
+    name,
+    count(counts[`keys_${name.toLowerCase()}`]),
+  ]);
+
+const restoreCounts = (counts) =>
+  el(
+    "div.forecast",
+    el(
+      "p",
+      el("strong", `${counts.is_complete ? "" : "At least "}${plural(counts.keys, "key")}`),
+      ` with ${bytes(counts.byte_count)}, as of ${preciseClock(counts.at)}. `,
+      !counts.is_complete &&
+        muted(`${count(counts.slots_counted)} of ${count(SLOT_COUNT)} slots were counted.`),
+    ),
+    facts(...restoredKeys(counts)),
+  );

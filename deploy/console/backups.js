@@ -1,0 +1,346 @@
+// The archive: its state, its timeline, and its backups, restore points and schedules.
+
+import { actionButton } from "./actions.js";
+import { withQuery } from "./api.js";
+import {
+  backUp,
+  clusterOptions,
+  createPoint,
+  deleteBackup,
+  deletePoint,
+  deleteSchedule,
+  flushMoments,
+  foreign,
+  resetArchive,
+  restore,
+  restoredKeys,
+  setSchedule,
+  verifyBackup,
+} from "./backup-actions.js";
+import { timelineCard } from "./backup-timeline.js";
+import { select } from "./change-dialog.js";
+import { el } from "./dom.js";
+import {
+  age,
+  bytes,
+  capitalized,
+  count,
+  duration,
+  plural,
+  preciseClock,
+  shortID,
+  shortOperationID,
+  words,
+} from "./format.js";
+import { read } from "./live.js";
+import { cluster } from "./model.js";
+import { operationsTable } from "./operations.js";
+import { route, setQuery } from "./route.js";
+import { hasRole } from "./session.js";
+import { longTable, table } from "./table.js";
+import {
+  badge,
+  card,
+  commandBlock,
+  empty,
+  facts,
+  muted,
+  notice,
+  pageHead,
+  pending,
+  shardLink,
+  time,
+} from "./widgets.js";
+
+const BACKUPS_PER_PAGE = 10;
+/** The timeline has the older ones. */
+const FLUSH_LIMIT = 5;
+const GAP_LIMIT = 3;
+const TROUBLES = {
+  unavailable: ["warn", "The archive cannot be used now. "],
+  diverged: ["bad", "The archive has stopped. "],
+};
+
+export function backupsPage() {
+  const title = "Backups";
+  if (!hasRole("admin")) {
+    return [pageHead({ title }), empty("Only an admin can see the backups: they have all keys.")];
+  }
+  const source = foreign(route().query.cluster);
+  const readOfSource = (path, isList) =>
+    read(withQuery(path, { cluster_id: source }), { isList, gap: 1_000 });
+  const resource = readOfSource("/v1/archive");
+  const archive = resource.value;
+  if (!archive) return [pageHead({ title }), pending(resource)];
+  if (archive.state === "off") return [pageHead({ title, badges: badge("off") }), setupCard()];
+  const [backups, points] = ["/v1/backups", "/v1/restore_points"].map((path) =>
+    readOfSource(path, true),
+  );
+  const contents = {
+    archive,
+    backups: newestFirst(backups.value, "started_at"),
+    points: newestFirst(points.value, "at"),
+  };
+  const running = cluster.operations.filter((operation) => operation.archive);
+  const canRestore = archive.windows.length > 0 || contents.backups.length > 0;
+  return [
+    pageHead({
+      title,
+      badges: badge(archive.state),
+      actions: [
+        sourceChoice(archive),
+        [canRestore && restore(contents), !source && backUp()].map(actionButton),
+      ],
+    }),
+    troubleNotice(archive),
+    stateCard(archive),
+    running.length > 0 && card("Running", {}, operationsTable(running)),
+    canRestore && timelineCard(contents),
+    flushesCard(contents),
+    card("Backups", {}, backups.value ? backupsTable(contents) : pending(backups)),
+    el(
+      source ? "div" : "div.pair",
+      card(
+        "Restore points",
+        { tools: !source && archive.is_continuous && actionButton(createPoint()) },
+        points.value ? pointsTable(contents) : pending(points),
+      ),
+      !source && schedulesCard(),
+    ),
+  ];
+}
+
+const newestFirst = (list = [], member) =>
+  list.toSorted((a, b) => Date.parse(b[member]) - Date.parse(a[member]));
+
+const setupCard = () =>
+  card(
+    "This cluster has no archive",
+    {},
+    el(
+      "div.prose",
+      el(
+        "p",
+        "With an archive the cluster makes backups, and can restore any recent moment. ",
+        "Start all nodes with the same location, one after the other: ",
+        "an S3 bucket, or a directory that they share.",
+      ),
+      commandBlock("ember-node --archive-url s3://BUCKET/PREFIX"),
+      commandBlock("ember-node --archive-url file:///mnt/archive"),
+      el("p", "Until then, this command writes a backup to your own machine:"),
+      commandBlock(`emberctl backup DIRECTORY --endpoints ${location.origin}`),
+    ),
+  );
+
+/** A location can also have the archives of other clusters. */
+function sourceChoice(archive) {
+  const options = clusterOptions(archive);
+  if (options.length < 2) return null;
+  return el(
+    "label",
+    { onchange: ({ target }) => setQuery({ cluster: foreign(target.value), page: null }) },
+    muted("Archive of "),
+    select("cluster", options, { chosen: archive.cluster_id }),
+  );
+}
+
+function troubleNotice({ state, message }) {
+  const [tone, verdict] = TROUBLES[state] ?? [];
+  return (
+    tone &&
+    notice(
+      tone,
+      el("strong", verdict),
+      message && `${capitalized(message)}. `,
+      state === "diverged" && actionButton(resetArchive()),
+    )
+  );
+}
+
+function stateCard({ location, windows, gaps, is_continuous, last_backup_at, byte_count }) {
+  const span = ({ start_at, end_at }) => [time(start_at), " to ", time(end_at)];
+  return el(
+    "section.card",
+    facts(
+      ["Location", location ? el("code.id", location) : muted("none on this node")],
+      ["Last backup", last_backup_at ? age(last_backup_at) : "never"],
+      ...(windows.length > 0
+        ? [
+            ["Restorable from", time(windows[0].start_at)],
+            ["Restorable until", time(windows.at(-1).end_at)],
+          ]
+        : [["Restorable", is_continuous ? "no window yet" : "only backups"]]),
+      ["Size", bytes(byte_count)],
+    ),
+    gaps.length > 0 &&
+      el(
+        "div.spares",
+        badge(plural(gaps.length, "gap"), "warn"),
+        gaps
+          .slice(-GAP_LIMIT)
+          .reverse()
+          .map((gap) => muted(span(gap))),
+        gaps.length > GAP_LIMIT && muted(`and ${count(gaps.length - GAP_LIMIT)} earlier`),
+      ),
+  );
+}
+
+const buttons = (actions) => ({
+  title: "",
+  kind: "number.whole",
+  cell: (row) => actions(row).map((action) => [" ", actionButton(action)]),
+});
+
+/** The restore as the button of a row. `name` tells it from those of other rows. */
+const restoreOf = (contents, moment, name) => ({
+  ...restore(contents, moment),
+  title: `Restore ${name}`,
+});
+
+function flushesCard(contents) {
+  const flushes = flushMoments(contents.archive);
+  const columns = [
+    { title: "Time", cell: ({ at }) => el("time", { dateTime: at, title: at }, preciseClock(at)) },
+    { title: "Age", kind: "corner", cell: ({ at }) => muted(age(at)) },
+    {
+      title: "Shards",
+      kind: "text.whole",
+      cell: ({ shards }) =>
+        shards.length > 4
+          ? plural(shards.length, "shard")
+          : shards.map((id) => [shardLink(id), " "]),
+    },
+    buttons(({ at }) => [
+      {
+        ...restoreOf(contents, `flush:${at}`, "the keys before a flush"),
+        label: "Undo",
+        confirmation: "Restore",
+      },
+    ]),
+  ];
+  const tools = flushes.length > FLUSH_LIMIT && muted(`${FLUSH_LIMIT} of ${count(flushes.length)}`);
+  return (
+    flushes.length > 0 &&
+    card(
+      "Flushes",
+      { tools },
+      el("div.stacked", table(columns, flushes.slice(0, FLUSH_LIMIT), { key: ({ at }) => at })),
+    )
+  );
+}
+
+const BACKUP_COLUMNS = [
+  {
+    title: "Backup",
+    cell: ({ id, is_base }) => [
+      el("code", { title: id }, shortOperationID(id)),
+      is_base && [" ", el("span.tag", { title: "The restorable window needs it" }, "base")],
+    ],
+  },
+  { title: "Started", kind: "minor", cell: ({ started_at }) => time(started_at) },
+  {
+    title: "Age",
+    kind: "corner",
+    cell: ({ age_ms }) => duration(age_ms),
+    order: ({ age_ms }) => age_ms,
+  },
+  {
+    title: "Origin",
+    kind: "words",
+    cell: ({ origin, schedule }) => (schedule ? `${origin} ${schedule}` : origin),
+  },
+  { title: "Keys", kind: "number.minor", cell: ({ key_count }) => count(key_count) },
+  {
+    title: "Size",
+    kind: "number",
+    cell: ({ byte_count }) => bytes(byte_count),
+    order: ({ byte_count }) => byte_count,
+  },
+  {
+    title: "Verified",
+    kind: "whole",
+    cell: ({ verified_at }) =>
+      verified_at ? badge(`verified ${age(verified_at)}`, "good") : muted("not verified"),
+  },
+];
+
+function backupsTable(contents) {
+  const actions = (backup) => [
+    restoreOf(contents, `backup:${backup.id}`, `backup ${shortOperationID(backup.id)}`),
+    verifyBackup(backup),
+    !foreign(backup.cluster_id) && deleteBackup(backup),
+  ];
+  return el(
+    "div.stacked",
+    longTable([...BACKUP_COLUMNS, buttons(actions)], contents.backups, {
+      text: ({ id }) => id,
+      pageSize: BACKUPS_PER_PAGE,
+      none: "No backups yet.",
+    }),
+  );
+}
+
+function pointsTable(contents) {
+  const columns = [
+    {
+      title: "Name",
+      kind: "text",
+      cell: ({ name, created_by }) => [name, el("div.hint", `by ${created_by}`)],
+    },
+    { title: "Time", kind: "corner", cell: ({ at }) => time(at) },
+    buttons((point) => [
+      restoreOf(contents, `point:${point.name}`, `point ${point.name}`),
+      !foreign(contents.archive.cluster_id) && deletePoint(point),
+    ]),
+  ];
+  const none = "None. A point names an exact moment, such as before a deployment.";
+  return el("div.stacked", table(columns, contents.points, { key: ({ name }) => name, none }));
+}
+
+const SCHEDULE_COLUMNS = [
+  {
+    title: "Name",
+    kind: "text",
+    cell: ({ name, keep_count, keep_ms }) => [
+      name,
+      el(
+        "div.hint",
+        `keeps ${count(keep_count)}`,
+        keep_ms > 0 && `, and all of ${duration(keep_ms)}`,
+      ),
+    ],
+  },
+  { title: "Cron, UTC", kind: "words.corner", cell: ({ cron }) => el("code", cron) },
+  { title: "Next", kind: "minor", cell: ({ next_at }) => next_at && time(next_at) },
+  buttons((schedule) => [setSchedule(schedule), deleteSchedule(schedule)]),
+];
+
+function schedulesCard() {
+  const list = read("/v1/backup_schedules", { isList: true });
+  const options = { key: ({ name }) => name, none: "None. A schedule makes backups by itself." };
+  return card(
+    "Schedules",
+    { tools: actionButton(setSchedule()) },
+    list.value ? el("div.stacked", table(SCHEDULE_COLUMNS, list.value, options)) : pending(list),
+  );
+}
+
+/** The order and the counts of a backup, a verification or a restore. */
+export function archiveCard({ kind, archive }) {
+  const { backup_id, source_cluster_id, at, origin, pattern, on_conflict } = archive;
+  return card(
+    "Keys",
+    { tools: hasRole("admin") && el("a", { href: "#/backups" }, "All backups") },
+    facts(
+      ["Backup", el("code", { title: backup_id }, shortOperationID(backup_id))],
+      origin && ["Origin", origin],
+      foreign(source_cluster_id) && ["From cluster", el("code", shortID(source_cluster_id))],
+      kind === "key_restore" && at && ["Moment", preciseClock(at)],
+      pattern && ["Pattern", el("code", pattern)],
+      on_conflict && ["Keys that exist", words(on_conflict)],
+      ["Keys", count(archive.keys)],
+      ["Size", bytes(archive.byte_count)],
+      ...(kind === "key_restore" ? restoredKeys(archive) : []),
+    ),
+  );
+}
