@@ -277,7 +277,7 @@ let server: [Target] = [
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments", "CStaticFiles", "KeyImport",
-            "SecretHashing", "BackupExport", "Keyspace",
+            "SecretHashing", "BackupExport", "Keyspace", "KeyArchive", "ArchiveReplay",
             "AccessControl", "RDBFormat", deque,
         ]),
     Layer.server.target(
@@ -334,6 +334,7 @@ let server: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
             "ClusterService", "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments",
             "HTTPAdapter", "RESPAdapter", "KeyImport", "SecretHashing", "Keyspace", "RESPCodec",
+            "KeyArchive", "ArchiveReplay", "ArchiveKit", "RDBFormat",
         ]),
     Layer.server.tests(
         "NodeTests",

@@ -83,7 +83,7 @@ enum ImportRules {
         "HTTPAdapter": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments", "CStaticFiles", "KeyImport",
-            "Glibc", "SecretHashing", "BackupExport", "Keyspace",
+            "Glibc", "SecretHashing", "BackupExport", "Keyspace", "KeyArchive", "ArchiveReplay",
             "Synchronization",
             "AccessControl", "RDBFormat", "DequeModule",
         ],

@@ -153,4 +153,12 @@ extension ClusterCommand {
     package static func archive(_ step: ArchiveChange.Step) -> Self {
         .changeArchive(ArchiveChange(step))
     }
+
+    /// Whether a healthy cluster has such an entry every second.
+    package var isPeriodic: Bool {
+        guard case .changeArchive(let change) = action, case .record = change.step else {
+            return false
+        }
+        return true
+    }
 }

@@ -61,7 +61,7 @@ struct EventLog {
         case .applied(let command, let outcome, let index):
             var fields: Logger.Metadata = ["index": .number(index.rawValue)]
             (fields["command"], fields["outcome"]) = (.string(command.name), .string(outcome.name))
-            log.info("applied", metadata: fields)
+            log.log(level: command.isPeriodic ? .debug : .info, "applied", metadata: fields)
         case .configurationChange(let voters, let learners, let leaving):
             var fields: Logger.Metadata = ["voters": members(voters)]
             if !learners.isEmpty { fields["learners"] = members(learners) }

@@ -46,7 +46,9 @@ extension ClusterEngine {
             identity: peerIdentity, intent: intent, nodeCount: UInt32(state.nodes.count),
             slots: SlotSet(state.slots.runs.map(\.range)), sealedFor: state.seal?.target,
             canAdmit: state.seal == nil && !isLost(at: now),
-            isInviting: meetings.isInviting || state.jobs.contains { !$0.status.isEnded },
+            // A lone node with slots starts backups by itself.
+            isInviting: meetings.isInviting
+                || state.jobs.contains { !$0.status.isEnded && state.archiveJob($0.id) == nil },
             others: someOthers)
         introduction.credentials = state.access.credentialDigest
         introduction.functions = state.functions.digest

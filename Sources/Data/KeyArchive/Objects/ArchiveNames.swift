@@ -85,7 +85,8 @@ package struct ArchiveNames: Sendable {
 
 /// The objects of one backup. The directory of `emberctl backup` is such a folder too.
 package struct BackupFolder: Hashable, Sendable {
-    private let path: String
+    /// Below the location.
+    package let path: String
 
     /// - Parameter path: Empty, or ends with `/`.
     package init(_ path: String = "") { self.path = path }

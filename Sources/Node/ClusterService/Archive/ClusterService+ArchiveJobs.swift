@@ -262,7 +262,7 @@ extension ClusterState {
 
 extension ClusterError {
     /// Its text, without the words that say that it may be repeated.
-    fileprivate var clause: String {
+    package var clause: String {
         if case .notReady(let text) = self { text } else { description }
     }
 }

@@ -53,6 +53,8 @@ extension ClusterService {
     private func rules(for view: ClusterView) -> FindingRules {
         var rules = FindingRules(
             view, ClusterSummary(view), wallTime: wallMilliseconds(), instant: now())
+        rules.windowMissingSince = published.findings.windowMissingSince(
+            in: view.state, at: rules.wallTime)
         // Without a leader no step is taken, and that is a finding already.
         if view.raft.leader != nil { rules.plan = published.plans.localPlan(in: view, at: now()) }
         return rules

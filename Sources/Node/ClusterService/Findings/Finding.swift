@@ -64,6 +64,18 @@ package struct Finding: Hashable, Sendable {
         /// The last import was an upload, as of a restore, and has failed or was cancelled within
         /// the last day. Keys may be missing.
         case uploadUnfinished = "upload_unfinished"
+        /// The location of the archive has other manifests than the cluster knows, so nothing is
+        /// archived. A copy of the cluster writes there, or the location was changed.
+        case archiveDiverged = "archive_diverged"
+        /// A node cannot use the location of the archive. Clients can still write.
+        case archiveUnavailable = "archive_unavailable"
+        /// The end of the restorable window is more than a minute old, or there has been no window
+        /// for ten minutes.
+        case archiveBehind = "archive_behind"
+        /// A backup or a verification has failed, and no backup has succeeded since.
+        case backupFailed = "backup_failed"
+        /// The backup of a schedule has been due for 15 minutes, and cannot start or go on.
+        case backupOverdue = "backup_overdue"
         /// Automatic failovers are turned off in the cluster's settings.
         case failoverDisabled = "failover_disabled"
         /// An operator has paused automatic failovers.
@@ -114,13 +126,14 @@ package struct Finding: Hashable, Sendable {
         package var severity: Severity {
             switch self {
             case .noLeader, .secondLeader, .slotsUnassigned, .slotsUnserved, .writesRefused,
-                .failoverBlocked, .notFormed, .leaseMismatch:
+                .failoverBlocked, .notFormed, .leaseMismatch, .archiveDiverged:
                 .critical
             case .nodeDown, .uploadUnfinished, .lowFailureTolerance, .noPromotableReplica,
                 .replicaBehind, .replicasMissing, .mixedTLS, .specBlocked, .stepsAdvised,
                 .replicaInPrimaryZone, .openSlot, .failoverDisabled, .diskNearlyFull,
                 .memoryNearlyFull, .certificateExpiring, .noCredentials, .nodeCheckFailed,
-                .clockSkew, .leaseTooShort, .leaseAtRisk, .domainDown, .maintenanceExpired:
+                .clockSkew, .leaseTooShort, .leaseAtRisk, .domainDown, .maintenanceExpired,
+                .archiveUnavailable, .archiveBehind, .backupFailed, .backupOverdue:
                 .warning
             case .failoverPaused, .joining, .mixedVersions, .reportsMissing, .underMaintenance:
                 .info
@@ -138,7 +151,7 @@ package struct Finding: Hashable, Sendable {
 
     package let code: Code
     package var severity: Severity
-    /// `cluster:`, `node:`, `shard:`, `slot:` or `operation:`, and the id.
+    /// `cluster:`, `node:`, `shard:`, `slot:`, `schedule:` or `operation:`, and the id.
     package let subject: String
     /// The same for as long as the finding lasts, and on every node.
     package var id: String

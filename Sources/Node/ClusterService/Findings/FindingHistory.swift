@@ -23,6 +23,7 @@ final class FindingHistory: Sendable {
         var ofView: [String: Int64] = [:]
         var ofReports: [String: Int64] = [:]
         var report = NodeReport()
+        var windowMissingSince: Int64?
     }
 
     private let state = Mutex(State())
@@ -58,6 +59,15 @@ final class FindingHistory: Sendable {
             state.ofView = ofView
             if hasReports { state.ofReports = ofReports }
             return dated
+        }
+    }
+
+    /// Since when the continuous archive has had no window; nil if it has one, or is off.
+    func windowMissingSince(in cluster: ClusterState, at now: Int64) -> Int64? {
+        let isMissing = cluster.archivesStreams && cluster.archive.summary.window == nil
+        return state.withLock { state in
+            state.windowMissingSince = isMissing ? state.windowMissingSince ?? now : nil
+            return state.windowMissingSince
         }
     }
 

@@ -21,6 +21,8 @@ package struct FindingRules: Sendable {
     package var answers: [ReportAnswer]?
     /// The plan for the spec, from the view alone. Nil without a spec, or if it was not made.
     package var plan: ClusterPlan?
+    /// Since when this node has seen an archive without a window; nil if it has one.
+    package var windowMissingSince: Int64?
 
     /// A move of one slot by hand takes less time, in milliseconds.
     private static let openSlotGrace: Int64 = 600_000
@@ -62,6 +64,8 @@ package struct FindingRules: Sendable {
         case .stepsAdvised: stepsAdvised
         case .openSlot: state.openSlots.map(openSlot)
         case .uploadUnfinished: uploadUnfinished
+        case .archiveDiverged, .archiveUnavailable, .archiveBehind, .backupFailed, .backupOverdue:
+            archiveFindings(code)
         case .failoverDisabled: failoverDisabled
         case .failoverPaused: failoverPaused
         case .joining: joining

@@ -116,6 +116,7 @@ extension ClusterDocument {
             pauses: view.state.automation.pauses.filter { $0.expiresAt > now }.map {
                 PauseDocument($0)
             })
+        archive = ArchiveSummaryDocument(view.state.archive)
     }
 }
 

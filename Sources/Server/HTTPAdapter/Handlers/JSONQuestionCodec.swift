@@ -2,6 +2,7 @@
 // parameters, and a JSON document as its reply. The names must stay the same in later releases.
 
 import APIDocuments
+import ArchiveReplay
 import ClusterEngine
 import ClusterService
 import EmberCluster
@@ -12,6 +13,7 @@ import Keyspace
 struct JSONQuestionCodec: QuestionCodec {
     private enum Name: String {
         case reportUsage, reportMemory, reportHotKeys, reportKeys, reportImport, reportBoot
+        case reportArchive
         case reportStreamEnd = "reportPlace"
     }
 
@@ -37,6 +39,11 @@ struct JSONQuestionCodec: QuestionCodec {
         let blockers: [BlockerDocument]
     }
 
+    private struct ArchiveReport: Codable {
+        /// The bytes of an `ArchiveAnswer`, in base64.
+        let answer: String
+    }
+
     // MARK: Questions
 
     func request(for question: NodeQuestion, to node: NodeID) -> ForwardedRequest {
@@ -53,6 +60,12 @@ struct JSONQuestionCodec: QuestionCodec {
             ]
             if let pattern = filter.pattern { query.append(ForwardedField("pattern", pattern)) }
             if let type = filter.type { query.append(field("type", type.name.description)) }
+        } else if case .archive(let question) = question {
+            // A restore names a mark of each shard, which may be more than one field takes.
+            let (bytes, limit) = (question.bytes, ForwardedRequest.textByteLimit)
+            query = stride(from: 0, to: bytes.count, by: limit).map {
+                ForwardedField("question", bytes[$0...].prefix(limit))
+            }
         }
         let (name, parameters): (Name, [ForwardedField]) =
             switch question {
@@ -63,6 +76,7 @@ struct JSONQuestionCodec: QuestionCodec {
             case .keys: (.reportKeys, [])
             case .streamEnd(let shard): (.reportStreamEnd, [field("id", shard.description)])
             case .importStatus(let job): (.reportImport, [field("id", job.description)])
+            case .archive: (.reportArchive, [])
             }
         return ForwardedRequest(
             to: node, operation: name.rawValue, parameters: parameters, query: query,
@@ -80,6 +94,8 @@ struct JSONQuestionCodec: QuestionCodec {
         case .reportKeys: try? scan(in: request)
         case .reportStreamEnd: ShardID(request.parameter("id")).map { .streamEnd($0) }
         case .reportImport: JobID(request.parameter("id")).map { .importStatus($0) }
+        case .reportArchive:
+            ArchiveQuestion(bytes: forwarded.query.flatMap(\.value)).map { .archive($0) }
         }
     }
 
@@ -126,6 +142,7 @@ struct JSONQuestionCodec: QuestionCodec {
                 visits: page.budget.visits, bytes: page.budget.bytes)
         case .streamEnd(let end):
             return PositionReport(history_id: end.historyID, offset: end.offset)
+        case .archive(let answer): return ArchiveReport(answer: Base64.string(answer.bytes))
         case .importStatus(let status):
             guard case .importStatus(let id) = question,
                 let order = view.state.jobs[id]?.importOrder
@@ -160,6 +177,9 @@ struct JSONQuestionCodec: QuestionCodec {
             return read(PositionReport.self).map {
                 .streamEnd(ReplicationPosition(historyID: $0.history_id, offset: $0.offset))
             }
+        case .archive:
+            let bytes = read(ArchiveReport.self).flatMap { Base64.bytes($0.answer) }
+            return bytes.flatMap(ArchiveAnswer.init(bytes:)).map { .archive($0) }
         case .importStatus:
             guard let report = read(ImportReport.self), let progress = report.progress else {
                 return nil

@@ -6,7 +6,6 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 import HTTPServer
-import JSONCoding
 
 extension ControlHandlers {
     func startKeyOperation(_ request: HTTPRequest) async throws -> Change {
@@ -45,19 +44,9 @@ private func checkedRate(_ rate: UInt64) throws(Problem) -> UInt64 {
 // MARK: Requests
 
 extension KeyOperationRequestDocument {
-    /// A pattern may be the name of a key.
-    mutating func redactPattern() {
-        pattern = "(redacted)"
-        pattern_encoding = nil
-    }
-
-    init(_ order: KeyJobOrder) {
-        let text =
-            order.pattern.contains(0) ? nil : String(validating: order.pattern, as: UTF8.self)
-        self.init(
-            action: order.action.name, pattern: text ?? Base64.string(order.pattern),
-            type: order.type)
-        if text == nil { pattern_encoding = "base64" }
+    fileprivate init(_ order: KeyJobOrder, showing pattern: KeyPattern) {
+        self.init(action: order.action.name, pattern: pattern.text, type: order.type)
+        pattern_encoding = pattern.encoding
         if order.changesKeys, order.matchesAnyName { all_keys = true }
         keys_per_second = order.rateLimit
         switch order.action {
@@ -73,7 +62,9 @@ extension KeyOperationRequestDocument {
 
     fileprivate func checked() throws(Problem) -> KeyJobOrder {
         var order = KeyJobOrder(
-            try checkedAction(), matching: try checkedPattern(), type: type,
+            try checkedAction(),
+            matching: try KeyPattern(text: pattern, encoding: pattern_encoding).bytes ?? [],
+            type: type,
             rateLimit: try checkedRate(keys_per_second ?? KeyJobOrder.defaultRateLimit))
         if let type, !KeyJobOrder.types.contains(type) {
             let names = KeyJobOrder.types.joined(separator: ", ")
@@ -119,20 +110,6 @@ extension KeyOperationRequestDocument {
             return .expire(milliseconds: time, rule ?? .ifSooner)
         }
     }
-
-    private func checkedPattern() throws(Problem) -> [UInt8] {
-        let encoding = try pattern_encoding?.choice(
-            \SlotKeyDocument.Encoding.rawValue, at: "/pattern_encoding")
-        guard let pattern else { return [] }
-        guard let bytes = encoding == .base64 ? Base64.bytes(pattern) : Array(pattern.utf8) else {
-            throw Problem(fault: "must be base64", at: "/pattern")
-        }
-        guard (1...KeyJobOrder.patternByteLimit).contains(bytes.count) else {
-            throw Problem(
-                fault: "must have 1 to \(KeyJobOrder.patternByteLimit) bytes", at: "/pattern")
-        }
-        return bytes
-    }
 }
 
 extension KeyJobOrder.ExpiryCondition {
@@ -165,8 +142,8 @@ extension KeyJobOrder: DocumentedJob {
 
     func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
         let state = reader.view.state
-        document.request?.key_operation = KeyOperationRequestDocument(self)
-        if reader.role != .admin { document.request?.key_operation?.redactPattern() }
+        document.request?.key_operation = KeyOperationRequestDocument(
+            self, showing: reader.role == .admin ? KeyPattern(pattern) : .redacted)
         document.key_operation = state.jobRecords.keyJobs[job.id].map {
             KeyOperationDocument($0, of: job, in: state)
         }

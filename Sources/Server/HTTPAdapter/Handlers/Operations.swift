@@ -41,6 +41,7 @@ extension Job.Kind {
         case .membership(let order): order
         case .plan(let order): order
         case .maintenance(let order): order
+        case .archive(let order): order
         }
     }
 }
@@ -106,7 +107,9 @@ extension Job {
     /// Its path in the collection of its kind, if there is one.
     var location: String {
         switch kindName {
-        case .bootstrap, .restore, .join, .membership, .plan: "/v1/operations/\(id)"
+        case .bootstrap, .restore, .join, .membership, .plan, .backup, .verification:
+            "/v1/operations/\(id)"
+        case .keyRestore: "/v1/restores/\(id)"
         case .failover, .migration, .rebalance, .drain, .keyImport, .keyOperation, .maintenance:
             "/v1/\(kindName.rawValue)s/\(id)"
         }

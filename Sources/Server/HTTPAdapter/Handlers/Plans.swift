@@ -16,6 +16,7 @@ extension PlanDocument {
             KeyOperationResultDocument(
                 $0.found.result, slotsDone: $0.found.slots.count, of: $0.slotCount)
         }
+        restore = change.restore.map(RestorePreviewDocument.init)
     }
 }
 

@@ -12,7 +12,7 @@ extension ControlHandlers {
     var routes: [RouteRow] {
         let groups = [
             clusterRoutes, specRoutes, nodeRoutes, slotRoutes, operationRoutes, operationKindRoutes,
-            maintenanceRoutes, dataRoutes, accessRoutes, probeAndPageRoutes,
+            maintenanceRoutes, archiveRoutes, dataRoutes, accessRoutes, probeAndPageRoutes,
         ]
         return groups.flatMap(\.self)
     }
@@ -277,6 +277,53 @@ extension ControlHandlers {
             Row(
                 .post, "/v1/maintenances/{id}/renew", "renewMaintenance", .operator,
                 .change(Self.renewMaintenance, of: .job)),
+        ]
+    }
+
+    /// A request that reads the location may wait for it.
+    private var archiveRoutes: [Row] {
+        [
+            Row(.get, "/v1/archive", "getArchive", .admin, .later(getArchive), .waits),
+            Row(
+                .post, "/v1/archive/reset", "resetArchive", .admin,
+                .change(Self.resetArchive, of: .topology), .waits),
+            Row(
+                .post, "/v1/backups", "startBackup", .admin,
+                .change(Self.startBackup, of: .topology, body: .small), .waits),
+            Row(.get, "/v1/backups", "listBackups", .admin, .later(listBackups), .polls),
+            Row(.get, "/v1/backups/{id}", "getBackup", .admin, .later(getBackup), .waits),
+            Row(
+                .delete, "/v1/backups/{id}", "removeBackup", .admin,
+                .change(Self.removeBackup, of: .topology), .waits),
+            Row(
+                .post, "/v1/backups/{id}/verify", "verifyBackup", .admin,
+                .change(Self.verifyBackup, of: .topology), .waits),
+            Row(
+                .get, "/v1/backup_schedules", "listBackupSchedules", .admin,
+                .read(listBackupSchedules), .polls),
+            Row(
+                .get, "/v1/backup_schedules/{name}", "getBackupSchedule", .admin,
+                .read(getBackupSchedule)),
+            Row(
+                .put, "/v1/backup_schedules/{name}", "putBackupSchedule", .admin,
+                .change(Self.putBackupSchedule, of: .topology, body: .small)),
+            Row(
+                .delete, "/v1/backup_schedules/{name}", "removeBackupSchedule", .admin,
+                .change(Self.removeBackupSchedule, of: .topology)),
+            Row(
+                .post, "/v1/restore_points", "addRestorePoint", .admin,
+                .change(Self.addRestorePoint, of: .topology, body: .small), .waits),
+            Row(
+                .get, "/v1/restore_points", "listRestorePoints", .admin, .later(listRestorePoints),
+                .polls),
+            Row(
+                .delete, "/v1/restore_points/{name}", "removeRestorePoint", .admin,
+                .change(Self.removeRestorePoint, of: .topology), .waits),
+            Row(
+                .post, "/v1/restores", "startRestore", .admin,
+                .change(Self.startRestore, of: .topology, body: .keyPattern), .waits),
+            Row(.get, "/v1/restores", "listRestores", .admin, .operations(.keyRestore), .polls),
+            Row(.get, "/v1/restores/{id}", "getRestore", .admin, .operation(.keyRestore), .waits),
         ]
     }
 

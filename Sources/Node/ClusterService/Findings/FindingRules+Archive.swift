@@ -1,0 +1,145 @@
+// The rules about backups and the archive (DESIGN D28). A cluster without a location has none of
+// these findings.
+
+package import ClusterEngine
+package import EmberCluster
+import GossipProtocol
+
+extension FindingRules {
+    /// A scheduled backup may wait for so many milliseconds, as for another backup or a failover.
+    private static let scheduleGrace: Int64 = 900_000
+    /// The window's end may be so many milliseconds old. It is seconds old in an idle cluster.
+    private static let windowGrace: Int64 = 60_000
+    /// The first backup of a window may take so many milliseconds.
+    private static let firstWindowGrace: Int64 = 600_000
+
+    private static let showArchive = Finding.Command.request(method: "GET", path: "/v1/archive")
+
+    func archiveFindings(_ code: Finding.Code) -> [Finding] {
+        guard state.archive.isOn else { return [] }
+        let all = [archiveTrouble, archiveBehind, backupFailed].compactMap(\.self)
+        let overdue =
+            code == .backupOverdue ? state.archive.schedules.compactMap(backupOverdue) : []
+        return all.filter { $0.code == code } + overdue
+    }
+
+    /// The findings that explain why the archive does not go on.
+    private var archiveCauses: [Finding.Whole] {
+        [(.noLeader, cluster), (.archiveDiverged, cluster), (.archiveUnavailable, cluster)]
+    }
+
+    private var archiveTrouble: Finding? {
+        guard let trouble = state.archive.trouble else { return nil }
+        switch trouble.kind {
+        case .unavailable:
+            return Finding(
+                .archiveUnavailable, of: cluster, "the archive does not go on: \(trouble.message)",
+                remedy:
+                    "give all nodes access to the location; the dry run of a backup tries each. "
+                    + "If --archive-url was removed on purpose, reset the archive",
+                [.request(method: "POST", path: "/v1/backups?dry_run=true")])
+        case .diverged:
+            return Finding(
+                .archiveDiverged, of: cluster, "nothing is archived: \(trouble.message)",
+                remedy: "check --archive-url, and stop any copy of this cluster; then reset the "
+                    + "archive, which goes on with what the location has",
+                [Self.showArchive, .request(method: "POST", path: "/v1/archive/reset")])
+        }
+    }
+
+    private var archiveBehind: Finding? {
+        let end = state.archive.summary.window?.upperBound
+        let grace = end == nil ? Self.firstWindowGrace : Self.windowGrace
+        guard state.archivesStreams, let since = end ?? windowMissingSince, since < wallTime - grace
+        else { return nil }
+        let age = "\((wallTime &- since) / 1_000) s"
+        let fact =
+            end == nil
+            ? "there has been no restorable window for \(age)"
+            : "the writes of the last \(age) cannot be restored"
+        let cause = causeOfDelay
+        return Finding(
+            .archiveBehind, of: cluster, since: since + grace,
+            fact + (cause.map { ", because \($0.clause)" } ?? ""),
+            remedy: cause?.remedy ?? "see the logs of the leader and of the primaries",
+            [Self.showArchive]
+        ).part(of: archiveCauses, adding: fact)
+    }
+
+    private var causeOfDelay: (clause: String, remedy: String)? {
+        if let shard = servingShards.first(where: { !view.service(of: $0).isPresent }) {
+            return (
+                "shard \(shard.id.short) is not served",
+                "start its primary, or let a replica take over"
+            )
+        }
+        if let slot = state.slots.unassigned.ranges.first?.start {
+            return ("slot \(slot) has no owner", "assign all slots; a window needs a whole backup")
+        }
+        if let backup = state.archiveJobs.first(where: { $0.order.backup != nil }) {
+            return ("backup \(backup.id) has not ended", "wait for that operation")
+        }
+        let migration = state.jobs.first {
+            if case .migration = $0.kind { $0.status == .running } else { false }
+        }
+        return migration.map {
+            (
+                "operation \($0.id) moves slots, and a window cannot begin within a move",
+                "wait for that operation, or cancel it"
+            )
+        }
+    }
+
+    /// A failure counts until a later backup has succeeded, or the same verification.
+    private var backupFailed: Finding? {
+        var verified: [JobID] = []
+        let ended = state.jobRecords.archiveJobs.compactMap { state.jobs[$0.id] }
+        for job in ended.sorted(by: { $0.revision > $1.revision }) {
+            guard case .archive(let order) = job.kind, order.restore == nil,
+                order.reading?.cluster ?? state.id == state.id
+            else { continue }
+            let backup = order.reading?.backup
+            if job.status == .succeeded {
+                guard let backup else { return nil }
+                verified.append(backup)
+            } else if case .failed(let error) = job.status, !verified.contains(backup ?? job.id) {
+                let work = backup.map { "the verification of backup \($0)" } ?? "the last backup"
+                return Finding(
+                    .backupFailed, of: "operation:\(job.id)", since: job.endedAt,
+                    "\(work) has failed: \(error.clause)",
+                    remedy: "remove the cause, and make another backup",
+                    [.request(method: "POST", path: "/v1/backups")]
+                ).part(of: archiveCauses, adding: "\(work) has failed")
+            }
+        }
+        return nil
+    }
+
+    private func backupOverdue(_ schedule: BackupSchedule) -> Finding? {
+        guard let due = view.dueTime(of: schedule), due < wallTime - Self.scheduleGrace else {
+            return nil
+        }
+        let fact =
+            "the backup of schedule \(schedule.id) is \((wallTime &- due) / 60_000) minutes late"
+        let running = state.archiveJobs.first { $0.order.backup != nil }
+        let refusal = ArchiveOrder(.backup(BackupOrder(.archive))).refusal(in: state)
+        let cause = running.flatMap { view.trouble(of: $0.job) } ?? refusal?.description
+        let path = running.map { "/v1/operations/\($0.id)" } ?? "/v1/backup_schedules"
+        return Finding(
+            .backupOverdue, of: "schedule:\(schedule.id)", since: due + Self.scheduleGrace,
+            fact + (cause.map { ": \($0)" } ?? ""),
+            remedy: "remove the cause; the backup then goes on by itself",
+            [.request(method: "GET", path: path)]
+        ).part(of: archiveCauses, adding: fact)
+    }
+}
+
+extension ClusterView {
+    /// When the schedule's next backup is due, in Unix milliseconds. A backup that has started and
+    /// does not go on is still due.
+    package func dueTime(of schedule: BackupSchedule) -> Int64? {
+        let own = state.archiveJobs.first { $0.order.backup?.origin == .schedule(schedule.id) }
+        guard let job = own?.job, !obstacles(of: job).isEmpty else { return schedule.dueAt }
+        return job.createdAt
+    }
+}

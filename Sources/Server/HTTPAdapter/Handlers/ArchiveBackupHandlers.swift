@@ -1,0 +1,155 @@
+// `/v1/backups` and `/v1/backup_schedules`: the backups that nodes write to the archive.
+
+import APIDocuments
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import HTTPServer
+import HostSystem
+import KeyArchive
+
+extension ControlHandlers {
+    func startBackup(_ request: HTTPRequest) async throws -> Change {
+        var order = BackupOrder()
+        if !request.body.isEmpty {
+            let body = try request.json(BackupRequestDocument.self)
+            order.allowsUnassigned = body.allow_unassigned ?? false
+        }
+        return try await submit(.archive(ArchiveOrder(.backup(order))), by: request)
+    }
+
+    func listBackups(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        let catalog = try await catalog(of: request.listQuery("cluster_id").cluster)
+        let page = try request.page(of: catalog.backups, descending: true) {
+            PageKey($0.id.high, $0.id.low)
+        }
+        let list = BackupListDocument(
+            backups: page.items.map { document(of: $0, in: catalog) },
+            next_page_token: page.nextToken)
+        return try reply(list, from: localReading)
+    }
+
+    func getBackup(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        let (cluster, id) = (try request.query("cluster_id").cluster, try jobID(in: request))
+        let catalog = try await catalog(of: cluster)
+        guard let backup = catalog.backup(id) else { throw missingBackup(id) }
+        return try reply(document(of: backup, in: catalog), from: localReading)
+    }
+
+    func removeBackup(_ request: HTTPRequest) async throws -> Change {
+        _ = try request.query()
+        let id = try jobID(in: request)
+        return try await service.removeBackup(id).replying {
+            if $0 { return noContent() }
+            throw missingBackup(id)
+        }
+    }
+
+    func verifyBackup(_ request: HTTPRequest) async throws -> Change {
+        let query = try request.query("cluster_id", "wait")
+        let (cluster, id, wait) = (try query.cluster, try jobID(in: request), try wait(query))
+        guard let order = try await service.verification(of: id, in: cluster) else {
+            throw missingBackup(id)
+        }
+        return try await service.submit(
+            .archive(order), createdBy: origin(of: request), waiting: wait
+        ).replying(accepted)
+    }
+
+    private func missingBackup(_ id: JobID) -> Problem {
+        guard service.view.state.jobs[id]?.status == .running else {
+            return missing("The archive has no backup \(id); GET /v1/backups lists them.")
+        }
+        return missing("Operation \(id) has not ended; see /v1/operations/\(id).")
+    }
+
+    private func document(of backup: ListedBackup, in catalog: Catalog) -> BackupDocument {
+        let age = service.wallMilliseconds().subtractingReportingOverflow(backup.startedAt)
+        var document = BackupDocument(
+            id: "\(backup.id)", cluster_id: "\(catalog.cluster)", origin: backup.origin.name,
+            started_at: RFC3339.string(milliseconds: backup.startedAt),
+            finished_at: RFC3339.string(milliseconds: backup.finishedAt),
+            age_ms: max(0, age.partialValue), key_count: backup.keyCount,
+            byte_count: backup.byteCount, is_base: backup.base != nil,
+            path: catalog.folder(of: backup).path)
+        if case .schedule(let name) = backup.origin { document.schedule = name }
+        document.verified_at = backup.verifiedAt.map(RFC3339.string)
+        return document
+    }
+
+    // MARK: Schedules
+
+    func listBackupSchedules(_ request: HTTPRequest, _ reading: Reading) throws(Problem)
+        -> HTTPResponse
+    {
+        _ = try request.listQuery("consistency")
+        let page = try request.page(of: reading.view.state.archive.schedules) { PageKey($0.id) }
+        let document = BackupScheduleListDocument(
+            backup_schedules: page.items.map(BackupScheduleDocument.init),
+            next_page_token: page.nextToken)
+        return try reply(document, from: reading)
+    }
+
+    func getBackupSchedule(_ request: HTTPRequest, _ reading: Reading) throws(Problem)
+        -> HTTPResponse
+    {
+        _ = try request.query("consistency")
+        return try schedule(named: request.parameter("name"), in: reading)
+    }
+
+    func putBackupSchedule(_ request: HTTPRequest) async throws -> Change {
+        _ = try request.query()
+        let body = try request.json(BackupScheduleRequestDocument.self)
+        var schedule = BackupSchedule(
+            try request.name(repeatedAs: body.name), cron: body.cron,
+            createdAt: service.wallMilliseconds())
+        schedule.keepCount = body.keep_count ?? schedule.keepCount
+        schedule.keepTime = body.keep_ms.map { .milliseconds($0) } ?? schedule.keepTime
+        return try await service.putSchedule(schedule).replying { [name = schedule.id] isNew in
+            try self.schedule(named: name, in: localReading, status: isNew ? 201 : 200)
+        }
+    }
+
+    func removeBackupSchedule(_ request: HTTPRequest) async throws -> Change {
+        _ = try request.query()
+        return try await service.removeSchedule(named: request.parameter("name")).replying {
+            if $0 { return noContent() }
+            throw missingSchedule
+        }
+    }
+
+    private func schedule(
+        named name: String, in reading: Reading, status: Int = 200
+    ) throws(Problem) -> HTTPResponse {
+        let state = reading.view.state
+        guard let schedule = state.archive.schedules[name] else { throw missingSchedule }
+        return try reply(
+            BackupScheduleDocument(schedule), status: status, from: reading,
+            taggedBy: state.revision)
+    }
+
+    private var missingSchedule: Problem {
+        missing("No schedule has that name; GET /v1/backup_schedules lists them.")
+    }
+}
+
+extension BackupOrigin {
+    var name: String {
+        let origin: BackupDocument.Origin =
+            switch self {
+            case .request: .request
+            case .schedule: .schedule
+            case .archive: .archive
+            }
+        return origin.rawValue
+    }
+}
+
+extension BackupScheduleDocument {
+    fileprivate init(_ schedule: BackupSchedule) {
+        self.init(
+            name: schedule.id, cron: schedule.cron, keep_count: schedule.keepCount,
+            keep_ms: schedule.keepTime.wholeMilliseconds,
+            next_at: schedule.dueAt.map(RFC3339.string))
+    }
+}

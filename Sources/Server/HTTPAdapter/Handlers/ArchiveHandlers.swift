@@ -1,0 +1,199 @@
+// `/v1/archive` and `/v1/restore_points`: the times that can be restored. They are read from the
+// last manifest in the location.
+
+import APIDocuments
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import HTTPServer
+import HostSystem
+import KeyArchive
+
+extension ControlHandlers {
+    /// After this time, the reply about the own archive has only what the log knows.
+    private static let locationTimeout = Duration.seconds(5)
+
+    func getArchive(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        let cluster = try request.query("cluster_id").cluster
+        let reading = localReading
+        let state = reading.view.state
+        var document: ArchiveDocument
+        if let cluster, cluster != state.id {
+            document = ArchiveDocument(
+                cluster_id: "\(cluster)", state: ArchiveStateName.ok.rawValue, is_continuous: false)
+            document.add(try await catalog(of: cluster))
+            document.is_continuous = !document.windows.isEmpty
+            document.cluster_ids = try await result(of: await service.archivedClusters()).map {
+                "\($0)"
+            }
+        } else {
+            document = await ownArchive(in: state)
+        }
+        document.location = service.archive?.url
+        return try reply(document, from: reading)
+    }
+
+    private func ownArchive(in state: ClusterState) async -> ArchiveDocument {
+        var document = ArchiveDocument(state, hasLocation: service.archive != nil)
+        guard service.archive != nil else { return document }
+        typealias Contents = Result<(Catalog?, [ClusterID]), ClusterError>
+        let contents = await withTimeout(Self.locationTimeout) { [service] () -> Contents in
+            do throws(ClusterError) {
+                return .success(
+                    (try await service.catalog(of: nil), try await service.archivedClusters()))
+            } catch {
+                return .failure(error)
+            }
+        }
+        switch contents ?? .failure(.notReady("the location does not answer")) {
+        case .success((let catalog, let clusters)):
+            if let catalog { document.add(catalog) }
+            document.cluster_ids = clusters.map { "\($0)" }
+        case .failure(let error) where state.archive.trouble == nil:
+            document.state = ArchiveStateName.unavailable.rawValue
+            document.message = "this node cannot read the location: \(error.clause)"
+        case .failure: break
+        }
+        return document
+    }
+
+    func resetArchive(_ request: HTTPRequest) async throws -> Change {
+        _ = try request.query()
+        let reset = try await service.resetArchive()
+        return reset.then { await ownArchive(in: service.view.state) }.replying {
+            var document = $0
+            document.location = service.archive?.url
+            return try reply(document, from: localReading)
+        }
+    }
+
+    /// The last manifest of a cluster. That of this cluster is empty before the first one.
+    func catalog(of cluster: ClusterID?) async throws(Problem) -> Catalog {
+        let own = service.view.state.id
+        if let catalog = try await result(of: await service.catalog(of: cluster)) { return catalog }
+        guard cluster ?? own == own else {
+            throw missing(
+                "That cluster has not written to the location; GET /v1/archive lists those that "
+                    + "have.")
+        }
+        return Catalog(of: own)
+    }
+
+    // MARK: Restore points
+
+    func listRestorePoints(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        let catalog = try await catalog(of: request.listQuery("cluster_id").cluster)
+        let page = try request.page(of: catalog.points.filter(catalog.has), descending: true) {
+            PageKey(UInt64(clamping: $0.time).hexadecimal + $0.id)
+        }
+        let document = RestorePointListDocument(
+            restore_points: page.items.map(RestorePointDocument.init),
+            next_page_token: page.nextToken)
+        return try reply(document, from: localReading)
+    }
+
+    func addRestorePoint(_ request: HTTPRequest) async throws -> Change {
+        _ = try request.query()
+        let name = try request.json(RestorePointRequestDocument.self).name
+        return try await service.addRestorePoint(named: name, createdBy: origin(of: request))
+            .replying { try reply(RestorePointDocument($0), status: 201, from: localReading) }
+    }
+
+    func removeRestorePoint(_ request: HTTPRequest) async throws -> Change {
+        _ = try request.query()
+        return try await service.removeRestorePoint(named: request.parameter("name")).replying {
+            if $0 { return noContent() }
+            throw missing("No restore point has that name; GET /v1/restore_points lists them.")
+        }
+    }
+}
+
+extension QueryParameters {
+    /// The cluster in `cluster_id`.
+    var cluster: ClusterID? {
+        get throws(Problem) { try ClusterID(ifGiven: text("cluster_id"), at: "cluster_id") }
+    }
+}
+
+extension ClusterID {
+    init?(ifGiven text: String?, at location: String) throws(Problem) {
+        guard let text else { return nil }
+        guard let id = ClusterID(hex: text) else {
+            throw Problem(fault: "must have 40 hexadecimal digits", at: location)
+        }
+        self = id
+    }
+}
+
+extension ArchiveState {
+    var name: ArchiveStateName {
+        switch trouble?.kind {
+        case nil: isOn ? .ok : .off
+        case .unavailable: .unavailable
+        case .diverged: .diverged
+        }
+    }
+}
+
+extension ArchiveDocument {
+    /// As far as the log knows it.
+    fileprivate init(_ state: ClusterState, hasLocation: Bool) {
+        let (archive, summary) = (state.archive, state.archive.summary)
+        self.init(
+            cluster_id: "\(state.id)", state: archive.name.rawValue,
+            is_continuous: state.archivesStreams)
+        guard archive.isOn else {
+            message =
+                hasLocation
+                ? "it begins when the cluster has slots and feature level 7, and its leader has a "
+                    + "location" : "this node was started without --archive-url"
+            return
+        }
+        message = archive.trouble?.message
+        windows = summary.window.map { [TimeSpanDocument($0.lowerBound, $0.upperBound)] } ?? []
+        add(summary)
+    }
+
+    fileprivate mutating func add(_ catalog: Catalog) {
+        let spans = catalog.window
+        windows = spans.map { TimeSpanDocument($0.start, $0.end) }
+        gaps = zip(spans, spans.dropFirst()).map { TimeSpanDocument($0.end, $1.start) }
+        flushes = catalog.flushes.map {
+            FlushDocument(at: RFC3339.string(milliseconds: $0.time), shard_id: "\($0.shard)")
+        }
+        add(catalog.summary)
+    }
+
+    private mutating func add(_ summary: ArchiveSummary) {
+        last_backup_at = summary.lastBackupAt.map(RFC3339.string)
+        backup_count = summary.backupCount
+        byte_count = summary.byteCount
+    }
+}
+
+extension ArchiveSummaryDocument {
+    /// Nil while the archive is off.
+    init?(_ archive: ArchiveState) {
+        guard archive.isOn else { return nil }
+        self.init(state: archive.name.rawValue)
+        last_backup_at = archive.summary.lastBackupAt.map(RFC3339.string)
+        window_start_at = (archive.summary.window?.lowerBound).map(RFC3339.string)
+        window_end_at = (archive.summary.window?.upperBound).map(RFC3339.string)
+    }
+}
+
+extension TimeSpanDocument {
+    fileprivate init(_ start: Int64, _ end: Int64) {
+        self.init(
+            start_at: RFC3339.string(milliseconds: start), end_at: RFC3339.string(milliseconds: end)
+        )
+    }
+}
+
+extension RestorePointDocument {
+    fileprivate init(_ point: RestorePoint) {
+        self.init(
+            name: point.id, at: RFC3339.string(milliseconds: point.time),
+            created_by: point.createdBy)
+    }
+}

@@ -1,0 +1,42 @@
+// Lets alerts find backups that are late, and an archive that does not go on.
+
+import APIDocuments
+import ClusterEngine
+import ClusterService
+import EmberCluster
+
+/// The metrics of the archive, as the log shows it. Each node has the same ones.
+enum ArchiveMetrics {
+    static func write(_ view: ClusterView, to page: inout MetricsText) {
+        let (archive, summary) = (view.state.archive, view.state.archive.summary)
+        page.stateSet(
+            "ember_archive_state", "The state of the archive; off without a location.",
+            label: "state", archive.name)
+        guard archive.isOn else { return }
+        page.gauge("ember_backups", "Backups in the archive.", summary.backupCount)
+        page.gauge(
+            "ember_archive_bytes", "Size of all backups and archived writes in the location.",
+            summary.byteCount)
+        if let time = summary.lastBackupAt {
+            page.gauge(
+                "ember_backup_last_success_timestamp_seconds",
+                "Start of the newest backup in the archive; left out without one.",
+                Double(time) / 1e3)
+        }
+        if let time = archive.schedules.compactMap(view.dueTime).min() {
+            page.gauge(
+                "ember_backup_due_timestamp_seconds",
+                "When the next scheduled backup is due; in the past while it does not go on.",
+                Double(time) / 1e3)
+        }
+        guard let window = summary.window, view.state.archivesStreams else { return }
+        page.gauge(
+            "ember_archive_window_start_timestamp_seconds",
+            "Start of the latest restorable window; left out without one that grows.",
+            Double(window.lowerBound) / 1e3)
+        page.gauge(
+            "ember_archive_window_end_timestamp_seconds",
+            "The latest time that can be restored; left out without a window that grows.",
+            Double(window.upperBound) / 1e3)
+    }
+}
