@@ -122,7 +122,7 @@ def test_login_and_roles(page, cluster):
     page.see("Healthy")
     assert "Move slots" not in page.run("$('main').innerText")
     assert "Audit" not in page.run("$('nav').innerText")
-    for path in ("/keys", "/functions/queue", "/slots/5"):
+    for path in ("/keys", "/backups", "/functions/queue", "/slots/5"):
         page.open(path, "Only an admin")
     cluster.call("DELETE", "/v1/tokens/watcher")
 
@@ -195,7 +195,7 @@ def test_pages(page, cluster):
             ("node", f"/nodes/{shard['primary_id']}", "leader known"),
             ("shard", f"/shards/{shard['id']}", "takes over"),
             ("operations", "/operations", "Bootstrap"), ("events", "/events", "has joined"),
-            ("users", "/users", "watcher"),
+            ("users", "/users", "watcher"), ("no-archive", "/backups", "--archive-url"),
             ("audit", "/audit", "POST /v1/tokens"), ("unknown", "/nodes/../users", "No such node")):
         page.open(path, text)
         page.portraits(name)

@@ -68,6 +68,7 @@ export const verifyBackup = ({ id, cluster_id }) => ({
   about: "The primaries read every byte of it. No key changes.",
   role: "admin",
   startsOperation: true,
+  commandLacksReason: true,
   request: () => post(withQuery(`/v1/backups/${id}/verify`, { cluster_id: foreign(cluster_id) })),
   command: () => ["backup", "verify", id, ...option("--from-cluster", foreign(cluster_id))],
 });
@@ -152,7 +153,7 @@ export const setSchedule = ({ name = "", cron = "0 3 * * *", keep_count = 7, kee
 export const deleteSchedule = ({ name }) =>
   removal(
     `Delete schedule ${name}`,
-    "It starts no further backup.",
+    "It starts no further backup. Those that it has made stay.",
     `/v1/backup_schedules/${name}`,
     ["backup", "schedule", "delete", name],
   );

@@ -72,7 +72,14 @@ export function backupsPage() {
   const resource = readOfSource("/v1/archive");
   const archive = resource.value;
   if (!archive) return [pageHead({ title }), pending(resource)];
-  if (archive.state === "off") return [pageHead({ title, badges: badge("off") }), setupCard()];
+  if (archive.state === "off") {
+    return [
+      pageHead({ title, badges: badge("off") }),
+      archive.location
+        ? notice("info", `The archive has not begun: ${archive.message}.`)
+        : setupCard(),
+    ];
+  }
   const [backups, points] = ["/v1/backups", "/v1/restore_points"].map((path) =>
     readOfSource(path, true),
   );
@@ -138,8 +145,11 @@ function sourceChoice(archive) {
   if (options.length < 2) return null;
   return el(
     "label",
-    { onchange: ({ target }) => setQuery({ cluster: foreign(target.value), page: null }) },
-    muted("Archive of "),
+    {
+      ariaLabel: "Archive of",
+      onchange: ({ target }) => setQuery({ cluster: foreign(target.value), page: null }),
+    },
+    el("span.muted.minor", "Archive of "),
     select("cluster", options, { chosen: archive.cluster_id }),
   );
 }
@@ -208,7 +218,7 @@ function flushesCard(contents) {
       cell: ({ shards }) =>
         shards.length > 4
           ? plural(shards.length, "shard")
-          : shards.map((id) => [shardLink(id), " "]),
+          : el("div.others", shards.map(shardLink)),
     },
     buttons(({ at }) => [
       {

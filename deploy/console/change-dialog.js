@@ -250,6 +250,9 @@ export function stepView({ action, subject, shard_id, slots, slot_count, reason 
     release_replica: ["Release ", it, " from ", shard],
     hand_over: ["Hand ", shard, " over to ", it],
     put_spec: "Store the spec",
+    back_up: "Back up all shards",
+    put_backup_schedule: ["Store the schedule ", it],
+    reset_archive: "Reset the archive",
   }[action];
   return [sentence ?? [`${capitalized(words(action))} `, it], reason && muted(`: ${reason}`)];
 }

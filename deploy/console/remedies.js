@@ -75,7 +75,11 @@ const ACTIONS = {
     ]),
   "DELETE /v1/cluster/pauses/failover": resumeFailover,
   "DELETE /v1/cluster/pauses/autopilot": resumeAutopilot,
-  "POST /v1/backups": backUp,
+  // The dialog begins with the dry run, which tries the location from every node.
+  "POST /v1/backups": ({ path }) => ({
+    ...backUp(),
+    ...(path.includes("dry_run") && { label: "Try the location", confirmation: "Back up now" }),
+  }),
   "POST /v1/archive/reset": resetArchive,
 };
 
@@ -91,7 +95,6 @@ const PAGES = {
   "GET /v1/shards/*/failover_preview": ({ id }) => ["See the shard", `shards/${id}`],
   "GET /v1/shards/*/replication": ({ id }) => ["See the shard", `shards/${id}`],
   "GET /v1/archive": () => ["See the archive", "backups"],
-  "GET /v1/backups": () => ["See the backups", "backups"],
   "GET /v1/backup_schedules": () => ["See the schedules", "backups"],
   "GET /readyz": ({ node_id }) => ["See its checks", `nodes/${node_id}`],
 };
