@@ -50,6 +50,36 @@ storage:
   # Empty: the default class.
   className: ""
 
+# Backups, and a restore to any moment; see deploy/docs/archive.md. Give `url` or `existingClaim`.
+archive:
+  # s3://BUCKET/PREFIX
+  url: ""
+  # For another store than that of AWS, such as https://minio.storage.svc:9000.
+  endpoint: ""
+  region: ""
+  # Where the name of the bucket stands in a request: auto, path or host.
+  addressing: auto
+  # A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Nodes read it at their start.
+  credentialsSecret: ""
+  # For a web identity in place of that Secret. With annotations, such as
+  # eks.amazonaws.com/role-arn, the chart makes the account. A name alone is that of your own.
+  serviceAccount:
+    name: ""
+    annotations: {}
+  # A Secret with the key `ca.crt`, for an endpoint that has a private authority.
+  caSecret: ""
+  # A directory in place of a bucket: a PersistentVolumeClaim with the mode ReadWriteMany.
+  existingClaim: ""
+  # A Secret with the key `keys`, from `openssl rand -hex 32`. Empty: no encryption. The chart does
+  # not make it, because you need a copy outside Kubernetes: without it nothing can be restored.
+  keySecret: ""
+  # The memory in which each node replays a restore, such as 256Mi. The largest slot must fit. The
+  # keys leave room for it. Empty: a sixteenth of the limit of memory.
+  restoreMemory: ""
+  # By name, such as `nightly: {cron: "0 3 * * *", keep: 7, keepFor: 30d}`. Times are in UTC.
+  # A schedule that you take out here stays in the cluster.
+  schedules: {}
+
 auth:
   # A Secret with the keys `cluster-secret` and `bootstrap-token`. Empty: the chart makes one at the
   # install and keeps it. Tools that only render the chart, such as Argo CD, need this value.
@@ -81,6 +111,9 @@ networkPolicy:
   enabled: true
   # NetworkPolicy peers that reach the Redis port and the API, Prometheus included. Empty: all.
   clients: []
+  # NetworkPolicy rules for connections that nodes open, as to the archive's bucket. With any rule,
+  # they reach only that, each other and DNS. Empty: this policy does not restrict them.
+  egress: []
 
 metrics:
   # Whether /metrics needs no token.

@@ -1,13 +1,14 @@
 # shellcheck shell=bash
 set -euo pipefail
 #
-# The hooks of the chart: shape.sh shrink|set NAME DOMAIN PODS OPTION…
+# The hooks of the chart: shape.sh shrink|set NAME DOMAIN PODS SCHEDULES OPTION…
 #
-# The pods are NAME-0.DOMAIN and so on. The options are those of `emberctl spec set`. Both steps can
-# be repeated, and Helm's `--timeout` limits them.
+# The pods are NAME-0.DOMAIN and so on. The options are those of `emberctl spec set`. SCHEDULES has
+# a line NAME:CRON:KEEP:KEEP_FOR for each schedule of backups. Both steps can be repeated, and
+# Helm's `--timeout` limits them.
 
-step=$1 name=$2 domain=$3 pod_count=$4
-spec=("${@:5}")
+step=$1 name=$2 domain=$3 pod_count=$4 schedules=$5
+spec=("${@:6}")
 
 # Prints the address, role, slot count and health of the members whose pods stay, or go.
 members() { # stay|go
@@ -58,6 +59,15 @@ unmark() { # MEMBERS
     done <<<"$1"
 }
 
+set_schedules() {
+    local schedule cron keep keep_for
+    [[ -n $schedules ]] || return 0
+    while IFS=: read -r schedule cron keep keep_for; do
+        emberctl backup schedule set "$schedule" "$cron" --keep "$keep" \
+            ${keep_for:+--keep-for "$keep_for"} --yes
+    done <<<"$schedules"
+}
+
 # Waits for all pods, so that the planner can choose among all their zones.
 set_spec() {
     local staying level
@@ -72,6 +82,7 @@ set_spec() {
         return
     fi
     emberctl spec set "${spec[@]}" --yes
+    set_schedules
 }
 
 if [[ $step == shrink ]]; then shrink; else set_spec; fi

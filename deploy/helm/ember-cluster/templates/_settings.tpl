@@ -49,13 +49,28 @@
   "tls-auth-clients" (ternary "yes" "no" .Values.tls.requireClientCertificates)) }}
 {{- end }}
 
+{{- $_ := merge $fixed (include "ember.archiveSettings" . | fromJson) }}
+
 {{- $hosts := without (include "ember.dnsNames" . | fromYamlArray | rest) "localhost" }}
 {{- $settings := dict "bind" "0.0.0.0" "http-hosts" (join "," $hosts) }}
 {{- with dig "limits" "memory" "" (.Values.resources | default dict) }}
 {{- $limit := include "ember.bytes" . | int64 }}
+{{- if lt $limit 256000000 }}
+{{- fail (printf "resources.limits.memory is %v; give at least 256Mi, in M, Mi, G, Gi, T or Ti" .) }}
+{{- end }}
 {{- $buffers := div $limit 8388608 }}
 {{- /* Beside the buffers, a node needs 1.25 times its keys and 80 MB. */}}
-{{- $room := div (mul (sub (div (mul $limit 7) 8) 80000000) 4) 5 }}
+{{- $free := sub (div (mul $limit 7) 8) 80000000 }}
+{{- if hasKey $fixed "archive-url" }}
+{{- /* The archive takes 64 MB more, and a restore its own memory. */}}
+{{- $restore := get $fixed "restore-memory" | default (div $limit 16) | int64 }}
+{{- $_ := set $fixed "restore-memory" $restore }}
+{{- $free = sub $free (add 64000000 $restore) }}
+{{- if le $free 0 }}
+{{- fail "archive.restoreMemory leaves no room for keys; lower it, or raise resources.limits.memory" }}
+{{- end }}
+{{- end }}
+{{- $room := div (mul $free 4) 5 }}
 {{- $_ := merge $settings (dict
   "max-memory" (min (div (mul $limit 6) 10) (max $room 1048576))
   "client-buffers-mb" $buffers
@@ -72,13 +87,27 @@
 {{- include "ember.env" $settings }}
 {{- end }}
 
-{{- /* A limit of memory, such as 1.5Gi, in bytes. */}}
+{{- /* The settings that follow from `archive`, as a JSON object. */}}
+{{- define "ember.archiveSettings" -}}
+{{- $settings := dict }}
+{{- with .Values.archive }}
+{{- range $name, $value := dict
+  "archive-url" (.existingClaim | empty | ternary .url "file:///var/lib/ember-archive")
+  "archive-endpoint" .endpoint
+  "archive-region" .region
+  "archive-addressing" (and .url .addressing)
+  "archive-ca-file" (and .caSecret "/etc/ember/archive-ca/ca.crt")
+  "archive-key-file" (and .keySecret "/etc/ember/archive-key/keys")
+  "restore-memory" (and .restoreMemory (include "ember.bytes" (.restoreMemory | default "0M"))) }}
+{{- if $value }}{{ $_ := set $settings $name $value }}{{ end }}
+{{- end }}
+{{- end }}
+{{- toJson $settings }}
+{{- end }}
+
+{{- /* An amount of memory, such as 1.5Gi, in bytes. An unknown unit gives 0. */}}
 {{- define "ember.bytes" -}}
 {{- $units := dict "M" 1e6 "G" 1e9 "T" 1e12 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
 {{- $number := regexFind "^[0-9.]+" (toString .) }}
-{{- $bytes := mulf $number (get $units (trimPrefix $number (toString .)) | default 0) | int64 }}
-{{- if lt $bytes 256000000 }}
-{{- fail (printf "resources.limits.memory is %v; give at least 256Mi, in M, Mi, G, Gi, T or Ti" .) }}
-{{- end }}
-{{- $bytes }}
+{{- mulf $number (get $units (trimPrefix $number (toString .)) | default 0) | int64 }}
 {{- end }}

@@ -20,6 +20,18 @@ only in `helm install` and `helm upgrade`.
 {{- end }}
 {{- end }}
 
+{{- with .Values.archive }}
+{{- if and .url .existingClaim }}
+{{- fail "give archive.url or archive.existingClaim, not both" }}
+{{- end }}
+{{- if and (not .url) (or .endpoint .region .credentialsSecret .caSecret) }}
+{{- fail "archive.endpoint, region, credentialsSecret and caSecret are for a bucket; give archive.url" }}
+{{- end }}
+{{- if and (not (or .url .existingClaim)) (or .keySecret .restoreMemory .schedules) }}
+{{- fail "archive.keySecret, restoreMemory and schedules need archive.url or archive.existingClaim" }}
+{{- end }}
+{{- end }}
+
 {{- if .Values.nodes }}
 {{- fail "`nodes` is gone; set it to null, and give shards, replicasPerShard and spares as `emberctl status` shows them" }}
 {{- end }}

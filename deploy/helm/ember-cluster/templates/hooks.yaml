@@ -1,4 +1,4 @@
-{{- /* The hooks that give the cluster the shape of the values. files/shape.sh has their steps. */}}
+{{- /* The hooks that give the cluster the shape and the schedules of the values; see files/shape.sh. */}}
 {{- $name := include "ember.name" . }}
 {{- $nodes := include "ember.nodeCount" . | int }}
 
@@ -12,6 +12,11 @@
 {{- fail (printf "spec.%s: the chart sets this itself; see values.yaml" $key) }}
 {{- end }}
 {{- $_ := set $spec $key $value }}
+{{- end }}
+
+{{- $schedules := list }}
+{{- range $key, $one := .Values.archive.schedules }}
+{{- $schedules = append $schedules (printf "%s:%s:%d:%s" $key $one.cron (int ($one.keep | default 7)) ($one.keepFor | default "")) }}
 {{- end }}
 
 {{- /* A rollback uses the hooks that were rendered then, when nobody knew what would run now. */}}
@@ -53,6 +58,7 @@ spec:
             - {{ quote $name }}
             - {{ include "ember.domain" $ }}
             - {{ quote $nodes }}
+            - {{ join "\n" $schedules | quote }}
             {{- range $key, $value := $spec }}
             - --{{ $key }}
             - {{ quote $value }}

@@ -7,7 +7,7 @@ spec:
   podSelector:
     matchLabels:
       {{- include "ember.selector" . | nindent 6 }}
-  policyTypes: [Ingress]
+  policyTypes: [Ingress{{ if .Values.networkPolicy.egress }}, Egress{{ end }}]
   ingress:
     # The nodes, the hooks and the test pod of this release reach all ports.
     - from:
@@ -18,4 +18,13 @@ spec:
       {{- with .Values.networkPolicy.clients }}
       from: {{ toJson . }}
       {{- end }}
+  {{- with .Values.networkPolicy.egress }}
+  egress:
+    - to:
+        - podSelector:
+            matchLabels:
+              {{- include "ember.selector" $ | nindent 14 }}
+    - ports: [{port: 53, protocol: UDP}, {port: 53, protocol: TCP}]
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
 {{- end }}

@@ -1,5 +1,7 @@
 {{- $name := include "ember.name" . }}
 {{- $scheme := ternary "HTTPS" "HTTP" .Values.tls.enabled }}
+{{- $archive := .Values.archive }}
+{{- $archiveSecrets := dict "archive-ca" $archive.caSecret "archive-key" $archive.keySecret }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -25,6 +27,19 @@ spec:
       {{- end }}
     spec:
       {{- include "ember.podSpec" . | nindent 6 }}
+        {{- range $volume, $secret := $archiveSecrets }}
+        {{- if $secret }}
+        - name: {{ $volume }}
+          secret: {secretName: {{ quote $secret }}, defaultMode: 288}
+        {{- end }}
+        {{- end }}
+        {{- with $archive.existingClaim }}
+        - name: archive
+          persistentVolumeClaim: {claimName: {{ quote . }}}
+        {{- end }}
+      {{- if or $archive.serviceAccount.name $archive.serviceAccount.annotations }}
+      serviceAccountName: {{ $archive.serviceAccount.name | default $name | quote }}
+      {{- end }}
       {{- with .Values.priorityClassName }}
       priorityClassName: {{ quote . }}
       {{- end }}
@@ -46,6 +61,14 @@ spec:
         - name: ember-node
           {{- include "ember.container" . | nindent 10 }}
             - {name: data, mountPath: /var/lib/ember}
+            {{- range $volume, $secret := $archiveSecrets }}
+            {{- if $secret }}
+            - {name: {{ $volume }}, mountPath: /etc/ember/{{ $volume }}, readOnly: true}
+            {{- end }}
+            {{- end }}
+            {{- if $archive.existingClaim }}
+            - {name: archive, mountPath: /var/lib/ember-archive}
+            {{- end }}
           # A variable of Kubernetes cannot fall back on another one, so a shell chooses the zone.
           command:
             - bash
@@ -61,6 +84,11 @@ spec:
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             {{- end }}
             {{- include "ember.nodeEnv" . | trim | nindent 12 }}
+            {{- with $secret := $archive.credentialsSecret }}
+            {{- range list "AWS_ACCESS_KEY_ID" "AWS_SECRET_ACCESS_KEY" }}
+            - {name: {{ . }}, valueFrom: {secretKeyRef: {name: {{ quote $secret }}, key: {{ . }}}}}
+            {{- end }}
+            {{- end }}
             # For `kubectl exec POD -- emberctl`.
             {{- include "ember.clientEnv" (list . "localhost") | trim | nindent 12 }}
           ports:
