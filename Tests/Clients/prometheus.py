@@ -27,7 +27,7 @@ class Prometheus(Process):
         rules = (REPOSITORY / "deploy/prometheus/alerts.yml").read_text()
         if hurry:
             rules = re.sub(r"(?m)^( +for:) \w+$", rf"\1 {hurry}s", rules)
-            rules = rules.replace(") > 600\n", f") > {hurry}\n")
+            rules = re.sub(r"(?m) > (600|900|93600)(?=\)?$)", f" > {hurry}", rules)
         (self.directory / "alerts.yml").write_text(rules)
         (self.directory / "prometheus.yml").write_text(json.dumps({
             "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},

@@ -12,6 +12,7 @@ import redis
 
 from Tests.Clients.prometheus import Prometheus
 from Tests.Harness.cluster import Cluster
+from Tests.Harness.location import Location
 from Tests.Harness.processes import Repeater, end
 from Tests.Harness.resp import Client, Router
 from Tests.Harness.servers import credentials, with_tls, with_token
@@ -71,6 +72,35 @@ def test_a_node_under_maintenance_causes_no_alert_until_that_expires():
         prometheus.await_result(f"absent({firing('Maintenance.*')})")
 
 
+@pytest.mark.program("prometheus")
+def test_the_alerts_of_the_archive_fire_one_after_the_other_and_end(tmp_path):
+    location = Location(tmp_path)
+    # The window of an idle cluster is up to some seconds behind.
+    with (Cluster(archive_url=location.path) as cluster,
+          Prometheus(cluster.nodes, hurry=12) as prometheus):
+        def await_alerts(*names):
+            for name in names:
+                prometheus.await_result(firing(name), 120)
+            prometheus.await_result(f"count({firing('Archive.*|BackupOverdue')}) == {len(names)}"
+                                    if names else f"absent({firing('Archive.*|BackupOverdue')})")
+
+        prometheus.await_result(firing("BackupTooOld"))
+        await_alerts()
+        cluster.operate("/v1/backups")
+        prometheus.await_result(f"absent({firing('BackupTooOld')})")
+        cluster.call("PUT", "/v1/backup_schedules/often", {"cron": "* * * * *"})
+        with cluster.nodes[-1].killed():
+            await_alerts("ArchiveBehind", "BackupOverdue")
+        await_alerts()
+        cluster.call("DELETE", "/v1/backup_schedules/often")
+        location.fail()
+        await_alerts("ArchiveUnavailable")
+        location.replace()
+        await_alerts("ArchiveDiverged")
+        cluster.post("/v1/archive/reset")
+        await_alerts()
+
+
 def queries():
     """Each query of the dashboards with its title, and with the variables filled in."""
     for path in sorted(REPOSITORY.glob("deploy/grafana/*.json")):
@@ -96,9 +126,10 @@ def use_some_keys(cluster):
 
 
 @pytest.mark.program("dashboards")
-def test_every_query_of_the_dashboards_gives_a_number():
+def test_every_query_of_the_dashboards_gives_a_number(tmp_path):
     """Six secured nodes are scraped during load, a migration and a crash."""
-    with (Cluster(replicas=1, max_memory=500_000_000, **with_token(), **with_tls()) as cluster,
+    with (Cluster(replicas=1, max_memory=500_000_000, archive_url=tmp_path, **with_token(),
+                  **with_tls()) as cluster,
           Prometheus(cluster.nodes[:1], cluster.make_token("prometheus", "viewer")) as prometheus):
         prometheus.await_result("sum(up) == 6")
         start, first = time.time(), cluster.nodes[0]

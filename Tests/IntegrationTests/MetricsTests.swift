@@ -54,9 +54,12 @@ extension RealProcesses {
             try await withBusyNode { client in
                 let metrics = try await client.get("/metrics").text
                 // This node has no certificate. `TLSCluster` scrapes one that has.
-                // It has no other node that could be down either.
+                // It has no other node that could be down either, and no archive.
                 let exempt = [
                     "ember_tls_certificate_expires_in_seconds", "ember_maintenance_node_down",
+                    "ember_backups", "ember_backup_last_success_timestamp_seconds",
+                    "ember_backup_due_timestamp_seconds",
+                    "ember_archive_window_end_timestamp_seconds",
                 ]
                 let missing = asked.subtracting(exempt).filter {
                     !metrics.contains("# TYPE \($0) ")

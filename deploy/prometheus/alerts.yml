@@ -320,6 +320,58 @@ groups:
             PATCH /v1/operations/ID with a lower bytes_per_second, or pause it until there is less
             load.
 
+      # With `continuous_archive` the cluster makes a backup each day, also without a schedule.
+      # Raise the 26 hours if that is off and your schedules are rarer.
+      - alert: BackupTooOld
+        expr: >
+          max by (job) ((ember_backups == 0 or time() - ember_backup_last_success_timestamp_seconds > 93600)
+          and on (job, instance) ember_raft_is_leader == 1)
+        for: 1h
+        labels: { severity: ticket }
+        annotations:
+          runbook_url: deploy/docs/runbooks.md#backuptooold
+          summary: "{{ $labels.job }} has no backup of the last 26 hours"
+          action: "GET /v1/operations?kind=backup shows what has failed. POST /v1/backups makes one."
+      - alert: BackupOverdue
+        expr: >
+          time() - max by (job) (ember_backup_due_timestamp_seconds
+          and on (job, instance) ember_raft_is_leader == 1) > 900
+        labels: { severity: ticket }
+        annotations:
+          runbook_url: deploy/docs/runbooks.md#backupoverdue
+          summary: "A scheduled backup of {{ $labels.job }} is {{ $value | humanizeDuration }} late"
+          action: "GET /v1/cluster/problems?code=backup_overdue says what it waits for."
+      # The other states have alerts of their own.
+      - alert: ArchiveBehind
+        expr: >
+          time() - max by (job) (ember_archive_window_end_timestamp_seconds
+          and on (job, instance) ember_archive_state{state="ok"} == 1
+          and on (job, instance) ember_raft_is_leader == 1) > 600
+        labels: { severity: ticket }
+        annotations:
+          runbook_url: deploy/docs/runbooks.md#archivebehind
+          summary: "The last {{ $value | humanizeDuration }} of {{ $labels.job }} cannot be restored"
+          action: "GET /v1/cluster/problems?code=archive_behind names the cause."
+      - alert: ArchiveUnavailable
+        expr: >
+          max by (job) (ember_archive_state{state="unavailable"}
+          and on (job, instance) ember_raft_is_leader == 1) == 1
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          runbook_url: deploy/docs/runbooks.md#archiveunavailable
+          summary: "{{ $labels.job }} cannot write to its archive"
+          action: "GET /v1/archive names the node and the error. Clients are not affected."
+      - alert: ArchiveDiverged
+        expr: >
+          max by (job) (ember_archive_state{state="diverged"}
+          and on (job, instance) ember_raft_is_leader == 1) == 1
+        labels: { severity: page }
+        annotations:
+          runbook_url: deploy/docs/runbooks.md#archivediverged
+          summary: "{{ $labels.job }} has stopped archiving, because its location has another history"
+          action: "Check --archive-url, and stop any copy of the cluster. Then POST /v1/archive/reset."
+
       - alert: ClientsRejected
         expr: increase(ember_resp_connections_rejected_total[5m]) > 0
         labels: { severity: ticket }

@@ -414,3 +414,85 @@ tests:
         exp_samples:
           - { labels: '{alertname="MaintenanceWaitsLong"}', value: 1 }
           - { labels: '{alertname="NodeDead"}', value: 1 }
+
+  - name: the window stops at 20 minutes, the location fails at 40, and has diverged at 60
+    interval: 1m
+    input_series:
+      - series: 'ember_raft_is_leader{job="b",instance="a"}'
+        values: '1x70'
+      - series: 'ember_archive_state{state="ok",job="b",instance="a"}'
+        values: '1x39 0x30'
+      - series: 'ember_archive_state{state="unavailable",job="b",instance="a"}'
+        values: '0x39 1x19 0x10'
+      - series: 'ember_archive_state{state="diverged",job="b",instance="a"}'
+        values: '0x59 1x10'
+      - series: 'ember_archive_window_end_timestamp_seconds{job="b",instance="a"}'
+        values: '0+60x20 1200x49'
+      # A node that is cut off has an old view.
+      - series: 'ember_raft_is_leader{job="b",instance="old"}'
+        values: '0x70'
+      - series: 'ember_archive_state{state="unavailable",job="b",instance="old"}'
+        values: '1x70'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="b"})
+        eval_time: 29m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="b"})
+        eval_time: 35m
+        exp_samples:
+          - { labels: '{alertname="ArchiveBehind"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="b"})
+        eval_time: 43m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="b"})
+        eval_time: 50m
+        exp_samples:
+          - { labels: '{alertname="ArchiveUnavailable"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="b"})
+        eval_time: 65m
+        exp_samples:
+          - { labels: '{alertname="ArchiveDiverged"}', value: 1 }
+
+  - name: a backup is 25 hours old at the start, and the next is due at 10 minutes and made at 140
+    interval: 1m
+    input_series:
+      - series: 'ember_raft_is_leader{job="b",instance="a"}'
+        values: '1x150'
+      - series: 'ember_backups{job="b",instance="a"}'
+        values: '3x150'
+      - series: 'ember_backup_last_success_timestamp_seconds{job="b",instance="a"}'
+        values: '-90000x139 8400x10'
+      - series: 'ember_backup_due_timestamp_seconds{job="b",instance="a"}'
+        values: '600x139 87000x10'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="b"})
+        eval_time: 20m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="b"})
+        eval_time: 110m
+        exp_samples:
+          - { labels: '{alertname="BackupOverdue"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="b"})
+        eval_time: 130m
+        exp_samples:
+          - { labels: '{alertname="BackupOverdue"}', value: 1 }
+          - { labels: '{alertname="BackupTooOld"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="b"})
+        eval_time: 145m
+        exp_samples: []
+
+  - name: an archive never gets a backup
+    interval: 1m
+    input_series:
+      - series: 'ember_raft_is_leader{job="b",instance="a"}'
+        values: '1x70'
+      - series: 'ember_backups{job="b",instance="a"}'
+        values: '0x70'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="b"})
+        eval_time: 50m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="b"})
+        eval_time: 65m
+        exp_samples:
+          - { labels: '{alertname="BackupTooOld"}', value: 1 }
