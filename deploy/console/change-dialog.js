@@ -251,6 +251,7 @@ export function stepView({ action, subject, shard_id, slots, slot_count, reason 
     hand_over: ["Hand ", shard, " over to ", it],
     put_spec: "Store the spec",
     back_up: "Back up all shards",
+    import_keys: ["Write the keys of shard ", it],
     put_backup_schedule: ["Store the schedule ", it],
     reset_archive: "Reset the archive",
   }[action];
