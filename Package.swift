@@ -201,9 +201,18 @@ let data: [Target] = [
         ["EmberCluster", "RESPCodec", "Keyspace", "CommandGrammar", "RDBSpecimens", "RDBFormat"]),
     // A value in each encoding of RDB files.
     .target(name: "RDBSpecimens", path: "Tests/Data/RDBSpecimens", swiftSettings: strict),
-    // An object store in memory, whose calls a test can make fail.
+    Layer.data.tests(
+        "KeyArchiveTests", ["EmberCluster", "RDBFormat", "KeyBackup", "KeyArchive", "ArchiveKit"]),
+    Layer.data.tests(
+        "ArchiveReplayTests",
+        ["EmberCluster", "RDBFormat", "Keyspace", "KeyArchive", "ArchiveReplay", "ArchiveKit"],
+        exclude: ["objects.txt"]),
+    // An object store in memory whose calls can fail, and a cluster that archives to it.
     .target(
-        name: "ArchiveKit", dependencies: ["KeyArchive"], path: "Tests/Data/ArchiveKit",
+        name: "ArchiveKit",
+        dependencies: [
+            "EmberCluster", "RESPCodec", "Keyspace", "BackupExport", "KeyArchive", "ArchiveReplay",
+        ], path: "Tests/Data/ArchiveKit",
         swiftSettings: strict),
     // Random requests of every command on keys, and the comparison of two servers' replies.
     .target(
@@ -264,6 +273,7 @@ let node: [Target] = [
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
             "ClusterService", "DataPath", "SecretHashing", "KeyImport", "RDBFormat",
+            "KeyArchive", "ArchiveReplay", "ArchiveKit",
         ]),
 ]
 
@@ -408,6 +418,7 @@ let checks: [Target] = [
             "DurableLog", "ClusterEngine", "Simulator", "BusSecurity", "HostSystem", "JSONCoding",
             "KeyImport", "Keyspace", "ShardReplication", "SlotMigration", "WireSpecimens",
             "RDBSpecimens", "LuaSandbox", "DataPath", "CommandGrammar", "RDBFormat",
+            "KeyArchive", "ArchiveReplay", "ArchiveKit",
         ], path: "Tests/Fuzzing", swiftSettings: strict),
     .testTarget(
         name: "FuzzingTests",

@@ -63,6 +63,35 @@ import Testing
         #expect(tally.changed.isSuperset(of: ["put_spec", "remove_spec", "resume"]))
     }
 
+    @Test(arguments: 1...2 as ClosedRange<UInt64>)
+    func `whatever the log holds, its tenures name the holders of the slots`(seed: UInt64) {
+        var draw = Draw(seed: seed)
+        var journal = Journal(members: 4)
+        journal.expectChange(.archive(.claim(writer: 1)))
+        for step in 0..<100 {
+            let command = draw.archiveCommand(for: journal.state)
+            let comment = Comment("seed \(seed), step \(step): \(command.name)")
+            journal.apply(command)
+            expectNoEffect(ofRepeating: command, in: &journal, comment)
+        }
+        journal.apply(.archive(.claim(writer: 1)))
+        var noted: [HashSlot: Tenure] = [:]
+        for pending in journal.state.archive.pending {
+            switch pending.request {
+            case .restart(let tenures), .tenures(let tenures):
+                for tenure in tenures { for slot in tenure.slots.slots { noted[slot] = tenure } }
+            default: break
+            }
+        }
+        let generations = journal.state.generations
+        let held = SlotSet.all.slots.filter { generations.holder(of: $0) != nil }
+        let wrong = held.filter {
+            noted[$0]?.shard != generations.holder(of: $0)
+                || noted[$0]?.generation != generations[$0]
+        }
+        #expect(!held.isEmpty && wrong.isEmpty, "seed \(seed)")
+    }
+
     /// A step moves one node and no slot. Shards with slots keep their primaries, and all other
     /// copies.
     private func expectSafe(

@@ -39,6 +39,7 @@ var allTargets: [any FuzzTarget.Type] {
         SnapshotTarget.self, SourceTarget.self, KeyLinkTarget.self, ListValueTarget.self,
         SetValueTarget.self, SortedSetValueTarget.self, HashValueTarget.self,
         StreamValueTarget.self, ScriptTarget.self, PubSubTarget.self, AmplificationTarget.self,
+        ArchiveTarget.self,
     ]
 }
 

@@ -16,7 +16,7 @@ import WireSpecimens
         }
         #expect(
             kinds(draw.commands()) == Array(0...17) + Array(21...24) + Array(31...55)
-                + [57, 59, 61, 68, 70, 71, 80, 81])
+                + [57, 59, 61, 68, 70, 71, 72, 80, 81, 82])
         #expect(kinds(draw.busMessages().map(\.1)) == Array(0...7))
         #expect(
             kinds(draw.requests().map(\.1)) == Array(0...14) + Array(20...23) + [28, 30, 38, 40])

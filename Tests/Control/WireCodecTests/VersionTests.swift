@@ -80,6 +80,8 @@ import WireSpecimens
         ClusterCommand.expireLeases(before: 1),
         .rejoinNode(NodeID(high: 1, middle: 2, low: 3), .none, nonce: 4),
         .configure(SettingsChange(\.leaseLength, .seconds(1))),
+        .configure(SettingsChange(\.archivesContinuously, false)), .archive(.reset),
+        .steerArchiveJob(JobID(high: 1, low: 2), .beginWriting),
     ])
     func `a reader of level 6 skips an entry of level 7`(entry: ClusterCommand) throws {
         let bytes = peer.greeting + frame(BusMessage.request(id: 1, .propose(entry)).wireBytes)

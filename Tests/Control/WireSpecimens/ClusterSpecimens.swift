@@ -214,6 +214,7 @@ extension Draw {
     package mutating func commands() -> [ClusterCommand] {
         let changes: [ClusterCommand] =
             changes() + accessChanges() + purposefulJobs() + functionChanges() + plannerCommands()
+            + archiveCommands()
         let guarded = ClusterCommand.guarded(
             condition(), changes.randomElement(using: &generator)!)
         return changes + [
@@ -464,6 +465,7 @@ extension Draw {
             state.unknownSections = [UnknownSection(tag: 200, bytes: bytes(0...9))]
         }
         if bool() { addSpec(to: &state) }
+        if bool() { addArchive(to: &state) }
         return state
     }
 }

@@ -51,6 +51,26 @@ extension Draw {
         }
     }
 
+    /// A random entry of the archive, or a change of owners that it must note.
+    mutating func archiveCommand(for state: ClusterState) -> ClusterCommand {
+        switch int(0...11) {
+        case 0: return .archive(int(0...3) == 0 ? .reset : .claim(writer: UInt64(int(1...3))))
+        case 1:
+            var summary = ArchiveSummary()
+            summary.manifest = state.archive.summary.manifest + UInt64(int(0...1))
+            return .archive(.record(summary, through: 0, by: state.archive.writers.last ?? 1))
+        case 2: return .archive(.report(bool() ? nil : ArchiveTrouble(.unavailable, "why")))
+        case 3:
+            let schedule = BackupSchedule("s", cron: one(of: ["@daily", "*"]), createdAt: 0)
+            return .archive(bool() ? .putSchedule(schedule) : .removeSchedule("s"))
+        case 4, 5: return .assignSlots([assignment(state)])
+        case 6: return .unassignSlots(slots(), from: nil)
+        case 7: return .releaseSlots(someShard(state), upTo: state.revision)
+        case 8: return roleStep(state)
+        default: return migrationStep(state)
+        }
+    }
+
     private mutating func specStep(_ state: ClusterState) -> ClusterCommand {
         switch int(0...5) {
         case 0: return .automate(.specify(nil))

@@ -1,0 +1,118 @@
+package import EmberCluster
+
+extension Draw {
+    /// The entries of the archive and of its jobs. Each needs level 7.
+    package mutating func archiveCommands() -> [ClusterCommand] {
+        let changes: [ArchiveChange.Step] =
+            [
+                .claim(writer: generator.next()),
+                .record(archiveSummary(), through: counter(), by: generator.next()),
+                .report(optional { $0.trouble() }), .putSchedule(schedule()),
+                .removeSchedule("daily"), .reset,
+            ] + archiveRequests().map { .request($0) }
+        let steps: [ArchiveJobStep.Kind] = [
+            .saved(part()), .verified(fewSlots(), counts()), .beginWriting,
+            .written(fewSlots(), counts(), by: history()),
+        ]
+        let jobs = archiveActions().map { action in
+            Job(id: jobID(), kind: .archive(ArchiveOrder(action)), createdAt: 1, createdBy: "test")
+        }
+        return changes.map { .archive($0) } + steps.map { .steerArchiveJob(jobID(), $0) }
+            + jobs.map { .createJob($0) }
+    }
+
+    mutating func addArchive(to state: inout ClusterState) {
+        state.archive.writers = list(1...2) { $0.generator.next() }
+        state.archive.adoptsLocation = bool()
+        state.archive.summary = archiveSummary()
+        state.archive.trouble = optional { $0.trouble() }
+        state.archive.pending = [PendingRequest(archiveRequests()[int(0...4)], at: counter())]
+        state.archive.schedules = OrderedTable(list(0...1) { $0.schedule() })
+        var record = ArchiveJobRecord(of: jobID())
+        (record.manifest, record.pending, record.isWriting) = (counter(), fewSlots(), bool())
+        (record.parts, record.counts) = (list(0...1) { $0.part() }, counts())
+        if bool() { state.jobRecords.archiveJobs = OrderedTable([record]) }
+    }
+
+    private mutating func archiveRequests() -> [ArchiveRequest] {
+        [
+            .tenures(list(0...2) { $0.tenure() }), .restart([tenure()]),
+            .addPoint(RestorePoint("point", createdBy: text(), cuts: list(0...2) { $0.cut() })),
+            .removePoint("point"), .removeBackup(jobID()),
+        ]
+    }
+
+    private mutating func archiveActions() -> [ArchiveOrder.Action] {
+        var backup = BackupOrder([.request, .schedule("daily"), .archive][int(0...2)])
+        backup.allowsUnassigned = bool()
+        var restore = RestoreOrder(reading())
+        restore.pattern = optional { $0.bytes(0...9) }
+        restore.onConflict = RestoreOrder.Conflict.allCases[int(0...2)]
+        (restore.takesUsers, restore.takesFunctions) = (bool(), bool())
+        restore.takesSettings = bool()
+        return [.backup(backup), .verify(reading()), .restore(restore)]
+    }
+
+    private mutating func archiveSummary() -> ArchiveSummary {
+        var summary = ArchiveSummary()
+        (summary.manifest, summary.writer) = (counter(), generator.next())
+        summary.closingManifest = counter()
+        summary.positions = OrderedTable(
+            list(0...2) {
+                ArchiveSummary.Position(
+                    in: $0.history(), offset: $0.counter(), run: $0.generator.next())
+            })
+        summary.window = optional { $0.time()...Int64.max }
+        summary.lastBackupAt = optional { $0.time() }
+        (summary.backupCount, summary.byteCount) = (count(), count())
+        return summary
+    }
+
+    private mutating func trouble() -> ArchiveTrouble {
+        ArchiveTrouble(bool() ? .unavailable : .diverged, text())
+    }
+
+    private mutating func schedule() -> BackupSchedule {
+        var schedule = BackupSchedule("daily", cron: "@daily", createdAt: time())
+        schedule.keepCount = int(1...BackupSchedule.keepCountLimit)
+        schedule.keepTime = bool() ? .milliseconds(int(0...999)) : BackupSchedule.keepTimeLimit
+        return schedule
+    }
+
+    private mutating func tenure() -> Tenure {
+        Tenure(
+            of: fewSlots(), by: shardID(), generation: counter(),
+            importer: optional { Tenure.Import(by: $0.shardID(), opening: $0.counter()) },
+            since: counter())
+    }
+
+    private mutating func history() -> History {
+        History(shard: shardID(), since: counter(), boot: boot())
+    }
+
+    private mutating func cut() -> StreamCut {
+        let mark = TimeMark(TimeMark.Kind.allCases[int(0...3)], at: time(), revision: counter())
+        return StreamCut(at: mark, offset: counter(), in: history())
+    }
+
+    private mutating func reading() -> ArchiveReading {
+        ArchiveReading(jobID(), of: clusterID(), cuts: list(0...2) { $0.cut() }, at: time())
+    }
+
+    private mutating func part() -> BackupPart {
+        var part = BackupPart(generator.next(), in: history())
+        (part.slots, part.half) = (fewSlots(), BackupPart.Half.allCases[int(0...2)])
+        (part.revision, part.offset) = (counter(), counter())
+        (part.keyCount, part.byteCount, part.indexPosition) = (count(), count(), count())
+        return part
+    }
+
+    private mutating func counts() -> ArchiveCounts {
+        var counts = ArchiveCounts()
+        (counts.keyCount, counts.byteCount, counts.createdCount) = (count(), count(), count())
+        (counts.replacedCount, counts.keptCount, counts.expiredCount) = (count(), count(), count())
+        return counts
+    }
+
+    private mutating func count() -> Int { Int(counter() >> 1) }
+}

@@ -1,0 +1,109 @@
+import ArchiveKit
+import ArchiveReplay
+import EmberCluster
+import KeyArchive
+import Testing
+
+/// A primary's segments.
+@Suite struct ArchiverTests {
+    private let cluster = ArchivedCluster()
+    private var primary: ArchivedPrimary { cluster.primaries[0] }
+
+    @Test func `a segment ends at a mark, and a long stream is divided`() async throws {
+        for _ in 0..<20 {
+            cluster.run("SET b " + String(repeating: "v", count: 500))
+            cluster.tick()
+        }
+        let end = primary.stream.offset
+        cluster.run("SET b unmarked")
+        try await cluster.writeSegments(of: 0)
+        let run = try #require(primary.archiver.run)
+        #expect(run.origin == .empty && run.start == 0 && run.end == end)
+        #expect(run.segmentCount == 3 && run.last.time == cluster.time)
+        #expect(run.byteCount == cluster.segments.reduce(0) { $0 + cluster.objects[$1]!.count })
+    }
+
+    @Test func `an idle shard says that time passes, and seldom writes an object`() async throws {
+        try await cluster.writeSegments(of: 0)
+        for count in 1...10 {
+            let time = cluster.tick()
+            try await cluster.writeSegments(of: 0)
+            #expect(primary.archiver.run?.knownTime == time)
+            #expect(cluster.segments.count == (count < 10 ? 1 : 2))
+        }
+    }
+
+    @Test func `a mark of a new topology or of a flush is stored at once`() async throws {
+        try await cluster.writeSegments(of: 0)
+        cluster.log.open(slotA, from: 1, to: 2)
+        cluster.tick()
+        try await cluster.writeSegments(of: 0)
+        #expect(primary.archiver.run?.last.revision == cluster.log.state.revision)
+        primary.mark(.flush, at: cluster.time + 1)
+        try await cluster.writeSegments(of: 0)
+        #expect(primary.archiver.run?.flushes == [cluster.time + 1])
+        #expect(cluster.segments.count == 3)
+    }
+
+    @Test(arguments: [MemoryStore.Fault.refusal, .lostReply])
+    func `a segment that has failed is written again with the same units`(
+        fault: MemoryStore.Fault
+    ) async throws {
+        let cluster = try await ArchivedCluster.withBase()
+        cluster.run("APPEND b 1")
+        let first = cluster.tick()
+        cluster.objects.fail { $0.kind == .create ? fault : nil }
+        await #expect(throws: ArchiveError.self) { try await cluster.writeSegments(of: 0) }
+        cluster.objects.heal()
+        cluster.run("APPEND b 2")
+        let second = cluster.tick()
+        try await cluster.archive()
+        #expect(try await cluster.strings(at: first) == ["b": "1"])
+        #expect(try await cluster.strings(at: second) == ["b": "12"])
+    }
+
+    @Test func `an upload that fails is aborted`() async throws {
+        cluster.run("SET b " + String(repeating: "v", count: 30_000))
+        cluster.tick()
+        cluster.objects.fail { $0.kind == .appendPart ? .refusal : nil }
+        await #expect(throws: ArchiveError.self) { try await cluster.writeSegments(of: 0) }
+        #expect(cluster.objects.count(of: .abortUpload) == 1 && primary.archiver.run == nil)
+    }
+
+    @Test func `a key log that has moved on makes a gap, until the next base`() async throws {
+        let cluster = try await ArchivedCluster.withBase("SET b 1")
+        let before = cluster.time
+        cluster.run("SET b 2")
+        let missed = cluster.tick()
+        cluster.primaries[0].stream.discard()
+        for _ in 0..<2 {
+            cluster.tick()
+            try await cluster.archive()
+        }
+        #expect(cluster.primaries[0].archiver.run?.origin == .gap)
+        #expect(cluster.catalog.wantsBase(in: cluster.log.state, interval: .max, at: cluster.time))
+        try await cluster.backUp()
+        try cluster.sweep()
+        #expect(cluster.catalog.window.count == 2 && cluster.catalog.base(at: missed) == nil)
+        #expect(try await cluster.strings(at: before) == ["b": "1"])
+        #expect(try await cluster.strings(at: cluster.time) == ["b": "2"])
+    }
+
+    @Test func `questions and answers survive the bus`() {
+        let history = cluster.log.history(of: 0)
+        let cut = primary.mark(.point, at: 9)
+        let reading = ArchiveReading(
+            JobID(high: 1, low: 2), of: cluster.log.state.id, cuts: [cut], at: 9)
+        let questions: [ArchiveQuestion] = [
+            .run, .probe("a/b"), .pause(1), .mark(2), .preview(RestoreOrder(reading)),
+        ]
+        let answers: [ArchiveAnswer] = [
+            .run(StreamRun(1, in: history, after: 2, basis: 3), trouble: "t"),
+            .run(nil, trouble: nil), .done, .cut(cut), .counts(usedSlots, ArchiveCounts()),
+            .failed(.noLeader),
+        ]
+        #expect(questions.map { ArchiveQuestion(bytes: $0.bytes) } == questions)
+        #expect(answers.map { ArchiveAnswer(bytes: $0.bytes) } == answers)
+        #expect(ArchiveQuestion(bytes: [5]) == nil && ArchiveAnswer(bytes: []) == nil)
+    }
+}

@@ -1,0 +1,110 @@
+import ArchiveKit
+import EmberCluster
+import KeyArchive
+import Testing
+
+@Suite struct RetentionTests {
+    private var leader = Leader.withBase()
+    private var names: ArchiveNames { leader.catalog.names }
+
+    private mutating func keep(seconds: Int) {
+        leader.log.apply(.configure(SettingsChange(\.archiveWindow, .seconds(seconds))))
+    }
+
+    @Test mutating func `the window keeps its length, and the catalog stays small`() throws {
+        keep(seconds: 10)
+        let start = leader.time
+        for round in 0..<40 {
+            if round % 5 == 0 { leader.backUp() } else { leader.step() }
+            if round % 7 == 0 { leader.failOver(0, .continuation, at: leader.runs[0].end) }
+            let window = try #require(leader.window.first)
+            #expect(window.lowerBound <= max(start, leader.time - 10_000))
+            #expect(window.upperBound == leader.time)
+            #expect(leader.catalog.base(at: window.lowerBound) != nil)
+            #expect(leader.catalog.backups.count <= 3)
+            #expect(leader.catalog.streams.allSatisfy { $0.runs.count <= 7 })
+        }
+    }
+
+    @Test mutating func `a schedule keeps its newest backups, and those of the window`() {
+        var schedule = BackupSchedule("s", cron: "@daily", createdAt: 0)
+        schedule.keepCount = 2
+        leader.log.apply(.archive(.putSchedule(schedule)))
+        let first = leader.catalog.backups[0].id
+        let asked = leader.backUp(.request)
+        let made = (0..<4).map { _ in leader.backUp(.schedule("s")) }
+        #expect(leader.catalog.backups.map(\.id) == [first, asked] + made[2...])
+
+        schedule.keepCount = 1
+        leader.log.apply(.archive(.putSchedule(schedule)))
+        keep(seconds: 2)
+        leader.step()
+        #expect(leader.catalog.backups.map(\.id) == [asked] + made[2...])
+        #expect(leader.catalog.needs(made[2]) && !leader.catalog.needs(asked))
+        leader.step()
+        #expect(leader.catalog.backups.map(\.id) == [asked, made[3]])
+    }
+
+    @Test mutating func `the window shrinks when an operator removes its base`() {
+        let first = leader.catalog.backups[0].id
+        let second = leader.backUp()
+        let start = leader.time
+        leader.log.apply(.archive(.request(.removeBackup(first))))
+        leader.step()
+        #expect(leader.window == [start...leader.time])
+        leader.log.apply(.archive(.request(.removeBackup(second))))
+        leader.step()
+        #expect(leader.window == [] && leader.wantsBase)
+    }
+
+    @Test mutating func `a restore point goes when the window has left it`() {
+        let run = leader.runs[0]
+        let cut = StreamCut(at: run.last, offset: run.end, in: run.history)
+        let point = RestorePoint("p", createdBy: "test", cuts: [cut])
+        leader.log.apply(.archive(.request(.addPoint(point))))
+        keep(seconds: 1)
+        leader.backUp()
+        #expect(leader.catalog.points == [point] && leader.catalog.has(point))
+        leader.step()
+        #expect(leader.catalog.points == [])
+    }
+
+    @Test mutating func `a segment that may still be listed is no garbage`() {
+        let former = leader.runs[0]
+        let next = names.segment(former.segmentCount, of: former)
+        leader.failOver(0, .continuation, at: former.end)
+        let first = names.segment(0, of: leader.runs[0])
+        leader.step(silent: [0])
+        leader.step(silent: [0])
+        #expect(!leader.catalog.isGarbage(next) && !leader.catalog.isGarbage(first))
+        leader.step()
+        #expect(leader.catalog.isGarbage(next) && !leader.catalog.isGarbage(first))
+        #expect(!leader.catalog.isGarbage(names.segment(former.segmentCount - 1, of: former)))
+        #expect(leader.catalog.isGarbage(names.segment(0, of: former)), "it is before the base")
+    }
+
+    @Test mutating func `the parts of a backup are garbage only when its job has failed`() {
+        let (earlier, id) = (leader.catalog, leader.beginBackup())
+        let part = names.backup(id, after: earlier.number).part(1)
+        #expect(!earlier.isGarbage(part))
+        for _ in 0..<3 { leader.step() }
+        let running = leader.catalog
+        #expect(!running.isGarbage(part))
+        leader.log.apply(.endJob(id, .cancelled, at: 0))
+        leader.step()
+        #expect(leader.catalog.isGarbage(part) && leader.catalog.hasDropped(since: running))
+        #expect(!leader.catalog.isGarbage(earlier.folder(of: earlier.backups[0]).index))
+    }
+
+    @Test mutating func `old manifests are garbage, and unknown names never`() {
+        leader.catalog.number = 100
+        #expect(
+            [67, 68, 101].map(names.manifest).map(leader.catalog.isGarbage) == [true, false, false])
+        let other = ArchiveNames(of: ClusterID(high: 9, middle: 9, low: 9))
+        let unknown = [
+            other.manifest(1), names.folder + "notes", names.manifest(1) + "-copy",
+            names.folder + "segments/a/b/c/d", names.folder + "backups/0/backup", "",
+        ]
+        #expect(unknown.filter(leader.catalog.isGarbage) == [])
+    }
+}

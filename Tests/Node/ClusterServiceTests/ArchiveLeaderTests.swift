@@ -1,0 +1,131 @@
+import ArchiveKit
+import ArchiveReplay
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import KeyArchive
+import RDBFormat
+import Testing
+
+/// The stream of a node that archives nothing.
+private struct SilentStream: PrimaryStream {
+    var hasKeyLog: Bool { true }
+
+    func history() -> History? { nil }
+    func status(comparedWith history: History?) -> StreamStatus? { nil }
+    func read(_ history: History, from offset: UInt64, byteLimit: Int) -> [UInt8]? { nil }
+    func secure(_ history: History) -> Bool { false }
+    func pauseWrites(_ token: UInt64, for duration: Duration) -> Bool { false }
+    func markPoint(_ token: UInt64) -> StreamCut? { nil }
+
+    func write(_ keys: [ImportedKey], replacing: Bool, in history: History) -> WrittenKeys {
+        WrittenKeys()
+    }
+}
+
+/// The leader's chain of manifests (DESIGN D28).
+@Suite(.timeLimit(.minutes(1))) struct ArchiveLeaderTests {
+    private let store = MemoryStore()
+    private let control: ScriptedControl
+    private let names: ArchiveNames
+
+    /// The log and the location have the first manifest.
+    init() async throws {
+        var draft = ViewDraft.one
+        draft.apply(.raiseLevel(.seventh, seen: draft.applied))
+        control = ScriptedControl(draft)
+        names = ArchiveNames(of: draft.state.id)
+        try await lead(control) { $0.summary.manifest == 1 }
+    }
+
+    private var archive: ArchiveState { control.published.view.state.archive }
+    private var manifests: [String] { store.names.filter { $0.hasPrefix(names.manifests) } }
+
+    /// Runs the loops of a new process until the log satisfies the condition.
+    private func lead(
+        _ control: ScriptedControl, until isDone: @escaping @Sendable (ArchiveState) -> Bool
+    ) async throws {
+        var settings = ArchiveSettings()
+        settings.interval = .milliseconds(5)
+        let archive = NodeArchive(
+            at: store.location(), url: "test", stream: SilentStream(), settings: settings)
+        let service = ClusterService(control: control, keys: StubKeys(), archive: archive)
+        let loops = Task { await service.runArchive() }
+        while !isDone(control.published.view.state.archive), !Task.isCancelled {
+            control.advance(by: .milliseconds(1))
+            await Task.yield()
+        }
+        loops.cancel()
+        try await ticking({ control.advance(by: .seconds(1)) }, during: { await loops.value })
+    }
+
+    /// Gives the leader a reason for another manifest.
+    @Sendable private static func addRequest(to draft: inout ViewDraft) {
+        draft.apply(.archive(.request(.removePoint("p"))))
+    }
+
+    @Test func `a clone stops at the manifests of the original, until it is reset`() async throws {
+        var copy = ViewDraft.one
+        control.publish { copy = $0 }
+        let clone = ScriptedControl(copy)
+        control.publish(Self.addRequest)
+        try await lead(control) { $0.summary.manifest == 2 }
+
+        clone.publish(Self.addRequest)
+        try await lead(clone) { $0.trouble?.kind == .diverged }
+        #expect(manifests == [1, 2].map(names.manifest))
+        clone.publish { $0.apply(.archive(.reset)) }
+        try await lead(clone) { $0.summary.manifest == 3 && $0.trouble == nil }
+        try await lead(control) { $0.trouble?.kind == .diverged }
+        #expect(archive.summary.manifest == 2)
+    }
+
+    @Test func `a deposed leader records nothing, and its successor goes on`() async throws {
+        let (control, second) = (control, names.manifest(2))
+        store.fail { call in
+            guard call.kind == .create, call.name == second else { return nil }
+            control.publish { draft in
+                draft.apply(.archive(.claim(writer: 99)))
+                draft.raftRole = .follower
+            }
+            return nil
+        }
+        control.publish(Self.addRequest)
+        try await lead(control) { $0.writers.last == 99 }
+        #expect(archive.summary.manifest == 1 && manifests.last == second)
+
+        store.heal()
+        let deposed = archive.writers[archive.writers.count - 2]
+        control.publish { $0.raftRole = .leader }
+        try await lead(control) { $0.summary.manifest == 2 }
+        #expect(archive.summary.writer == deposed && archive.pending.isEmpty)
+        #expect(archive.trouble == nil)
+    }
+
+    @Test func `a manifest whose reply was lost is recorded, and not written twice`() async throws {
+        store.fail { $0.kind == .create ? .lostReply : nil }
+        control.publish(Self.addRequest)
+        try await lead(control) { $0.summary.manifest == 2 }
+        #expect(store.calls.count { $0.kind == .create && $0.name == names.manifest(2) } == 1)
+    }
+
+    @Test func `a dead location is reported, and its return too`() async throws {
+        store.fail { _ in .refusal }
+        try await lead(control) { $0.trouble?.kind == .unavailable }
+        store.heal()
+        try await lead(control) { $0.trouble == nil }
+    }
+
+    @Test func `a location that is emptied under its leader gets no manifest`() async throws {
+        let (control, store) = (control, store)
+        control.publish(Self.addRequest)
+        try await lead(control) { archive in
+            if archive.summary.manifest == 2, archive.pending.isEmpty {
+                try? store.remove(store.names)
+                control.publish(Self.addRequest)
+            }
+            return archive.trouble?.kind == .diverged || archive.summary.manifest > 2
+        }
+        #expect(archive.summary.manifest == 2 && manifests == [])
+    }
+}
