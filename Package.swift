@@ -242,7 +242,7 @@ let data: [Target] = [
         "KeyBackupTests",
         [
             "EmberCluster", "RESPCodec", "Keyspace", "KeyBackup", "BackupExport", "RDBSpecimens",
-            "RDBFormat",
+            "RDBFormat", "KeyArchive", "ArchiveKit",
         ]),
 ]
 
@@ -382,12 +382,16 @@ let tools: [Target] = [
         "emberctl",
         [
             "EmberCluster", "HostSystem", "JSONCoding", "APIDocuments", "CCurl", argumentParser,
-            "RDBFormat", "KeyBackup", "CGnuTLS", "CYAML",
+            "RDBFormat", "KeyBackup", "CGnuTLS", "CYAML", "KeyArchive", "ObjectStorage",
+            "WireCodec",
         ], settings: [unoptimized]),
 
     Layer.tools.tests(
         "EmberctlTests",
-        ["emberctl", "EmberCluster", "HostSystem", "JSONCoding", "APIDocuments", argumentParser]),
+        [
+            "emberctl", "EmberCluster", "HostSystem", "JSONCoding", "APIDocuments", argumentParser,
+            "RDBFormat", "WireCodec",
+        ]),
 ]
 
 /// These targets test or measure the whole, and belong to no layer.

@@ -84,8 +84,9 @@ def back_up(options, table, backup, count):
                 "redis-cli", "--cluster", "backup", redis.nodes[0].address, their_backup)))
         summary = json.loads(cluster.emberctl("backup", "verify", backup, "-o", "json"))
     (our_times, our_waits), (their_times, their_waits) = zip(*ours), zip(*theirs)
-    table.compare(f"backup of {summary['byte_count'] / 1e6:,.0f} MB, s", our_times, their_times,
+    table.compare(f"backup of {count * VALUE_BYTES / 1e6:,.0f} MB, s", our_times, their_times,
                   False, SPEED_RATIO_MIN, SPEED_RATIO_AIM)
+    table.limit("size of the backup", summary["byte_count"] / 1e6, " MB")
     table.compare("longest wait for 100 writes, ms", our_waits, their_waits, False)
     table.limit("memory of a node for the backup", extra, " MB", EXTRA_MB_MAX)
     table.zero("keys that the backup lacks", abs(count - summary["key_count"]))

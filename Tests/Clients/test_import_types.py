@@ -186,7 +186,8 @@ def check_way_back(program, cluster, backup, expected):
     ours = node.connect()
     ours("SAVE")
     cluster.emberctl("backup", backup)
-    for file in (node.data / "dump.rdb", next(backup.glob("*.rdb"))):
+    cluster.emberctl("backup", "export", backup, backup / "rdb")
+    for file in (node.data / "dump.rdb", next(backup.glob("rdb/*.rdb"))):
         with peer(program, file) as target:
             expect_same(f"our file {file}", expected, target.connect())
     with peer(program) as target:

@@ -119,7 +119,7 @@ enum ImportRules {
         "emberctl": [
             "EmberCluster", "HostSystem", "JSONCoding", "APIDocuments", "CCurl", "ArgumentParser",
             "FoundationEssentials", "Glibc", "Synchronization", "RDBFormat", "KeyBackup", "CGnuTLS",
-            "CYAML",
+            "CYAML", "KeyArchive", "ObjectStorage", "WireCodec", "Dispatch",
         ],
 
         "CCurl": [],

@@ -214,3 +214,23 @@ def test_an_upgrade_and_a_rollback_under_load_lose_nothing(old):
         check_old_is_refused(old, first, second)
     count = sum(map(len, cluster.load.acknowledged.values()))
     report(f"none of {count} writes was lost; {cluster.load.failure_count} had failed")
+
+
+def test_a_backup_goes_from_the_old_version_to_the_new_one_and_back(old, tmp_path):
+    """The way back is an export, whose snapshot the old nodes must be able to read."""
+    with Cluster(1, program=old) as cluster:
+        node = cluster.nodes[0]
+        node.ask("FUNCTION LOAD", LIBRARY)
+        node.ask("SET", "key", "value")
+        cluster.emberctl("backup", tmp_path / "old")
+    with Cluster(1, has_spec=True) as cluster:
+        cluster.emberctl("restore", tmp_path / "old", "--yes")
+        cluster.emberctl("config", "set", "archive_window_ms=60000", "max_lag_ms=7000", "--yes")
+        cluster.emberctl("backup", tmp_path / "new")
+        cluster.emberctl("backup", "export", tmp_path / "new", tmp_path / "export")
+    with Cluster(1, program=old) as cluster:
+        node = cluster.nodes[0]
+        cluster.emberctl("restore", tmp_path / "export", "--yes")
+        assert node.ask("GET", "key") == b"value"
+        assert node.ask("FCALL", "greet", 0) == b"hello"
+        assert node.get("/v1/cluster/config")["max_lag_ms"] == 7000

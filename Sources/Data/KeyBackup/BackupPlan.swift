@@ -1,9 +1,9 @@
 package import EmberCluster
 
-/// Decides which node is asked for which slots, until each slot is in exactly one file.
+/// Decides which node is asked for which slots, until each slot is in exactly one part of a backup.
 ///
-/// The topology only says where to ask, and may be out of date: the nodes decide what they confirm
-///. Each shard has one file, and so at most one fetch at a time.
+/// The topology only says where to ask, and may be out of date: the nodes decide what they confirm.
+/// Each shard has at most one fetch at a time.
 package struct BackupPlan {
     /// A shard, as the topology shows it.
     package struct Shard: Sendable {
@@ -35,7 +35,7 @@ package struct BackupPlan {
         }
     }
 
-    /// Slots for the file of one shard.
+    /// Slots of one shard.
     package struct Fetch: Hashable, Sendable {
         /// A node, and the shard whose keys it is asked for.
         package struct Source: Hashable, Sendable {
@@ -49,18 +49,14 @@ package struct BackupPlan {
         /// Nil for closed slots.
         package let openRevision: Revision?
 
-        /// The owner of the slots. Its file gets them.
+        /// The owner of the slots.
         package var shard: ShardID { sources[0].shard }
-
-        package func makeReceiver() -> any FetchReceiver {
-            if openRevision == nil { SlotsReceiver(of: slots) } else { OpenSlotReceiver(of: slots) }
-        }
     }
 
     /// The ranges of one fetch must fit into the head of a request.
     private static let rangeLimit = 256
 
-    /// The slots that are in no file yet.
+    /// The slots that are in no part yet.
     package private(set) var missing: SlotSet
     package private(set) var running: [Fetch] = []
     /// How many fetches from each node have brought nothing.
@@ -91,7 +87,7 @@ package struct BackupPlan {
         return Array(running[before...])
     }
 
-    /// - Parameter confirmed: The slots that the file of the fetch has now.
+    /// - Parameter confirmed: The slots that the fetch has brought.
     package mutating func end(_ fetch: Fetch, confirmed: SlotSet) {
         running.removeAll { $0 == fetch }
         missing = missing.subtracting(confirmed)

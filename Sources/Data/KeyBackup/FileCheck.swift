@@ -1,7 +1,7 @@
 package import EmberCluster
 package import RDBFormat
 
-/// Reads one file of a backup in pieces, and compares it with what the manifest says.
+/// Reads one RDB file of a backup in pieces, and compares it with what the backup says of it.
 package struct FileCheck {
     /// Describes the file's fault, as a clause.
     package struct Fault: Error, Hashable, CustomStringConvertible {

@@ -44,6 +44,27 @@ extension ClusterState {
             max($0, ClusterCommand.createJob($1).level)
         }
     }
+
+    /// The layout, users, tokens, functions and settings, in a state that the oldest release reads.
+    /// A restore takes nothing else from a snapshot.
+    package var portable: ClusterState {
+        let members = nodes.map { node in
+            var node = node
+            (node.hostLabel, node.isLeaving) = ("", false)
+            return node
+        }
+        var state = ClusterState(
+            id: id, revision: revision, nodes: members, shards: Array(shards), slots: slots,
+            quarantine: [], tombstones: [], jobs: [], seal: nil, generations: generations)
+        (state.access, state.functions) = (access, functions)
+        (state.settings.parameters, state.settings.revision) = (
+            settings.parameters, settings.revision
+        )
+        for setting in ClusterSetting.all where setting.level == .oldest {
+            if let value = settings[setting] { state.settings.set(setting, to: value) }
+        }
+        return state
+    }
 }
 
 extension ClusterError {

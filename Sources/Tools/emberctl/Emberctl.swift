@@ -1,6 +1,7 @@
 import ArgumentParser
 import EmberCluster
 import Glibc
+import KeyArchive
 
 /// The command line of operators. It uses the public REST API and nothing else (D18).
 @main
@@ -41,8 +42,13 @@ struct Emberctl: ParsableCommand {
             CommandGroup(
                 name: "Data",
                 subcommands: [
-                    KeysCommand.self, FunctionCommand.self, ImportCommand.self, Backup.self,
-                    Restore.self, SetAsideCommand.self,
+                    KeysCommand.self, FunctionCommand.self, ImportCommand.self,
+                    SetAsideCommand.self,
+                ]),
+            CommandGroup(
+                name: "Saving",
+                subcommands: [
+                    Backup.self, Restore.self, RestorePointCommand.self, ArchiveCommand.self,
                 ]),
             CommandGroup(
                 name: "Access",
@@ -63,7 +69,7 @@ struct Emberctl: ParsableCommand {
     static func main() {
         do {
             var command = try parseAsRoot()
-            try command.run()
+            do { try command.run() } catch let error as ArchiveError { throw CommandError(error) }
         } catch let error as CommandError {
             error.report()
             Glibc.exit(error.status.rawValue)

@@ -37,6 +37,7 @@ extension BlockerDocument {
         case .sourceUnreadable? where message.contains("AUTH") || message.contains("WRONGPASS"):
             "give its credentials with --password-file and --username"
         case .contradictsSpec?: "with 'emberctl spec set --shape advise' such orders are accepted"
+        case .archiveUnavailable?: "'emberctl archive status' shows the state of the archive"
         case .slotUnassigned?: "'emberctl cluster create' gives the slots their first owners"
         default: nil
         }
@@ -56,7 +57,9 @@ extension FaultDocument {
         "/balance/measure": "--balance-by", "/balance/threshold_percent": "--balance-threshold",
         "/balance/window_ms": "--balance-window, in milliseconds", "/modes/shape": "--shape",
         "/modes/primaries": "--primaries", "/modes/load": "--load", "/owner": "--owner",
-        "/host": "--host", "/zone": "--zone",
+        "/host": "--host", "/zone": "--zone", "/at": "--at", "/point": "--point",
+        "/backup_id": "--backup", "/cluster_id": "--from-cluster", "/cron": "cron",
+        "/keep_count": "--keep", "/keep_ms": "--keep-for", "/name": "name",
     ]
 
     /// The fault as the node words it.
@@ -87,6 +90,9 @@ extension String {
         "GET /v1/set_aside": "'emberctl set-aside list'",
         "GET /v1/maintenances": "'emberctl maintenance list'",
         "PUT /v1/nodes/{id}/voting": "'emberctl raft voting'",
+        "GET /v1/archive": "'emberctl archive status'",
+        "POST /v1/archive/reset": "'emberctl archive reset'",
+        "set on_conflict to keep": "add --on-conflict keep",
         "GET /v1/whoami": "'emberctl whoami'",
         "GET /v1/operations": "'emberctl operation list'",
         "GET /v1/nodes": "'emberctl node list'",

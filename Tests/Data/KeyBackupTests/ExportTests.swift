@@ -1,5 +1,6 @@
 @testable import EmberCluster
 import BackupExport
+import KeyArchive
 import KeyBackup
 import Keyspace
 import RDBFormat
@@ -32,11 +33,11 @@ struct ExportTests {
 
     /// Runs the export to its end, or for so many pieces.
     private func run(
-        _ export: inout RDBExport, pieces: Int = 10_000
+        _ export: inout RDBExport, on other: Store? = nil, pieces: Int = 10_000
     ) -> (pieces: [[UInt8]], isWhole: Bool) {
         var sent: [[UInt8]] = []
         while sent.count < pieces {
-            switch export.next(from: store) {
+            switch export.next(from: other ?? store) {
             case .send(let bytes): sent.append(bytes)
             case .confirm: export.confirm(with: log.state)
             case .end(let isWhole): return (sent, isWhole)
@@ -48,22 +49,23 @@ struct ExportTests {
     /// The file that a client makes of a stream.
     ///
     /// - Parameter cut: The client gets so many bytes at a time.
-    private func file(of stream: [UInt8], cut: Int = 1 << 20) throws -> (
-        file: ShardFile, bytes: [UInt8]
-    ) {
+    private func file(
+        of stream: [UInt8], cut: Int = 1 << 20
+    ) async throws -> (slots: SlotSet, bytes: [UInt8]) {
         var plan = BackupPlan(slots: both)
         let node = NodeID(high: 1, middle: 0, low: 0)
         let shard = BackupPlan.Shard(log.shards[0], slots: both, primary: node, replicas: [])
-        var receiver = plan.start(in: [shard], openings: [], limit: 1)[0].makeReceiver()
-        let output = MemoryOutput()
-        var file = try ShardFile(writingTo: output, now: 1)
+        let (fetch, location) = (
+            plan.start(in: [shard], openings: [], limit: 1)[0], ArchiveLocation.tiny()
+        )
+        let writer = FetchWriter(fetch, id: 1, to: BackupFolder(), in: location)
         try? stream.withUnsafeBytes { bytes in
             for start in stride(from: 0, to: bytes.count, by: cut) {
-                try receiver.receive(.init(rebasing: bytes[start...].prefix(cut)), into: &file)
+                try writer.stream.receive(.init(rebasing: bytes[start...].prefix(cut)))
             }
         }
-        try file.finish()
-        return (file, output.bytes)
+        #expect(try await !writer.endStream())
+        return (writer.parts.slots, try await location.file(of: writer.parts).bytes)
     }
 
     private func wholeStream() throws -> [UInt8] {
@@ -71,9 +73,9 @@ struct ExportTests {
         return Array(run(&export).pieces.joined())
     }
 
-    @Test func `a stream is an RDB file, with the expiry times`() throws {
+    @Test func `a stream is an RDB file, with the expiry times`() async throws {
         let stream = try wholeStream()
-        for bytes in [stream, try file(of: stream).bytes] {
+        for bytes in [stream, try await file(of: stream).bytes] {
             let records = try keys(inFile: bytes)
             #expect(records.map(\.value) == ["7", Self.large])
             #expect(records.map(\.expiry) == [4_000_000_000_000, 4_000_000_000_001])
@@ -103,17 +105,17 @@ struct ExportTests {
         #expect(try keys(inFile: stream).first { $0.name == "{a}large" }?.value == Self.large)
     }
 
-    @Test func `a slot that is emptied within a value is not confirmed`() throws {
+    @Test func `a slot that is emptied within a value is not confirmed`() async throws {
         var export = try self.export()
         let first = run(&export, pieces: 3).pieces
         store.apply(.empty(high, generation: log.state.generations[high]))
         let rest = run(&export)
         #expect(!rest.isWhole)
-        #expect(try !file(of: Array((first + rest.pieces).joined())).file.slots.contains(high))
+        #expect(try await !file(of: Array((first + rest.pieces).joined())).slots.contains(high))
     }
 
     @Test(arguments: [1, 7, 5_000])
-    func `a large collection is sent as it was, and its end is found`(cut: Int) throws {
+    func `a large collection is sent as it was, and its end is found`(cut: Int) async throws {
         for number in 0..<20 { store.execute("RPUSH", "{b}list", "\(number)" + Self.large) }
         store.execute("PEXPIREAT", "{b}list", "4000000000002")
         let expected = store.dump([Array("{b}list".utf8)], in: low, byteLimit: .max, now: 0).keys[0]
@@ -122,8 +124,8 @@ struct ExportTests {
         store.execute("RPOP", "{b}list")
         let pieces = first + run(&export).pieces
         #expect(pieces.allSatisfy { $0.count < 15_000 })
-        let (file, bytes) = try self.file(of: Array(pieces.joined()), cut: cut)
-        #expect(file.slots == both)
+        let (slots, bytes) = try await self.file(of: Array(pieces.joined()), cut: cut)
+        #expect(slots == both)
         var (check, found) = (FileCheck(slots: both, keyCount: 3), [ImportedKey]())
         try check.read(bytes) { found.append($0) }
         try check.finish()
@@ -132,7 +134,7 @@ struct ExportTests {
                 ImportedKey(expected.key, payload: expected.payload, expiry: expected.expiry)))
     }
 
-    @Test func `a stream breaks off when its store is loaded anew`() throws {
+    @Test func `a stream breaks off when its store is loaded anew`() async throws {
         store.execute("DEL", "{a}large")
         for number in 0..<50 { store.execute("SET", "{a}\(number)", "value") }
         var export = try self.export()
@@ -143,19 +145,19 @@ struct ExportTests {
         store.apply(.endLoading)
         let rest = run(&export)
         #expect(!rest.isWhole)
-        let (file, bytes) = try self.file(of: Array((first + rest.pieces).joined()))
-        #expect(file.slots == SlotSet(low))
+        let (slots, bytes) = try await self.file(of: Array((first + rest.pieces).joined()))
+        #expect(slots == SlotSet(low))
         #expect(try keys(inFile: bytes).map(\.name) == ["{b}small"])
     }
 
-    @Test mutating func `a slot that was open meanwhile is not confirmed`() throws {
+    @Test mutating func `a slot that was open meanwhile is not confirmed`() async throws {
         var export = try self.export()
         log.open(high, from: log.shards[0], to: log.shards[1])
         #expect((try? self.export()) == nil)
         log.apply(.endJob(try #require(log.state.openSlots[high]).job, .cancelled, at: 0))
         log.close(try #require(log.state.openSlots[high]))
-        #expect(try file(of: Array(run(&export).pieces.joined())).file.slots == SlotSet(low))
-        #expect(try file(of: wholeStream()).file.slots == both)
+        #expect(try await file(of: Array(run(&export).pieces.joined())).slots == SlotSet(low))
+        #expect(try await file(of: wholeStream()).slots == both)
     }
 
     @Test mutating func `half an open slot counts only while its keys move one way`() throws {
@@ -171,23 +173,63 @@ struct ExportTests {
         #expect(claim.doubted(in: log.state) == SlotSet(high))
     }
 
-    @Test func `a stream that is cut or damaged anywhere brings no wrong key`() throws {
+    @Test func `a stream that is cut or damaged anywhere brings no wrong key`() async throws {
         let stream = try wholeStream()
         // The end of the file follows the last checkpoint.
         for position in stride(from: 0, to: stream.count - 9, by: 7) {
             var flipped = stream
             flipped[position] ^= 0x10
             for bad in [Array(stream[..<position]), flipped] {
-                let (file, bytes) = try self.file(of: bad)
-                let expected = [(low, "7"), (high, Self.large)].filter { file.slots.contains($0.0) }
+                let (slots, bytes) = try await self.file(of: bad)
+                let expected = [(low, "7"), (high, Self.large)].filter { slots.contains($0.0) }
                 #expect(try keys(inFile: bytes).map(\.value) == expected.map(\.1), "\(position)")
-                #expect(file.slots != both || position > stream.count - 9 - 15, "\(position)")
+                #expect(slots != both || position > stream.count - 9 - 15, "\(position)")
             }
         }
     }
 
-    @Test func `a check finds a wrong byte, end, count and slot`() throws {
-        let good = try file(of: wholeStream()).bytes
+    @Test mutating func `a key in both halves of an open slot comes once, from the source`()
+        async throws
+    {
+        log.open(low, from: log.shards[0], to: log.shards[1])
+        let target = Store(seed: 2)
+        target.apply(.empty(low, generation: log.index))
+        target.execute("SET", "{b}small", "a copy")
+        target.execute("RPUSH", "{b}list", "a", Self.large)
+        target.execute("SET", "{b}moved", Self.large)
+        let revision = log.state.revision(ofOpen: low)
+        let node = NodeID(high: 1, middle: 0, low: 0)
+        let shards = [(log.shards[0], both), (log.shards[1], SlotSet())].map {
+            BackupPlan.Shard($0, slots: $1, primary: node, replicas: [])
+        }
+        var plan = BackupPlan(slots: SlotSet(low))
+        let opening = BackupPlan.Opening(of: low, to: log.shards[1], revision: revision)
+        let (fetch, location) = (
+            plan.start(in: shards, openings: [opening], limit: 1)[0], ArchiveLocation.tiny()
+        )
+        let writer = FetchWriter(fetch, id: 1, to: BackupFolder(), in: location)
+        for (source, store) in zip(fetch.sources, [store, target]) {
+            let claim = try SlotClaim(
+                fetch.slots, of: source.shard, openRevision: revision, in: log.state, at: log.index)
+            var export = RDBExport(claim, loadCount: store.loadCount, pieceByteCount: tinyPiece)
+            for piece in run(&export, on: store).pieces {
+                try piece.withUnsafeBytes { try writer.stream.receive($0) }
+            }
+            #expect(try await writer.endStream() == (source.shard == fetch.shard))
+        }
+        let file = try await location.file(of: writer.parts)
+        var (check, found) = (FileCheck(slots: SlotSet(low), keyCount: 3), Set<ImportedKey>())
+        try check.read(file.bytes) { found.insert($0) }
+        try check.finish()
+        let expected = [(store, "{b}small"), (target, "{b}list"), (target, "{b}moved")].map {
+            let key = $0.dump([Array($1.utf8)], in: low, byteLimit: .max, now: 0).keys[0]
+            return ImportedKey(key.key, payload: key.payload, expiry: key.expiry)
+        }
+        #expect(found == Set(expected) && file.keyCount == 3)
+    }
+
+    @Test func `a check finds a wrong byte, end, count and slot`() async throws {
+        let good = try await file(of: wholeStream()).bytes
         func fault(_ bytes: [UInt8], slots: SlotSet, keyCount: Int = 2) -> String? {
             var check = FileCheck(slots: slots, keyCount: keyCount)
             do {

@@ -1,5 +1,7 @@
+import ArchiveKit
 import BackupExport
 import EmberCluster
+import KeyArchive
 import KeyBackup
 import Keyspace
 import Testing
@@ -149,20 +151,22 @@ private final class ModelCluster {
 /// One fetch of a backup, with the node's side and the client's.
 private final class ModelFetch {
     let fetch: BackupPlan.Fetch
-    private var receiver: any FetchReceiver
+    let writer: FetchWriter
     private var sources: [BackupPlan.Fetch.Source]
     /// The node reads when it has applied `goal` effects.
     private var stream: (export: RDBExport, node: ModelCluster.Node, goal: Int)?
 
-    init(_ fetch: BackupPlan.Fetch) {
+    init(_ fetch: BackupPlan.Fetch, id: Int, in location: ArchiveLocation) {
         self.fetch = fetch
-        receiver = fetch.makeReceiver()
+        writer = FetchWriter(fetch, id: UInt64(id), to: BackupFolder(), in: location)
         sources = fetch.sources
     }
 
     /// - Returns: False when the fetch has ended.
-    func step(in cluster: ModelCluster, into file: inout ShardFile) throws -> Bool {
-        guard let (started, node, goal) = stream else { return begin(in: cluster) }
+    func step(in cluster: ModelCluster) async throws -> Bool {
+        guard let (started, node, goal) = stream else {
+            return begin(in: cluster) ? true : try await writer.endStream()
+        }
         var export = started
         guard node.appliedCount >= goal else { return true }
         let isCut = cluster.draw(150) == 0
@@ -170,13 +174,14 @@ private final class ModelFetch {
         case .send(let bytes):
             let cut = cluster.draw(bytes.count)
             for piece in [bytes[..<cut], bytes[cut...]] {
-                try piece.withUnsafeBytes { try receiver.receive($0, into: &file) }
+                try piece.withUnsafeBytes { try writer.stream.receive($0) }
             }
+            try await writer.stream.upload()
         case .confirm: export.confirm(with: cluster.log.state)
         case .end:
             export.close(node.store)
             stream = nil
-            return receiver.endStream(of: &file) && !sources.isEmpty
+            return try await writer.endStream()
         }
         stream = (export, node, goal)
         return true
@@ -198,16 +203,22 @@ private final class ModelFetch {
 
 struct InterleavingTests {
     @Test(arguments: 1...60 as ClosedRange<UInt64>)
-    func `a backup has each unchanged key once, whatever happens meanwhile`(seed: UInt64) throws {
+    func `a backup has each unchanged key once, whatever happens meanwhile`(
+        seed: UInt64
+    ) async throws {
         let cluster = ModelCluster(seed: seed)
         // Each backup begins where the one before has left the cluster.
         for _ in 0..<3 {
             var found: [String: String] = [:]
-            for (file, bytes) in try backUp(cluster) {
-                let records = try keys(inFile: bytes)
-                #expect(records.count == file.end.keyCount && bytes.count == file.end.byteCount)
+            let store = MemoryStore()
+            let index = try await backUp(cluster, to: .tiny(store))
+            #expect(store.names == index.parts.map { BackupFolder().part($0.id) }.sorted())
+            for (_, parts) in index.partsByShard {
+                let file = try await ArchiveLocation.tiny(store).file(of: parts)
+                let records = try keys(inFile: file.bytes)
+                #expect(records.count == file.keyCount)
                 for (key, value, _) in records {
-                    #expect(file.slots.contains(keySlot(key)), "\(key) is in the wrong file")
+                    #expect(parts.slots.contains(keySlot(key)), "\(key) is in the wrong file")
                     #expect(found.updateValue(value, forKey: key) == nil, "\(key) comes twice")
                     let values = cluster.written[key] ?? [cluster.stable[key] ?? ""]
                     #expect(values.contains(value), "\(key) never had its value")
@@ -217,9 +228,12 @@ struct InterleavingTests {
         }
     }
 
-    private func backUp(_ cluster: ModelCluster) throws -> [(ShardFile, [UInt8])] {
-        let outputs = cluster.log.shards.map { _ in MemoryOutput() }
-        var files = try outputs.map { try ShardFile(writingTo: $0, now: 1) }
+    private func backUp(
+        _ cluster: ModelCluster, to location: ArchiveLocation
+    ) async throws -> BackupIndex {
+        var index = BackupIndex(
+            JobID(high: 1, low: 1), of: cluster.log.state.id,
+            state: SavedState(bytes: [], wasClosed: false))
         var plan = BackupPlan(slots: SlotSet(ModelCluster.slots.map { SlotRange($0) }))
         var running: [ModelFetch] = []
         var layout = self.layout(of: cluster)
@@ -228,22 +242,18 @@ struct InterleavingTests {
             if step % 16 == 0 {
                 // The client's topology is always a little old.
                 running += plan.start(in: layout.shards, openings: layout.openings, limit: 3)
-                    .map(ModelFetch.init)
+                    .enumerated().map { ModelFetch($1, id: step + $0, in: location) }
                 layout = self.layout(of: cluster)
             }
             guard !running.isEmpty else { continue }
             let next = running[cluster.draw(running.count)]
-            guard
-                let index = cluster.log.shards.firstIndex(of: next.fetch.shard),
-                try !next.step(in: cluster, into: &files[index])
-            else { continue }
-            try files[index].rollBack()
-            plan.end(next.fetch, confirmed: files[index].slots)
+            guard try await !next.step(in: cluster) else { continue }
+            index.parts += next.writer.parts
+            plan.end(next.fetch, confirmed: next.writer.parts.slots)
             running.removeAll { $0 === next }
         }
         try #require(plan.isComplete, "slots \(plan.missing) never come")
-        for index in files.indices { try files[index].finish() }
-        return Array(zip(files, outputs.map(\.bytes)))
+        return index
     }
 
     private func layout(

@@ -1,5 +1,6 @@
+import ArchiveKit
 import EmberCluster
-import KeyBackup
+import KeyArchive
 @testable import Keyspace
 import RDBFormat
 import RESPCodec
@@ -47,15 +48,25 @@ extension Store {
     }
 }
 
-final class MemoryOutput: BackupOutput {
-    private(set) var bytes: [UInt8] = []
-
-    func write(_ more: UnsafeRawBufferPointer, at offset: Int) {
-        precondition(offset == bytes.count, "a write at \(offset) of \(bytes.count) bytes")
-        bytes += more
+extension ArchiveLocation {
+    /// A location in memory. Its frames and parts are so small that a few keys need several.
+    static func tiny(_ store: MemoryStore = MemoryStore()) -> ArchiveLocation {
+        var sizes = ObjectSizes()
+        (sizes.frameByteCount, sizes.partByteCount, sizes.readByteCount) = (200, 500, 700)
+        return store.location(sizes: sizes)
     }
 
-    func truncate(to byteCount: Int) { bytes.removeSubrange(byteCount...) }
+    /// The RDB file that a restore or an export makes of the parts.
+    func file(of parts: [BackupPart]) async throws -> (bytes: [UInt8], keyCount: Int) {
+        let generator = RDBGenerator(parts, of: BackupFolder(), in: self, at: 1_000)
+        var bytes: [UInt8] = []
+        while case let piece = try await generator.next(), !piece.isEmpty { bytes += piece }
+        return (bytes, generator.keyCount)
+    }
+}
+
+extension [BackupPart] {
+    var slots: SlotSet { reduce(SlotSet()) { $0.union($1.slots) } }
 }
 
 /// The keys of a whole RDB file, in their order.

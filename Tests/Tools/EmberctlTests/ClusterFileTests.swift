@@ -43,7 +43,7 @@ struct ClusterFileTests {
         ("", 1, "the file is empty"), ("---\n", 2, "the file must be a mapping"),
         ("- a", 1, "the file must be a mapping"),
         ("spec:\n  shard: 1", 2, "spec has no key 'shard'; did you mean 'shards'?"),
-        ("nodes: 1", 1, "there are: spec, settings, users, functions"),
+        ("nodes: 1", 1, "there are: spec, settings, users, functions, backup_schedules"),
         ("spec:\n  hold_ms: 1h", 2, "spec.hold_ms must be a whole number"),
         ("spec:\n  shards: '3'", 2, "whole number"), ("spec:\n  shards: 010", 2, "whole number"),
         ("spec:\n  shards: 99999999999999999999", 2, "whole number"),

@@ -111,6 +111,28 @@ struct FileDiffTests {
         #expect(try body(change).contains(#""role":"admin""#))
     }
 
+    @Test func `a schedule keeps the fields that the file leaves out, unless it prunes`() throws {
+        var cluster = ClusterContents()
+        for name in ["night", "old"] {
+            cluster.add(
+                BackupScheduleDocument(
+                    name: name, cron: "0 3 * * *", keep_count: 2, keep_ms: 5, next_at: nil))
+        }
+        func bodies(_ text: String, prunes: Bool = false) throws -> [String] {
+            try FileDiff(from: cluster, to: ClusterFile(text, at: "c.yaml"), prunes: prunes).changes
+                .map { try "\($0.method) \($0.request.path) \(body($0))" }
+        }
+        let text = "backup_schedules: {night: {cron: '@daily'}}"
+        let put = #"PUT /v1/backup_schedules/night {"cron":"@daily","#
+        #expect(try bodies(cluster.yaml, prunes: true) == [])
+        #expect(try bodies(text) == [put + #""keep_count":2,"keep_ms":5}"#])
+        #expect(
+            try bodies(text, prunes: true) == [
+                "DELETE /v1/backup_schedules/old ", put + #""keep_count":7,"keep_ms":0}"#,
+            ])
+        #expect(throws: CommandError.self) { try bodies("backup_schedules: {new: {keep_ms: 1}}") }
+    }
+
     @Test func `a plan shows neither passwords nor code`() throws {
         let diff = try diff(
             #"{users: {new: {passwords: [{env: A}]}}, functions: {queue: {code: "one\n2\n"}}}"#)

@@ -28,19 +28,17 @@ package final class PartReader {
     package func readRecords(
         of slot: HashSlot, _ body: (ArraySlice<UInt8>) async throws(ArchiveError) -> Void
     ) async throws(ArchiveError) -> Int {
-        guard let entry = entry(of: slot) else { return 0 }
-        object.seek(to: entry.position)
+        guard let entry = seek(to: slot) else { return 0 }
         var rest = entry.byteCount
         while rest > 0 {
-            let piece = try await object.read(upTo: rest)
-            guard !piece.isEmpty else { throw .damaged(object.name, "is cut short") }
+            let piece = try await read(upTo: rest)
             rest -= piece.count
             try await body(piece)
         }
         return entry.keyCount
     }
 
-    /// Calls `body` with the keys of the slot, some at a time. Those that have expired are included.
+    /// Calls `body` with the keys of the slot, some at a time. Expired ones are included.
     package func readKeys(
         of slot: HashSlot, _ body: ([ImportedKey]) async throws(ArchiveError) -> Void
     ) async throws(ArchiveError) {
@@ -57,6 +55,20 @@ package final class PartReader {
         guard keyCount == expected, input.count == 0 else {
             throw .damaged(object.name, "has \(keyCount) keys in slot \(slot), not \(expected)")
         }
+    }
+
+    /// Goes to the records of the slot. Nil if it has none.
+    func seek(to slot: HashSlot) -> PartIndex.Entry? {
+        guard let entry = entry(of: slot) else { return nil }
+        object.seek(to: entry.position)
+        return entry
+    }
+
+    /// Returns the next bytes of records, at least one.
+    func read(upTo limit: Int) async throws(ArchiveError) -> ArraySlice<UInt8> {
+        let piece = try await object.read(upTo: limit)
+        guard !piece.isEmpty else { throw .damaged(object.name, "is cut short") }
+        return piece
     }
 
     private func keys(

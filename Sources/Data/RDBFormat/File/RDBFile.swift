@@ -51,6 +51,18 @@ package struct RDBFile: Sendable {
         checksum.update(with: piece)
     }
 
+    /// Appends the record of a key that ``RDBStream`` has read from a file of this version.
+    package mutating func append(_ key: ImportedKey) {
+        guard let payload = key.payload, let type = payload.first.flatMap(RDBType.init) else {
+            preconditionFailure("a key without a value")
+        }
+        var record: [UInt8] = []
+        Self.appendHead(type, expiry: key.expiry == 0 ? nil : key.expiry, to: &record)
+        key.name.withUnsafeBytes { RDBString.append($0, to: &record) }
+        record += payload.dropFirst().dropLast(ValuePayload.trailerByteCount)
+        append(record)
+    }
+
     /// The present end of the file, for ``rewind(to:)``.
     package var end: (offset: Int, checksum: CRC64) { (offset + bytes.count, checksum) }
 

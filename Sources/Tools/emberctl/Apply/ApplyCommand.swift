@@ -31,7 +31,7 @@ struct FileOptions: ParsableArguments {
 struct ApplyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "apply",
-        abstract: "Gives the cluster the spec, settings, users and functions of a YAML file.",
+        abstract: "Applies the spec, settings, users, functions and schedules of a YAML file.",
         discussion: "What the file leaves out stays as it is. 'emberctl export' writes such a file."
     )
 
@@ -139,7 +139,7 @@ struct DiffCommand: ParsableCommand {
 struct ExportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "export",
-        abstract: "Prints the spec, settings, users and functions as a file for 'apply'.",
+        abstract: "Prints the spec, settings, users, functions and schedules for 'apply'.",
         discussion: "It has no passwords and no tokens. For the keys, see 'emberctl backup'.")
 
     @OptionGroup var options: GlobalOptions

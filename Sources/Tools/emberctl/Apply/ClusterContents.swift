@@ -28,6 +28,13 @@ struct ClusterContents {
         root[["functions", library.name, "code"]] = .text(library.code ?? "")
     }
 
+    mutating func add(_ schedule: BackupScheduleDocument) {
+        root[["backup_schedules", schedule.name]] = .object([
+            "cron": .text(schedule.cron), "keep_count": .number(Int64(schedule.keep_count)),
+            "keep_ms": .number(schedule.keep_ms),
+        ])
+    }
+
     /// The text of `emberctl export`.
     var yaml: String {
         var comments: [FileValue.Path: String] = [:]
@@ -41,7 +48,7 @@ struct ClusterContents {
 }
 
 extension APIClient {
-    /// Reads only the sections that are wanted, because users and functions need an admin.
+    /// Reads only the sections that are wanted, because most of them need an admin.
     func contents(of isWanted: (_ section: String) -> Bool) throws -> ClusterContents {
         // A node that lags would show drift that is gone, or hide some.
         let latest = ["consistency": "linearizable"]
@@ -64,6 +71,12 @@ extension APIClient {
             {
                 let reply = try find(FunctionCommand.path(of: library.name), query: latest)
                 if let reply { contents.add(try reply.decode(LibraryDocument.self)) }
+            }
+        }
+        // Nodes of 0.6.0 have no schedules. A cluster has too few for a second page.
+        if isWanted("backup_schedules"), let reply = try find(ScheduleCommand.path, query: latest) {
+            for schedule in try reply.decode(BackupScheduleListDocument.self).backup_schedules {
+                contents.add(schedule)
             }
         }
         return contents

@@ -33,7 +33,7 @@ struct ClusterFile {
         for name in names(in: "functions") { try completeLibrary(at: ["functions", name]) }
     }
 
-    /// The names of the users or of the libraries, sorted.
+    /// The names of the users, the libraries or the schedules, sorted.
     func names(in section: String) -> [String] { root[[section]]?.members.keys.sorted() ?? [] }
 
     /// An error with the line of the value, or of the nearest one around it that the file has.

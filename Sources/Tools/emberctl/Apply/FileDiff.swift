@@ -33,6 +33,7 @@ struct ResourceChange {
                 case "spec": SpecCommand.path
                 case "settings": ConfigCommand.path
                 case "users": UserCommand.path(path[1])
+                case "backup_schedules": ScheduleCommand.path(of: path[1])
                 default: FunctionCommand.path(of: path[1])
                 }
             guard method != "DELETE" else { return APIRequest(method, target) }
@@ -73,6 +74,10 @@ struct FileDiff {
         "rules": .list([]),
     ])
 
+    private static let scheduleDefaults = FileValue.object([
+        "keep_count": .number(7), "keep_ms": .number(0),
+    ])
+
     /// In the order in which they are made. The settings come first, because their condition is
     /// about the whole topology, which a new spec changes at once.
     private(set) var changes: [ResourceChange] = []
@@ -89,6 +94,7 @@ struct FileDiff {
         try compareSettings()
         compareLibraries()
         compareUsers()
+        try compareSchedules()
         try compareSpec()
     }
 
@@ -169,6 +175,24 @@ struct FileDiff {
         }
     }
 
+    private mutating func compareSchedules() throws {
+        let section = "backup_schedules"
+        for name in omitted(from: section) {
+            delete("delete the schedule \(name); its backups stay", [section, name])
+        }
+        for name in file.names(in: section) {
+            let path = [section, name]
+            guard let named = file.root[path] else { continue }
+            let present = cluster.root[path]
+            guard named[["cron"]] != nil || present != nil && !prunes else {
+                throw file.error(at: path, "needs cron", hint: "add it; it has no default")
+            }
+            let wanted = ((prunes ? nil : present) ?? Self.scheduleDefaults).merging(named)
+            let verb = present == nil ? "create" : "change"
+            add("\(verb) the schedule \(name)", "PUT", path, wanted, body: wanted)
+        }
+    }
+
     private mutating func compareSpec() throws {
         let path = ["spec"]
         let present = cluster.root[path]
@@ -188,7 +212,7 @@ struct FileDiff {
 
     // MARK: Steps
 
-    /// The users or libraries to prune, sorted.
+    /// The users, libraries or schedules to prune, sorted.
     private func omitted(from section: String) -> [String] {
         let names = prunes ? cluster.root[[section]]?.members.keys.sorted() : nil
         return (names ?? []).filter { file.root[[section, $0]] == nil }

@@ -63,8 +63,8 @@ struct FilePlan {
         var request = try self.request(for: change)
         let plan = try client.dryRun(request)
         guard plan.changesResource else { return }
-        // A resource that does not exist has the revision 0.
-        request.headers["If-Match"] = tag ?? "\"0\""
+        // A resource that does not exist has the revision 0. A schedule has none of its own.
+        if change.path[0] != "backup_schedules" { request.headers["If-Match"] = tag ?? "\"0\"" }
         let consequences = plan.plan.filter { $0.goal != nil }
         steps.append(Step(change: change, request: request, consequences: consequences))
         document.plan += plan.plan

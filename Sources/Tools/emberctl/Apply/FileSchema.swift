@@ -17,6 +17,10 @@ indirect enum FileSchema: Sendable {
     static let root = fields([
         ("spec", spec), ("settings", settings), ("users", named(user)),
         ("functions", named(fields([("file", text), ("code", text)]))),
+        (
+            "backup_schedules",
+            named(fields([("cron", text), ("keep_count", number), ("keep_ms", number)]))
+        ),
     ])
 
     private static let spec = fields([

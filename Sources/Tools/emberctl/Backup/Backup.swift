@@ -1,26 +1,36 @@
 import APIDocuments
 import ArgumentParser
+import EmberCluster
 import Glibc
 import HostSystem
+import KeyArchive
 
 struct Backup: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Saves the keys, users and settings of the whole cluster in a directory.",
-        usage: "emberctl backup <directory>\nemberctl backup verify <directory>",
-        subcommands: [Create.self, Verify.self], defaultSubcommand: Create.self)
+        abstract: "Saves the whole cluster in a directory or in its archive.",
+        usage: "emberctl backup <directory>\nemberctl backup <subcommand>",
+        subcommands: [
+            Create.self, List.self, Show.self, Verify.self, Delete.self, Export.self,
+            ScheduleCommand.self,
+        ], defaultSubcommand: Create.self)
+
+    /// Whether an argument stands for a backup of the archive, and not for a directory.
+    static func isID(_ word: String) -> Bool {
+        word.count >= 4 && word.allSatisfy { $0.isHexDigit || $0 == "-" } && access(word, F_OK) != 0
+    }
 
     struct Create: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Makes a backup. The word 'create' may be left out.",
             discussion: """
-                Each shard gives one RDB file, from a replica where one is in sync. Slots may move \
-                and nodes may fail meanwhile. The manifest is written last: without it, a \
-                directory is no backup. It needs the role admin.
+                With a directory, emberctl fetches the keys, from replicas where they are in sync. \
+                Without one, the nodes write the backup to the cluster's archive. Slots may move \
+                and nodes may fail meanwhile. It needs the role admin.
                 """)
 
         @Argument(
             help: "It is made if need be, and must not hold a backup.", completion: .directory)
-        var directory: String
+        var directory: String?
 
         @Option(help: ArgumentHelp("How many shards are read at a time.", valueName: "count"))
         var parallel = 8
@@ -34,59 +44,66 @@ struct Backup: ParsableCommand {
         @Flag(help: "Makes the backup although some slots have no owner.")
         var allowUnassigned = false
 
+        @OptionGroup var keys: KeyFileOption
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var follow: FollowOptions
         @OptionGroup var options: GlobalOptions
 
         func validate() throws {
             guard (1...256).contains(parallel) else {
                 throw ValidationError("--parallel must be from 1 to 256.")
             }
-            guard !directory.isEmpty else { throw ValidationError("The directory needs a name.") }
+            guard directory != nil || keys.archiveKeyFile == nil else {
+                throw ValidationError("Without a directory, the nodes use their own key file.")
+            }
+            guard directory == nil || !change.dryRun && !follow.noWait && follow.timeout == nil
+            else {
+                throw ValidationError("--dry-run, --no-wait and --timeout go with no directory.")
+            }
         }
 
         func run() throws {
             let client = try options.client()
-            // A limit on the size of files is then an error like a full disk.
-            signal(SIGXFSZ, SIG_IGN)
-            let manifest = try Interrupt.catching {
-                let writer = try BackupWriter(path: directory)
-                do {
-                    return try write(with: writer, from: client)
-                } catch {
-                    writer.discard()
-                    guard Interrupt.isPending else { throw error }
-                    throw CommandError("interrupted, so there is no backup", status: .interrupted)
-                }
+            guard let directory else { return try startInArchive(with: client) }
+            let location = try keys.location(of: directory)
+            let backup = try BackupWriter.write(to: directory) {
+                let index = try collect(from: client, into: location)
+                let backup = try PartsBackup(
+                    index, of: BackupFolder(), in: location, named: directory)
+                try Interrupt.check()
+                _ = try blocking { try await location.write(index, to: BackupFolder()) }
+                return backup
             }
-            try BackupSummary(manifest, in: directory).show(as: options.output, "Backed up")
+            try BackupSummary(backup.manifest, in: directory).show(as: options.output, "Backed up")
         }
 
-        private func write(with writer: BackupWriter, from client: APIClient) throws
-            -> BackupManifest
+        private func startInArchive(with client: APIClient) throws {
+            let body = BackupRequestDocument(allow_unassigned: allowUnassigned ? true : nil)
+            let request = try APIRequest("POST", "/v1/backups", json: body)
+            try Change(inArchive: request, "back up all shards to the archive")
+                .start(with: client, change, follow, output: options.output)
+        }
+
+        private func collect(from client: APIClient, into location: ArchiveLocation) throws
+            -> BackupIndex
         {
-            let start = RFC3339.string(milliseconds: NodeClock.wallMilliseconds())
+            let start = NodeClock.wallMilliseconds()
             try client.topology()
             let fresh = ["consistency": "linearizable"]
             let snapshot = try snapshot(from: client, query: fresh)
-            let settings: ClusterConfigDocument = try client.get("/v1/cluster/config", query: fresh)
-            let users = try client.list("/v1/users", \UserListDocument.users, query: fresh)
+            let anybody: UserDocument = try client.get("/v1/users/default", query: fresh)
+            let saved = snapshot.saved(wasClosed: !anybody.is_enabled || anybody.needs_password)
+            var random = SystemRandomNumberGenerator()
+            var index = BackupIndex(
+                JobID(at: start, using: &random), of: try saved.decoded().id, state: saved)
             let topology: TopologyDocument = try client.get("/v1/topology", query: fresh)
             try requireOwners(in: topology)
             var collector = KeyCollector(
-                topology, client: client, writer: writer, parallel: parallel,
+                topology, client: client, location: location, parallel: parallel,
                 timeout: stallTimeout.duration)
-            let files = try collector.run()
-            let manifest = BackupManifest(
-                cluster_id: topology.cluster_id, revision: topology.revision, started_at: start,
-                finished_at: RFC3339.string(milliseconds: NodeClock.wallMilliseconds()),
-                key_count: files.reduce(0) { $0 + $1.key_count },
-                byte_count: files.reduce(0) { $0 + $1.byte_count }, files: files,
-                unassigned_slots: topology.unassigned_slots, settings: settings,
-                users: users.filter { $0.revision > 0 }.map(\.name),
-                was_closed: users.contains {
-                    $0.name == "default" && (!$0.is_enabled || $0.needs_password)
-                }, snapshot: snapshot)
-            try writer.commit(manifest)
-            return manifest
+            index.parts = try collector.run()
+            (index.startedAt, index.finishedAt) = (start, NodeClock.wallMilliseconds())
+            return index
         }
 
         /// The first read that needs the role and a leader.
@@ -122,23 +139,49 @@ struct Backup: ParsableCommand {
 
     struct Verify: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Checks that a backup is whole. It needs no cluster.")
+            abstract: "Checks that a backup is whole.",
+            discussion: "A directory needs no cluster. The nodes read a backup of the archive.")
 
-        @Argument(help: "The directory of the backup.", completion: .directory)
-        var directory: String
+        @Argument(help: "Its id in the archive, or its directory.", completion: .directory)
+        var backup: String
 
+        @OptionGroup var keys: KeyFileOption
+        @OptionGroup var source: SourceCluster
+        @OptionGroup var follow: FollowOptions
         @OptionGroup var options: GlobalOptions
 
         func run() throws {
-            let backup = try BackupDirectory(opening: directory)
-            try backup.verify()
-            try BackupSummary(backup.manifest, in: directory).show(as: options.output, "Verified")
+            guard !Backup.isID(backup) else { return try verifyInArchive() }
+            let saved = try keys.backup(in: backup)
+            try saved.verify()
+            try BackupSummary(saved.manifest, in: backup).show(as: options.output, "Verified")
+        }
+
+        /// It changes no key, so it does not ask.
+        private func verifyInArchive() throws {
+            let client = try options.client()
+            try client.topology()
+            let id = try source.backup(named: backup, with: client).id
+            var request = APIRequest(
+                "POST", "/v1/backups/\(id)/verify", query: try source.query(with: client))
+            request.timeout = APIClient.archiveTimeout
+            let operation: OperationDocument = try client.send(request).decode()
+            let follower = OperationFollower(
+                client: client, output: options.output, timeout: follow.timeout?.duration)
+            try follower.report(follow.noWait ? operation : follower.follow(operation))
         }
     }
 }
 
 /// The manifest without the snapshot, whose hashes must not get into logs.
-private struct BackupSummary: Encodable {
+struct BackupSummary: Encodable {
+    struct Shard: Encodable {
+        let shard_id: String
+        let slots: [SlotRangeDocument]
+        let key_count: Int
+        let byte_count: Int
+    }
+
     let directory: String
     let cluster_id: String
     let revision: UInt64
@@ -146,7 +189,7 @@ private struct BackupSummary: Encodable {
     let finished_at: String
     let key_count: Int
     let byte_count: Int
-    let files: [BackupManifest.File]
+    let shards: [Shard]
     let unassigned_slots: [SlotRangeDocument]
     let users: [String]
 
@@ -155,16 +198,21 @@ private struct BackupSummary: Encodable {
         (cluster_id, revision) = (manifest.cluster_id, manifest.revision)
         (started_at, finished_at) = (manifest.started_at, manifest.finished_at)
         (key_count, byte_count) = (manifest.key_count, manifest.byte_count)
-        (files, unassigned_slots) = (manifest.files, manifest.unassigned_slots)
-        users = manifest.users
+        (users, unassigned_slots) = (manifest.users, manifest.unassigned_slots)
+        shards = manifest.files.map {
+            Shard(
+                shard_id: $0.shard_id, slots: $0.slots, key_count: $0.key_count,
+                byte_count: $0.byte_count)
+        }
     }
 
     func show(as output: OutputFormat, _ verb: String) throws {
         var table = Table(["SHARD", "SLOTS", "KEYS", "SIZE"], rightAligned: ["KEYS", "SIZE"])
-        for file in files.sorted(by: { $0.slots.first?.start ?? 0 < $1.slots.first?.start ?? 0 }) {
+        for shard in shards.sorted(by: { $0.slots.first?.start ?? 0 < $1.slots.first?.start ?? 0 })
+        {
             table.add(plain: [
-                Format.id(file.shard_id), Format.slots(file.slots), Format.count(file.key_count),
-                Format.bytes(file.byte_count),
+                Format.id(shard.shard_id), Format.slots(shard.slots), Format.count(shard.key_count),
+                Format.bytes(shard.byte_count),
             ])
         }
         let content = "\(Format.count(key_count, "key")) (\(Format.bytes(byte_count)))"

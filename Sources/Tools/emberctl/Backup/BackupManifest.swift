@@ -4,7 +4,7 @@ import HostSystem
 import JSONCoding
 import RDBFormat
 
-/// The `manifest.json` of a backup. It is written last, so a directory without it is no backup.
+/// The `manifest.json` of an export, and of a backup of 0.6.0. It is written last.
 struct BackupManifest: Codable, Hashable, Sendable {
     /// One RDB file. It has all keys of its slots, and no others.
     struct File: Codable, Hashable, Sendable {
@@ -12,7 +12,7 @@ struct BackupManifest: Codable, Hashable, Sendable {
         var name: String
         /// The shard that had the slots when they were read.
         var shard_id: String
-        /// The nodes that have sent the keys.
+        /// The nodes that have sent the keys, if that is known.
         var node_ids: [String]
         /// Ascending. The keys in the file may have another order.
         var slots: [SlotRangeDocument]

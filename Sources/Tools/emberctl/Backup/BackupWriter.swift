@@ -1,77 +1,64 @@
 // A directory while a backup is written into it:
 //
-//     manifest.json.partial   made first. It shows that the files beside it are no backup yet.
-//     shard-ID.rdb            one for each shard
-//
-// When all files are on the disk, the first one gets its content and is renamed to manifest.json.
+//     backup.partial   made first. It shows that the files beside it are no backup yet.
+//     part-ID          the keys. An export has shard-ID.rdb and functions.dump.
+//     .ember-RANDOM    such a file while it grows
+//     backup           made last, when all others are on the disk. An export has manifest.json.
 
 import EmberCluster
 import Glibc
+import KeyArchive
 
 /// Makes a backup appear in a directory all at once, and never touches an older one.
-final class BackupWriter {
-    static let partialName = BackupManifest.fileName + ".partial"
+enum BackupWriter {
+    /// The second one is that of 0.6.0.
+    static let markers = ["backup.partial", "manifest.json.partial"]
 
-    private let path: String
-    /// Holds the lock.
-    private let directory: Int32
-    private let manifest: BackupFile
-    private let isNew: Bool
-
-    /// Makes the directory if need be, and removes what an interrupted backup has left there.
-    init(path: String) throws {
-        let isNew = try Self.makeDirectory(path)
-        let directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        guard directory >= 0 else { throw BackupFile.error("open", path) }
-        do {
+    /// Makes the directory if need be, removes what an interrupted backup has left there, and runs
+    /// the body. After an error or Ctrl-C nothing is left.
+    static func write<Value>(to path: String, _ body: () throws -> Value) throws -> Value {
+        guard !path.isEmpty else {
+            throw CommandError("the directory needs a name", status: .usage)
+        }
+        // A limit on the size of files is then an error like a full disk.
+        signal(SIGXFSZ, SIG_IGN)
+        return try Interrupt.catching {
+            let isNew = try makeDirectory(path)
+            let directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+            guard directory >= 0 else { throw error("open", path) }
+            defer { close(directory) }
             // Some network file systems have no locks.
             guard flock(directory, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK else {
                 throw CommandError("another backup is being written to \(path)")
             }
-            try Self.removeLeftovers(in: path)
-            manifest = try BackupFile(creating: "\(path)/\(Self.partialName)")
-        } catch {
-            close(directory)
-            throw error
+            try removeLeftovers(in: path)
+            do {
+                try mark(path, open: directory)
+                let value = try body()
+                unlink("\(path)/\(markers[0])")
+                return value
+            } catch {
+                try? removeLeftovers(in: path)
+                if isNew { rmdir(path) }
+                guard Interrupt.isPending else { throw error }
+                throw CommandError("interrupted, so there is no backup", status: .interrupted)
+            }
         }
-        self.path = path
-        self.directory = directory
-        self.isNew = isNew
-        try flushDirectory()
     }
 
-    deinit { close(directory) }
-
-    func createFile(of shard: ShardID) throws -> BackupFile {
-        try BackupFile(creating: "\(path)/\(BackupManifest.fileName(of: shard))")
+    /// The error of the system call that has just failed.
+    static func error(_ verb: String, _ path: String) -> CommandError {
+        let isFull = errno == ENOSPC || errno == EDQUOT
+        return CommandError(
+            "cannot \(verb) \(path): \(String(cString: strerror(errno)))",
+            hint: isFull ? "free some space, or choose another directory" : nil)
     }
 
-    /// Completes the backup. The files of the shards must have been flushed.
-    func commit(_ content: BackupManifest) throws {
-        let kept = Set(content.files.map(\.name))
-        for name in try Self.names(in: path)
-        where BackupManifest.isShardFile(name) && !kept.contains(name) {
-            unlink("\(path)/\(name)")
-        }
-        try content.encoded().withUnsafeBytes { try manifest.write($0, at: 0) }
-        try manifest.flush()
-        try flushDirectory()
-        guard rename(manifest.path, "\(path)/\(BackupManifest.fileName)") == 0 else {
-            throw BackupFile.error("rename", manifest.path)
-        }
-        try flushDirectory()
-    }
-
-    /// Removes what was written, unless the backup is complete.
-    func discard() {
-        try? Self.removeLeftovers(in: path)
-        if isNew { rmdir(path) }
-    }
-
-    private func flushDirectory() throws {
-        guard fsync(directory) == 0 || errno == EINVAL else {
-            throw BackupFile.error("write", path)
-        }
+    private static func mark(_ path: String, open directory: Int32) throws {
+        let marker = openat(directory, markers[0], O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
+        guard marker >= 0 else { throw error("write", path) }
+        close(marker)
+        guard fsync(directory) == 0 || errno == EINVAL else { throw error("write", path) }
     }
 
     /// Makes its parents too.
@@ -84,7 +71,7 @@ final class BackupWriter {
         let parent = end.map { String(path[...$0]) } ?? "."
         try makeDirectory(parent)
         guard mkdir(path, 0o700) == 0 || errno == EEXIST else {
-            throw BackupFile.error("create", path)
+            throw error("create", path)
         }
         // The new name must survive a crash.
         let descriptor = open(parent, O_RDONLY | O_CLOEXEC)
@@ -96,22 +83,24 @@ final class BackupWriter {
     }
 
     private static func removeLeftovers(in path: String) throws {
-        let names = try names(in: path)
-        let (shards, isPartial) = (
-            names.filter(BackupManifest.isShardFile), names.contains(partialName)
-        )
-        guard !names.contains(BackupManifest.fileName), isPartial || shards.isEmpty else {
+        guard let names = Directory.list(path) else { throw error("read", path) }
+        let (keys, found) = (names.filter(hasKeys), names.filter(markers.contains))
+        let isWhole = [BackupFolder().index, BackupManifest.fileName].contains(
+            where: names.contains)
+        guard !isWhole, !found.isEmpty || keys.isEmpty else {
             throw CommandError(
                 "\(path) holds a backup already",
                 hint: "choose a new directory, and remove the old one when the new backup is whole")
         }
-        for name in shards + (isPartial ? [partialName] : []) where unlink("\(path)/\(name)") != 0 {
-            throw BackupFile.error("remove", "\(path)/\(name)")
+        for name in keys + found where unlink("\(path)/\(name)") != 0 {
+            throw error("remove", "\(path)/\(name)")
         }
     }
 
-    private static func names(in path: String) throws -> [String] {
-        guard let names = Directory.list(path) else { throw BackupFile.error("read", path) }
-        return names
+    private static func hasKeys(_ name: String) -> Bool {
+        guard let id = UInt64(hexadecimal: name.suffix(16)) else {
+            return BackupManifest.isShardFile(name) || name == Backup.Export.functionsName
+        }
+        return name == BackupFolder().part(id) || name == ".ember-\(id.hexadecimal)"
     }
 }

@@ -1,9 +1,10 @@
 import APIDocuments
 import EmberCluster
 import Glibc
+import KeyArchive
 import KeyBackup
 
-/// Fetches the keys of all slots into the files of a backup. `BackupPlan` decides, and this carries
+/// Fetches the keys of all slots into the parts of a backup. `BackupPlan` decides, and this carries
 /// it out.
 struct KeyCollector {
     /// The pause before slots are asked for again, when the last attempt has brought nothing.
@@ -11,12 +12,13 @@ struct KeyCollector {
     private static let pollInterval = Duration.milliseconds(5)
 
     private let client: APIClient
-    private let writer: BackupWriter
+    private let location: ArchiveLocation
     private let parallel: Int
     private let timeout: Duration
     private var topology: TopologyDocument
     private var plan: BackupPlan
-    private var downloads: [ShardID: ShardDownload] = [:]
+    private var downloads: [ShardDownload] = []
+    private var parts: [BackupPart] = []
     /// Why the last fetch from each node has failed.
     private var failures: [NodeID: String] = [:]
     /// When the first attempt since the last progress has brought nothing.
@@ -26,20 +28,21 @@ struct KeyCollector {
 
     /// - Parameter timeout: The collector gives up when no slot has been completed for so long.
     init(
-        _ topology: TopologyDocument, client: APIClient, writer: BackupWriter, parallel: Int,
+        _ topology: TopologyDocument, client: APIClient, location: ArchiveLocation, parallel: Int,
         timeout: Duration
     ) {
         self.topology = topology
         self.client = client
-        self.writer = writer
+        self.location = location
         self.parallel = parallel
         self.timeout = timeout
         plan = BackupPlan(
             slots: SlotSet.all.subtracting(SlotSet(documents: topology.unassigned_slots)))
     }
 
-    /// - Returns: The files, flushed and sorted by name.
-    mutating func run() throws -> [BackupManifest.File] {
+    /// - Returns: The parts, which are on the disk. Nothing is written after an error either.
+    mutating func run() throws -> [BackupPart] {
+        defer { for download in downloads { download.stop() } }
         let bar = ProgressBar()
         try startFetches()
         let expectedKeyCount = Terminal.isInteractive(STDERR_FILENO) ? countKeys() : nil
@@ -49,8 +52,7 @@ struct KeyCollector {
             if !plan.isComplete, let due = nextRound, due <= .now { try beginRound() }
             show(on: bar, of: expectedKeyCount)
         }
-        return try downloads.values.filter { !$0.slots.isEmpty }.map { try $0.finish() }
-            .sorted { $0.name < $1.name }
+        return parts
     }
 
     // MARK: Fetches
@@ -80,12 +82,9 @@ struct KeyCollector {
         let shards = topology.shards.compactMap { BackupPlan.Shard($0, in: topology) }
         let openings = (topology.open_slots ?? []).compactMap { BackupPlan.Opening($0) }
         for fetch in plan.start(in: shards, openings: openings, limit: parallel) {
-            let download =
-                try downloads[fetch.shard]
-                ?? ShardDownload(of: fetch.shard, to: writer.createFile(of: fetch.shard))
-            downloads[fetch.shard] = download
             let nodes = fetch.sources.compactMap { topology.node(withID: $0.node.description) }
-            download.start(fetch, from: nodes.map { client.pinned(to: client.endpoint(of: $0)) })
+            let clients = nodes.map { client.pinned(to: client.endpoint(of: $0)) }
+            downloads.append(ShardDownload(fetch, from: clients, to: location))
         }
         // Slots may be waiting for an owner, or for their keys to return.
         if plan.running.isEmpty { stalledSince = stalledSince ?? .now }
@@ -94,12 +93,14 @@ struct KeyCollector {
     }
 
     private mutating func endFetches() throws {
-        for download in downloads.values {
-            guard let outcome = download.takeOutcome() else { continue }
+        for download in downloads {
+            guard let outcome = download.outcome else { continue }
+            downloads.removeAll { $0 === download }
+            parts += outcome.parts
             if let error = outcome.error, !Self.isOfNode(error) { throw error }
-            failures[outcome.fetch.sources[0].node] = outcome.error.map { "\($0)" }
+            failures[download.fetch.sources[0].node] = outcome.error.map { "\($0)" }
             let before = plan.missing.count
-            plan.end(outcome.fetch, confirmed: download.slots)
+            plan.end(download.fetch, confirmed: outcome.parts.first?.slots ?? SlotSet())
             if plan.missing.count < before {
                 (stalledSince, nextRound) = (nil, .now)
             } else {
@@ -112,7 +113,8 @@ struct KeyCollector {
     /// Whether another attempt, or another node, may do better. A node that has lost its disk
     /// knows no token. If the token is revoked, the next request for the topology fails too.
     static func isOfNode(_ error: any Error) -> Bool {
-        guard let error = error as? CommandError else { return error is DamagedStream }
+        if case ArchiveError.interrupted = error { return true }
+        guard let error = error as? CommandError else { return false }
         return error.status == .unavailable || error.code == .unauthenticated
             || error.status == .failure && error.problem != nil
     }
@@ -145,9 +147,9 @@ struct KeyCollector {
     }
 
     private func show(on bar: ProgressBar, of expectedKeyCount: Int?) {
-        let parts = downloads.values.map(\.progress)
-        let bytes = parts.reduce(0) { $0 + $1.byteCount }
-        let keys = parts.reduce(0) { $0 + $1.keyCount }
+        let sizes = downloads.map(\.progress) + parts.map { ($0.byteCount, $0.keyCount) }
+        let bytes = sizes.reduce(0) { $0 + $1.0 }
+        let keys = sizes.reduce(0) { $0 + $1.1 }
         // The keys so far give the size of a key.
         let total = expectedKeyCount.map { expected in
             Int(Double(bytes) * Double(max(expected, keys, 1)) / Double(max(keys, 1)))

@@ -1,18 +1,17 @@
 import EmberCluster
 import Glibc
 import HostSystem
+import KeyArchive
 import KeyBackup
 import Synchronization
 
-/// The file of one shard, and the thread that fetches keys into it.
-///
-/// `@unchecked`: the thread owns `file` from ``start(_:from:)`` until it has stored its outcome
-/// under the lock of `state`. At all other times the caller owns it.
-final class ShardDownload: @unchecked Sendable {
+/// One fetch of a shard's keys, on a thread of its own.
+final class ShardDownload: Sendable {
     struct Outcome: Sendable {
-        let fetch: BackupPlan.Fetch
+        /// Of the slots that the nodes have confirmed.
+        var parts: [BackupPart] = []
         /// Nil if all slots have come.
-        let error: (any Error)?
+        var error: (any Error)?
     }
 
     private struct State {
@@ -24,73 +23,76 @@ final class ShardDownload: @unchecked Sendable {
     /// A node that is silent for so long is given up. It may wait for a leader for half of that.
     private static let stallTimeout = Duration.seconds(10)
 
-    private let shard: ShardID
-    private let output: BackupFile
-    private var file: ShardFile
-    private var nodes: Set<NodeID> = []
+    let fetch: BackupPlan.Fetch
     private let state = Mutex(State())
-
-    init(of shard: ShardID, to output: BackupFile) throws {
-        self.shard = shard
-        self.output = output
-        file = try ShardFile(writingTo: output, now: NodeClock.wallMilliseconds() / 1_000)
-    }
-
-    /// What has arrived so far. Any thread may ask.
-    var progress: (byteCount: Int, keyCount: Int) { state.withLock { ($0.byteCount, $0.keyCount) } }
-
-    /// The slots that are whole. No fetch may be running.
-    var slots: SlotSet { file.slots }
+    /// Locked while the thread writes to the directory.
+    private let isStopped = Mutex(false)
 
     /// - Parameter clients: One for each source of the fetch.
-    func start(_ fetch: BackupPlan.Fetch, from clients: [APIClient]) {
+    init(_ fetch: BackupPlan.Fetch, from clients: [APIClient], to location: ArchiveLocation) {
+        self.fetch = fetch
         let thread = startThread { [self] in
-            var failure: (any Error)?
-            let before = file.slots
-            do { try run(fetch, from: clients) } catch { failure = error }
-            do { try file.rollBack() } catch { failure = error }
-            if file.slots != before { nodes.formUnion(fetch.sources.map(\.node)) }
-            noteProgress()
-            let outcome = Outcome(fetch: fetch, error: failure)
+            let writer = FetchWriter(
+                fetch, id: .random(in: 0 ... .max), to: BackupFolder(), in: location)
+            var outcome = Outcome()
+            do { try run(writer, from: clients, location.sizes) } catch { outcome.error = error }
+            outcome.parts = writer.parts
             state.withLock { $0.outcome = outcome }
         }
         pthread_detach(thread)
     }
 
-    /// Returns the end of the last fetch, once.
-    func takeOutcome() -> Outcome? { state.withLock { $0.outcome.take() } }
+    /// Of the present stream.
+    var progress: (byteCount: Int, keyCount: Int) { state.withLock { ($0.byteCount, $0.keyCount) } }
 
-    /// Ends the file and flushes it.
-    func finish() throws -> BackupManifest.File {
-        try file.finish()
-        try output.flush()
-        return BackupManifest.File(
-            name: BackupManifest.fileName(of: shard), shard_id: shard.description,
-            node_ids: nodes.sorted().map(\.description), slots: file.slots.documents,
-            key_count: file.end.keyCount, byte_count: file.end.byteCount,
-            crc64: file.end.crc64.hexadecimal)
-    }
+    /// Nil while the fetch runs.
+    var outcome: Outcome? { state.withLock { $0.outcome } }
 
-    private func run(_ fetch: BackupPlan.Fetch, from clients: [APIClient]) throws {
-        var receiver = fetch.makeReceiver()
+    /// Nothing is written to the directory after this call, although the thread may go on.
+    func stop() { isStopped.withLock { $0 = true } }
+
+    private func run(_ writer: FetchWriter, from clients: [APIClient], _ sizes: ObjectSizes) throws
+    {
         for (source, client) in zip(fetch.sources, clients) {
-            var request = APIRequest("GET", "/v1/shards/\(source.shard)/rdb")
-            request.query["slots"] = fetch.slots.ranges.map(\.description).joined(separator: ",")
-            request.query["open_revision"] = fetch.openRevision.map { "\($0)" }
-            (request.timeout, request.isRetried) = (Self.stallTimeout, false)
-            let receive = { [self] (bytes: UnsafeRawBufferPointer) throws in
-                try receiver.receive(bytes, into: &file)
-                noteProgress()
+            var failure: (any Error)?
+            do {
+                try download(source.shard, from: client, into: writer.stream, sizes)
+            } catch  where KeyCollector.isOfNode(error) {
+                failure = error
             }
-            try client.download(request, receive: receive)
-            guard receiver.endStream(of: &file) else {
-                throw CommandError("the stream has ended early", status: .unavailable)
-            }
+            // The slots that were confirmed before a failure stay.
+            guard try !write({ try await writer.endStream() }) else { continue }
+            if let failure { throw failure }
+            return
         }
     }
 
-    private func noteProgress() {
-        let end = file.end
-        state.withLock { ($0.byteCount, $0.keyCount) = (end.byteCount, end.keyCount) }
+    private func download(
+        _ shard: ShardID, from client: APIClient, into stream: PartWriter, _ sizes: ObjectSizes
+    ) throws {
+        var request = APIRequest("GET", "/v1/shards/\(shard)/rdb")
+        request.query["slots"] = fetch.slots.ranges.map(\.description).joined(separator: ",")
+        request.query["open_revision"] = fetch.openRevision.map { "\($0)" }
+        (request.timeout, request.isRetried) = (Self.stallTimeout, false)
+        var uploadedCount = 0
+        let receive = { [self] (bytes: UnsafeRawBufferPointer) throws in
+            try stream.receive(bytes)
+            state.withLock { ($0.byteCount, $0.keyCount) = (stream.byteCount, stream.keyCount) }
+            guard stream.byteCount - uploadedCount > sizes.partByteCount else { return }
+            uploadedCount = stream.byteCount
+            try write { try await stream.upload() }
+        }
+        try client.download(request, receive: receive)
+        guard stream.isWhole else {
+            throw CommandError("the stream has ended early", status: .unavailable)
+        }
+    }
+
+    private func write<Value: Sendable>(_ work: @escaping () async throws -> Value) throws -> Value
+    {
+        try isStopped.withLock { isStopped in
+            guard !isStopped else { throw CommandError(.interrupted) }
+            return try blocking(work)
+        }
     }
 }

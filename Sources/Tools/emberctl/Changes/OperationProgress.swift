@@ -23,7 +23,11 @@ struct OperationProgress: Hashable {
 extension OperationDocument {
     /// Its kind in a sentence.
     var noun: String {
-        kind == OperationKind.membership.rawValue ? "change of members" : Format.words(kind)
+        switch OperationKind(rawValue: kind) {
+        case .membership?: "change of members"
+        case .keyRestore?: "restore"
+        default: Format.words(kind)
+        }
     }
 
     /// Whether it has done all that it can do before somebody asks for the cut-over.

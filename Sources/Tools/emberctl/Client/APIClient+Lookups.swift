@@ -45,7 +45,7 @@ extension APIClient {
         var ids = [name]
         if name.count != 36 {
             ids = try list("/v1/operations", \OperationListDocument.operations).map(\.id)
-                .filter { name.count >= 4 && ($0.hasPrefix(name) || $0.hasSuffix(name)) }
+                .filter { $0.isShortened(to: name) }
         }
         let hint = "'emberctl operation list' shows the ids"
         guard ids.count <= 1 else {
@@ -55,6 +55,13 @@ extension APIClient {
             if let id = ids.first { return try get("/v1/operations/\(APIRequest.escape(id))") }
         } catch let error as CommandError where error.isAboutName {}
         throw CommandError("there is no operation '\(name)'", hint: hint)
+    }
+}
+
+extension String {
+    /// Whether the name stands for this id of an operation or a backup.
+    func isShortened(to name: String) -> Bool {
+        name.count >= 4 && (hasPrefix(name) || hasSuffix(name))
     }
 }
 

@@ -5,6 +5,7 @@
 //   node-1               the data directory of the first node
 //   node-1.log, .pid     its output, and its process for scripts
 //   secret, token, node.crt, node.key     with --secure
+//   archive              the location of the archive, with --archive
 
 import Glibc
 
@@ -113,9 +114,10 @@ struct DevCluster {
             }
         }
         // The marker goes last, so that a second run finishes an interrupted one.
-        for name in ["secret", "token", "node.crt", "node.key", ".lock", Self.markerName] {
-            try Directory.remove(file(name))
-        }
+        let names = [
+            "archive", "secret", "token", "node.crt", "node.key", ".lock", Self.markerName,
+        ]
+        for name in names { try Directory.remove(file(name)) }
         return rmdir(directory) == 0
     }
 
@@ -145,10 +147,14 @@ struct DevCluster {
         return found
     }
 
+    /// The nodes get it as their location if it exists.
+    var archive: String { file("archive") }
+
     /// The options of every node, beside its directory and its port.
     var nodeOptions: [String] {
-        guard shape.isSecure else { return [] }
-        return [
+        let location = access(archive, F_OK) == 0 ? ["--archive-url", archive] : []
+        guard shape.isSecure else { return location }
+        return location + [
             "--cluster-secret-file", file("secret"), "--bootstrap-token-file", file("token"),
             "--tls-cert-file", file("node.crt"), "--tls-key-file", file("node.key"),
         ]

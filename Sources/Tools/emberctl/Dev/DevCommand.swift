@@ -35,6 +35,9 @@ struct DevCommand: ParsableCommand {
         @Flag(help: "Turns on TLS and a cluster secret, and makes every client need a token.")
         var secure = false
 
+        @Flag(help: "Gives the cluster an archive in its directory, for restores to any moment.")
+        var archive = false
+
         @Flag(help: "Leaves the saved contexts alone.")
         var noContext = false
 
@@ -47,6 +50,7 @@ struct DevCommand: ParsableCommand {
             try cluster.lock()
             cluster.shape = try shape(after: cluster)
             if !noContext { try checkContextName(of: cluster) }
+            if archive { try addArchive(to: cluster) }
             try cluster.save()
             try cluster.makeCredentials()
             try DevLauncher.bringUp(cluster)
@@ -80,6 +84,17 @@ struct DevCommand: ParsableCommand {
                 )
             }
             return shape
+        }
+
+        private func addArchive(to cluster: DevCluster) throws {
+            guard access(cluster.archive, F_OK) != 0 else { return }
+            let running = DevNode.processes()
+            guard !cluster.nodes.contains(where: { running[$0.dataDirectory] != nil }) else {
+                throw CommandError(
+                    "the nodes run without an archive",
+                    hint: "stop them with '\(dev.command("down"))' first; the data stays")
+            }
+            try Directory.make(cluster.archive, mode: 0o700)
         }
 
         /// A context of that name for another machine may hold the only copy of a token.

@@ -5,15 +5,20 @@ import KeyBackup
 import RDBFormat
 
 /// The verified files of a backup, as the one run of bytes that an import takes.
-struct BackupUpload {
+final class BackupUpload {
     let document: UploadDocument
     /// The backup, for people.
     let summary: String
     let tally: KeyTally
-    private let files: [(path: String, byteCount: Int)]
+    private let backup: any SavedBackup
+    private let files: [(file: BackupManifest.File, byteCount: Int)]
+    /// The last piece and what was read beyond it, from this offset of the upload on.
+    private var window: (start: Int, bytes: [UInt8]) = (0, [])
+    /// The file that goes on behind the window, and the offset at which that file ends.
+    private var input: (next: SavedBackup.Input, end: Int)?
 
     /// Verifies all files, and takes those that have keys of the slots.
-    init(verifying backup: BackupDirectory, slots: SlotSet) throws {
+    init(verifying backup: any SavedBackup, slots: SlotSet) throws {
         let manifest = backup.manifest
         let chosen = manifest.files.filter {
             !SlotSet(documents: $0.slots).intersection(slots).isEmpty
@@ -21,11 +26,10 @@ struct BackupUpload {
         guard !chosen.isEmpty else {
             throw CommandError("no shard had these slots when the backup was made")
         }
-        let byteCount = chosen.reduce(0) { $0 + $1.byte_count }
         let keyCount = chosen.reduce(0) { $0 + $1.key_count }
         var values = ValueCheck()
         var memory = [UInt64](repeating: 0, count: HashSlot.count)
-        var isDamaged = false
+        var (isDamaged, sizes) = (false, [String: Int]())
         let now = NodeClock.wallMilliseconds()
         var tally = KeyTally(at: now)
         try backup.verify { key in
@@ -39,41 +43,60 @@ struct BackupUpload {
             } else {
                 isDamaged = true
             }
+        } copy: { file, piece in
+            sizes[file.name, default: 0] += piece.count
         }
         if isDamaged { throw CommandError(ImportedKey.damagedValue) }
         self.tally = tally
-        files = chosen.map { (backup.path(of: $0), $0.byte_count) }
+        self.backup = backup
+        files = chosen.map { ($0, sizes[$0.name] ?? 0) }
+        let byteCount = files.reduce(0) { $0 + $1.byteCount }
         summary =
             "\(Format.count(chosen.count, "file")) of \(manifest.started_at), with "
             + "\(Format.count(keyCount, "key")) (\(Format.bytes(byteCount)))"
         document = UploadDocument(
-            name: "backup-\(manifest.manifest_crc64)", byte_count: byteCount, key_count: keyCount,
+            name: "backup-\(backup.identity)", byte_count: byteCount, key_count: keyCount,
             slots: slots == .all ? nil : slots.ranges.map { SlotRangeInput($0) },
             slot_byte_counts: memory)
     }
 
-    /// The body of the request that sends the piece at this offset.
-    func piece(at start: Int) -> APIRequest.Upload {
+    /// The body of the request that sends the piece at this offset. Files can be read only from
+    /// their start, so it is cheap only for the last piece and the one behind it.
+    func piece(at start: Int) throws -> APIRequest.Upload {
         let length = min(UploadDocument.pieceByteLimit, document.byte_count - start)
-        return APIRequest.Upload(length: length) { offset, buffer in
-            try read(at: start + offset, into: buffer)
+        if start < window.start || start > input?.end ?? 0 {
+            window = (file(at: start).range.lowerBound, [])
+            input = nil
+        }
+        while true {
+            let skipped = min(start - window.start, window.bytes.count)
+            window.bytes.removeFirst(skipped)
+            window.start += skipped
+            guard window.bytes.count < length else { break }
+            window.bytes += try read(at: window.start + window.bytes.count)
+            try Interrupt.check()
+        }
+        return APIRequest.Upload(length: length) { [bytes = window.bytes] offset, buffer in
+            bytes[offset..<offset + buffer.count].withUnsafeBytes { buffer.copyMemory(from: $0) }
+            return buffer.count
         }
     }
 
-    /// Reads at least one byte, and stops at the end of a file.
-    private func read(at offset: Int, into buffer: UnsafeMutableRawBufferPointer) throws -> Int {
-        var offset = offset
-        for file in files {
-            guard offset < file.byteCount else {
-                offset -= file.byteCount
-                continue
-            }
-            let count = min(buffer.count, file.byteCount - offset)
-            let bytes = try BackupFile(reading: file.path).read(count: count, at: offset)
-            guard !bytes.isEmpty else { throw CommandError("\(file.path) has become shorter") }
-            bytes.withUnsafeBytes { buffer.copyMemory(from: $0) }
-            return bytes.count
+    /// The next bytes. The offset is behind the last ones, or the start of a file.
+    private func read(at offset: Int) throws -> [UInt8] {
+        let (file, range) = file(at: offset)
+        if offset == range.lowerBound { input = (backup.open(file), range.upperBound) }
+        guard let bytes = try input?.next(), (1...range.upperBound - offset).contains(bytes.count)
+        else { throw CommandError("\(backup.name) has changed since it was verified") }
+        return bytes
+    }
+
+    private func file(at offset: Int) -> (file: BackupManifest.File, range: Range<Int>) {
+        var start = 0
+        for (file, byteCount) in files {
+            if offset < start + byteCount { return (file, start..<start + byteCount) }
+            start += byteCount
         }
-        preconditionFailure("\(offset) bytes behind the end of the upload")
+        preconditionFailure("offset \(offset) of an upload with \(start) bytes")
     }
 }

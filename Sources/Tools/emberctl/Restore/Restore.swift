@@ -10,15 +10,20 @@ struct Restore: ParsableCommand {
     }
 
     static let configuration = CommandConfiguration(
-        abstract: "Loads a backup into an empty cluster of any shape.",
+        abstract: "Loads a backup, or the keys of any moment, into a cluster of any shape.",
+        usage: """
+            emberctl restore <directory> [<options>]
+            emberctl restore --backup <id> | --at <time> | --point <name> [<options>]
+            """,
         discussion: """
-            It verifies the files, takes over the users, tokens, settings and functions of the \
-            backup, and then sends the keys. If it is interrupted, run the same command again. \
-            It never removes or evicts a key of the cluster.
+            With a directory it verifies the files, takes over the users, tokens, settings and \
+            functions of the backup, and then sends the keys. If it is interrupted, run the same \
+            command again. From the archive the nodes read the keys themselves, and take only \
+            what --with names beside them. It never removes or evicts a key of the cluster.
             """)
 
-    @Argument(help: "What 'emberctl backup' has written.", completion: .directory)
-    var directory: String
+    @Argument(help: "A backup or an export.", completion: .directory)
+    var directory: String?
 
     @Option(
         help: ArgumentHelp(
@@ -36,7 +41,7 @@ struct Restore: ParsableCommand {
     @Option(
         name: .customLong("with"),
         help: ArgumentHelp(
-            "With --merge, also takes this over from the backup. May be repeated.",
+            "With --merge or from the archive, also takes this over. May be repeated.",
             valueName: "part"))
     var additions: [Part] = []
 
@@ -52,10 +57,25 @@ struct Restore: ParsableCommand {
     @Flag(help: "Leaves the function libraries of the backup out.")
     var skipFunctions = false
 
+    @OptionGroup var keys: KeyFileOption
+    @OptionGroup(title: "From the archive") var archive: ArchiveRestore
     @OptionGroup var change: ChangeOptions
     @OptionGroup var options: GlobalOptions
 
     func validate() throws {
+        guard archive.momentCount == (directory == nil ? 1 : 0) else {
+            throw ValidationError("Give one of a directory, --backup, --at and --point.")
+        }
+        guard directory != nil else {
+            let flags = [merge, allowEviction, skipUsers, skipSettings, skipFunctions]
+            guard slots != nil || keys.archiveKeyFile != nil || flags.contains(true) else { return }
+            throw ValidationError(
+                "This option needs a directory. The archive has --match, --on-conflict and --with.")
+        }
+        guard !archive.hasDetails else {
+            throw ValidationError(
+                "This option is for the archive. A directory has --slots and --merge.")
+        }
         guard additions.isEmpty || merge && slots == nil else {
             throw ValidationError("--with goes only with --merge, and not with --slots.")
         }
@@ -73,7 +93,8 @@ struct Restore: ParsableCommand {
     }
 
     func run() throws {
-        let backup = try BackupDirectory(opening: directory)
+        guard let directory else { return try archive.run(with: additions, change, options) }
+        let backup = try keys.backup(in: directory)
         let client = try options.client()
         // A wrong address or token shows before the files are read.
         try client.topology()

@@ -98,7 +98,10 @@ extension ClusterStatus {
     func lines(width: Int) -> [StyledText] {
         let verdict = cluster.verdict(shardCount: shards.count { $0.slot_count > 0 })
         let head = ([verdict] + reasons).flatMap { $0.wrapped(width: width) }
-        let foot = ([load, leadership] + autopilot + activity).flatMap { $0.wrapped(width: width) }
+        let archive = cluster.archive.map { [$0.line] } ?? []
+        let foot = ([load, leadership] + archive + autopilot + activity).flatMap {
+            $0.wrapped(width: width)
+        }
         return Array([head, StatusTable(self).lines(width: width), foot].joined(separator: [""]))
     }
 

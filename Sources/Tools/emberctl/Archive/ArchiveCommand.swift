@@ -1,0 +1,60 @@
+import APIDocuments
+import ArgumentParser
+import Glibc
+
+struct ArchiveCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "archive", abstract: "Shows the times that can be restored.",
+        subcommands: [Status.self, Reset.self], defaultSubcommand: Status.self)
+
+    struct Status: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Shows the location, its state, and a timeline of what it has.",
+            discussion: "It exits with 3 if the archive is unavailable or has diverged.")
+
+        @OptionGroup var source: SourceCluster
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let archive = try client.archive(source.query(with: client))
+            try options.output.print(archive) {
+                var status = ArchiveStatus(archive: archive, fromCluster: source.fromCluster)
+                if archive.state == ArchiveStateName.ok.rawValue {
+                    status.backups = try source.backups(with: client)
+                    status.points = try source.points(with: client)
+                }
+                let others = archive.cluster_ids.filter { $0 != archive.cluster_id }
+                status.others = SourceCluster.summaries(of: others, client)
+                return status.lines(width: Terminal.size(of: STDOUT_FILENO).columns)
+            }
+            let troubles = [ArchiveStateName.unavailable, .diverged].map(\.rawValue)
+            if troubles.contains(archive.state) { throw CommandError(.unhealthy) }
+        }
+    }
+
+    struct Reset: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Goes on with what the location has, after the archive has diverged.",
+            discussion: "If the nodes have no --archive-url any more, it turns the archive off.")
+
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            var reset = Change(
+                inArchive: APIRequest("POST", "/v1/archive/reset"),
+                try client.archive().location == nil
+                    ? "turn the archive off" : "go on with what the location has")
+            reset.whenEmpty = "Nothing to do: the archive is off."
+            guard try reset.apply(with: client, change, output: options.output) != nil else {
+                return
+            }
+            let archive = try client.archive()
+            try options.output.print(archive) {
+                ["The archive is \(ArchiveStatus.styled(archive.state))."]
+            }
+        }
+    }
+}

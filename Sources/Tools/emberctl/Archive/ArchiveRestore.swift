@@ -1,0 +1,167 @@
+import APIDocuments
+import ArgumentParser
+import HostSystem
+
+/// The options of a restore from the archive, which the nodes carry out.
+struct ArchiveRestore: ParsableArguments {
+    enum Conflict: String, CaseIterable, ExpressibleByArgument {
+        case keep, replace
+    }
+
+    /// A moment on the command line.
+    enum Moment: Hashable {
+        case latest
+        /// In Unix milliseconds.
+        case time(Int64)
+
+        /// - Parameter now: In Unix milliseconds.
+        init(_ text: String, now: Int64) throws {
+            let words = text.split(separator: " ")
+            if text == "latest" {
+                self = .latest
+            } else if words.count == 2, words[1] == "ago",
+                let span = TimeSpan(argument: String(words[0])), span.duration.milliseconds < now
+            {
+                self = .time(now - Int64(span.duration.milliseconds))
+            } else if let time = RFC3339.milliseconds(text) {
+                self = .time(time)
+            } else {
+                throw ValidationError(
+                    "write a time with its zone, as in 2026-10-02T09:14:05Z, '10m ago' or latest")
+            }
+        }
+
+        var text: String {
+            if case .time(let time) = self { RFC3339.string(milliseconds: time) } else { "latest" }
+        }
+    }
+
+    @Option(help: ArgumentHelp("Restores this backup of the archive.", valueName: "id"))
+    var backup: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Restores this moment: 2026-10-02T09:14:05Z, '10m ago' or latest.", valueName: "time"),
+        transform: { try Moment($0, now: NodeClock.wallMilliseconds()) })
+    var at: Moment?
+
+    @Option(help: ArgumentHelp("Restores the moment of this restore point.", valueName: "name"))
+    var point: String?
+
+    @OptionGroup var source: SourceCluster
+
+    @Option(
+        help: ArgumentHelp(
+            "Restores only the keys that match this glob, as in SCAN MATCH.", valueName: "pattern"))
+    var match: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Lets the cluster have keys, and says what becomes of those of the same name.",
+            valueName: "rule"))
+    var onConflict: Conflict?
+
+    @OptionGroup var follow: FollowOptions
+
+    /// How many of `--backup`, `--at` and `--point` are given.
+    var momentCount: Int { [backup, at?.text, point].count { $0 != nil } }
+
+    /// Whether one of the other options is given.
+    var hasDetails: Bool {
+        source.fromCluster != nil || match != nil || onConflict != nil || follow.noWait
+            || follow.timeout != nil
+    }
+
+    /// Shows the keys that would change, asks, and follows the operation.
+    func run(with parts: [Restore.Part], _ change: ChangeOptions, _ options: GlobalOptions) throws {
+        let client = try options.client()
+        let body = KeyRestoreRequestDocument(
+            backup_id: try backup.map { try source.backup(named: $0, with: client).id },
+            at: at?.text, point: point, cluster_id: try source.id(with: client), pattern: match,
+            on_conflict: onConflict?.rawValue,
+            with: parts.isEmpty ? nil : parts.map(\.rawValue).withoutRepeats)
+        var restore = Change(inArchive: try APIRequest("POST", "/v1/restores", json: body), "")
+        restore.describe = { plan, _ in body.lines(with: plan.restore) }
+        // `latest` goes on while the question is open.
+        restore.bind = { request, plan in
+            guard at == .latest, let time = plan.restore?.at else { return }
+            var confirmed = body
+            confirmed.at = time
+            try request.setBody(confirmed)
+        }
+        do {
+            try restore.start(with: client, change, follow, output: options.output)
+        } catch let error as CommandError {
+            let pointers = error.problem?.errors?.compactMap(\.pointer) ?? []
+            guard pointers.contains(where: ["/at", "/point", "/cluster_id"].contains) else {
+                throw error
+            }
+            throw source.namingOthers(error, with: client)
+        }
+    }
+}
+
+extension KeyRestoreRequestDocument {
+    /// The steps of its plan.
+    func lines(with preview: RestorePreviewDocument?) -> [StyledText] {
+        let name =
+            backup_id.map { "the backup \(Format.operationID($0))" }
+            ?? point.map { "the restore point \($0)" }
+        let keys = pattern.map { "the keys that match '\($0)'" } ?? "all keys"
+        let time = (preview?.at ?? at).map { " as of \($0)" } ?? ""
+        var lines: [StyledText] = ["restore \(keys)\(time)"]
+        let origin = [name, cluster_id.map { "cluster \(Format.id($0))" }].compactMap(\.self)
+        if !origin.isEmpty { lines.append("  from \(origin.joined(separator: " of "))") }
+        lines += preview?.lines.map { "  \($0)" } ?? []
+        if let with { lines.append("take over the \(with.joined(separator: ", ")) of that moment") }
+        return lines
+    }
+}
+
+extension RestorePreviewDocument {
+    fileprivate var lines: [StyledText] {
+        var lines: [StyledText] = [
+            "create \(Format.count(keys_created, "key"))",
+            "replace \(Format.count(keys_replaced, "key"))",
+            "keep \(Format.count(keys_kept, "key")) that the cluster has",
+        ]
+        if keys_expired > 0 {
+            lines.append("leave out \(Format.count(keys_expired, "key")) that expired since")
+        }
+        if !is_complete {
+            lines.append("and more: only \(Format.count(slots_counted, "slot")) were counted")
+        }
+        return lines
+    }
+}
+
+extension ArchiveOperationDocument: OperationText {
+    func prefix(of operation: OperationDocument) -> String { pattern.map { "'\($0)': " } ?? "" }
+
+    func result(of operation: OperationDocument, in topology: TopologyDocument?) -> String? {
+        guard on_conflict != nil else {
+            return "\(Format.count(keys, "key")) (\(Format.bytes(byte_count)))"
+        }
+        return "created \(Format.count(keys_created, "key")), replaced "
+            + "\(Format.count(keys_replaced)), kept \(Format.count(keys_kept))"
+            + (keys_expired > 0 ? "; \(Format.count(keys_expired)) had expired" : "")
+    }
+
+    func describe(_ operation: OperationDocument, in progress: inout OperationProgress) {
+        progress.fraction = percent / 100
+        if keys > 0 { progress.details = [Format.count(keys, "key")] }
+    }
+
+    func fields(of operation: OperationDocument, in topology: TopologyDocument) -> [Field] {
+        let all = [
+            ("Backup", backup_id), ("Origin", origin), ("Of cluster", source_cluster_id),
+            ("Moment", at), ("Pattern", pattern), ("On conflict", on_conflict),
+        ]
+        return all.compactMap { name, value in value.map { (name, StyledText($0)) } }
+    }
+
+    func advice(after operation: OperationDocument) -> [StyledText] {
+        guard operation.kind == OperationKind.backup.rawValue else { return [] }
+        return ["  Verify it:  emberctl backup verify \(backup_id)"]
+    }
+}

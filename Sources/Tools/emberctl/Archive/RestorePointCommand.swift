@@ -1,0 +1,68 @@
+import APIDocuments
+import ArgumentParser
+
+struct RestorePointCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "restore-point", abstract: "Names moments that can be restored exactly.",
+        subcommands: [List.self, Create.self, Delete.self], defaultSubcommand: List.self)
+
+    static let path = "/v1/restore_points"
+
+    struct List: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Lists the restore points, the newest first.")
+
+        @OptionGroup var source: SourceCluster
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let points = try source.points(with: options.client())
+            var table = Table(["NAME", "TIME", "AGE", "BY"], rightAligned: ["AGE"])
+            for point in points {
+                table.add(plain: [
+                    point.name, point.at, Format.duration(from: point.at), point.created_by,
+                ])
+            }
+            try options.output.print(points) {
+                points.isEmpty ? ["There are no restore points."] : table.lines
+            }
+        }
+    }
+
+    struct Create: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Names the present moment of the whole cluster.",
+            discussion: "Writes wait for a moment. It returns when the archive can restore it.")
+
+        @Argument(help: "Letters, digits, '.', '-' and '_'.") var name: String
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let body = RestorePointRequestDocument(name: name)
+            let reply = try Change(
+                inArchive: APIRequest("POST", RestorePointCommand.path, json: body),
+                "name the present moment \(name)"
+            )
+            .apply(with: options.client(), change, output: options.output)
+            guard let point = try reply?.decode(RestorePointDocument.self) else { return }
+            try options.output.print(point) { ["The restore point \(name) is at \(point.at)."] }
+        }
+    }
+
+    struct Delete: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Deletes a restore point.")
+
+        @Argument(help: "Its name.") var name: String
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let path = "\(RestorePointCommand.path)/\(APIRequest.escape(name))"
+            try Change(inArchive: APIRequest("DELETE", path), "delete the restore point \(name)")
+                .remove(
+                    ["name": name], saying: "Deleted the restore point \(name).",
+                    with: options.client(), change, output: options.output)
+        }
+    }
+}

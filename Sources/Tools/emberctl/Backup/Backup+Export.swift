@@ -1,0 +1,87 @@
+import APIDocuments
+import ArgumentParser
+import EmberCluster
+import KeyArchive
+import RDBFormat
+import WireCodec
+
+extension Backup {
+    struct Export: ParsableCommand {
+        /// It is no part of the RDB files: a restore would load the libraries with the keys, also
+        /// when it is asked not to.
+        static let functionsName = "functions.dump"
+
+        static let configuration = CommandConfiguration(
+            abstract: "Turns a backup into RDB files. It needs no cluster.",
+            discussion: """
+                redis-server loads each file, and emberctl 0.6.0 restores the directory. The files \
+                are not encrypted. For an id it reads the location of the archive, with the AWS_ \
+                variables and files that a node uses.
+                """)
+
+        @Argument(help: "Its id in the archive, or its directory.", completion: .directory)
+        var backup: String
+
+        @Argument(
+            help: "It is made if need be, and must not hold a backup.", completion: .directory)
+        var directory: String
+
+        @OptionGroup var archive: LocationArguments
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let source =
+                Backup.isID(backup)
+                ? try PartsBackup.find(backup, in: archive.location())
+                : try archive.keys.backup(in: backup)
+            let store = try archive.keys.location(of: directory).store
+            let manifest = try BackupWriter.write(to: directory) { try write(source, to: store) }
+            try BackupSummary(manifest, in: directory).show(as: options.output, "Exported")
+        }
+
+        private func write(_ source: any SavedBackup, to store: any ObjectStore) throws
+            -> BackupManifest
+        {
+            var manifest = source.manifest
+            let state = try manifest.snapshot.saved(wasClosed: false).decoded().portable
+            manifest.snapshot = SnapshotDocument(of: state, bytes: state.wireBytes)
+            manifest.settings = ClusterConfigDocument(state.settings, at: state.featureLevel)
+            manifest.files = try copyFiles(of: source, to: store)
+            manifest.byte_count = manifest.files.reduce(0) { $0 + $1.byte_count }
+            let libraries = state.functions.libraries.map(\.code)
+            let text = try manifest.encoded()
+            try blocking {
+                if !libraries.isEmpty {
+                    try await store.create(Self.functionsName, FunctionPayload.dump(libraries))
+                }
+                try await store.create(BackupManifest.fileName, text)
+            }
+            return manifest
+        }
+
+        private func copyFiles(of source: any SavedBackup, to store: any ObjectStore) throws
+            -> [BackupManifest.File]
+        {
+            var files: [BackupManifest.File] = []
+            var (upload, pending, end) = ((any ObjectUpload)?.none, [UInt8](), [UInt8]())
+            try source.verify(as: "exporting") { _ in
+            } copy: { file, piece in
+                if files.last?.name != file.name {
+                    files.append(file)
+                    files[files.count - 1].byte_count = 0
+                    upload = try blocking { try await store.beginUpload(file.name) }
+                }
+                pending += piece
+                end = (end + piece.suffix(8)).suffix(8)
+                files[files.count - 1].byte_count += piece.count
+                files[files.count - 1].crc64 = UInt64(littleEndianBytes: end).hexadecimal
+                guard piece.isEmpty || pending.count >= ObjectSizes().partByteCount else { return }
+                try blocking { [upload, part = exchange(&pending, with: [])] in
+                    try await upload?.append(part)
+                    if piece.isEmpty { try await upload?.finish() }
+                }
+            }
+            return files
+        }
+    }
+}

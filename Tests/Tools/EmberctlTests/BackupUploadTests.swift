@@ -1,0 +1,102 @@
+import APIDocuments
+import EmberCluster
+import RDBFormat
+import Testing
+import WireCodec
+
+@testable import emberctl
+
+/// Three files with one string each. Their pieces do not end where those of an upload do.
+private final class MemoryBackup: SavedBackup {
+    let name = "memory"
+    let identity = "1"
+    let manifest: BackupManifest
+    var contents: [[UInt8]] = []
+    private(set) var openCount = 0
+
+    init() {
+        var files: [BackupManifest.File] = []
+        for (number, size) in [2_500_000, 100, 2_000_000].enumerated() {
+            var (file, record) = (RDBFile(now: 1), [RDBType.string.rawValue])
+            Array("k\(number)".utf8).withUnsafeBytes { RDBString.append($0, to: &record) }
+            RDBString.appendLength(size, to: &record)
+            let pattern = Array(
+                repeatElement(Array(UInt8(number)..<251), count: size / 100).joined())
+            file.append(record + pattern.prefix(size))
+            contents.append(file.finish())
+            files.append(
+                BackupManifest.File(
+                    name: "\(number)", shard_id: "", node_ids: [],
+                    slots: SlotSet(keySlot("k\(number)")).documents, key_count: 1, byte_count: 0,
+                    crc64: ""))
+        }
+        let state = ClusterState(id: ClusterID(high: 1, middle: 2, low: 3))
+        manifest = BackupManifest(
+            cluster_id: "", revision: 1, started_at: "", finished_at: "", key_count: 3,
+            byte_count: 0, files: files, unassigned_slots: [],
+            settings: ClusterConfigDocument(state.settings, at: .oldest), users: [],
+            was_closed: false, snapshot: SnapshotDocument(of: state, bytes: []))
+    }
+
+    func open(_ file: BackupManifest.File) -> Input {
+        openCount += 1
+        var rest = contents[Int(file.name) ?? 0][...]
+        return {
+            defer { rest = rest.dropFirst(700_001) }
+            return Array(rest.prefix(700_001))
+        }
+    }
+}
+
+struct BackupUploadTests {
+    private let backup = MemoryBackup()
+
+    private func bytes(at offset: Int, of upload: BackupUpload) throws -> [UInt8] {
+        let piece = try upload.piece(at: offset)
+        var bytes = [UInt8](repeating: 0, count: piece.length)
+        #expect(try bytes.withUnsafeMutableBytes { try piece.read(0, $0) } == piece.length)
+        return bytes
+    }
+
+    @Test func `an upload goes on at any offset, forward and back`() throws {
+        let upload = try BackupUpload(verifying: backup, slots: .all)
+        let (all, border) = (backup.contents.reduce([], +), backup.contents[0].count)
+        #expect(upload.document.byte_count == all.count)
+        for offset in [3_000_000, 0, 0, 17, border, border - 1, all.count - 1, 1_000, border + 5] {
+            let expected = Array(all[offset...].prefix(UploadDocument.pieceByteLimit))
+            let isSame = try bytes(at: offset, of: upload) == expected
+            #expect(isSame, "at \(offset)")
+        }
+    }
+
+    @Test func `pieces in their order and their repeats read each file once`() throws {
+        let upload = try BackupUpload(verifying: backup, slots: .all)
+        for number in [0, 0, 1, 1, 2] {
+            _ = try upload.piece(at: number * UploadDocument.pieceByteLimit)
+        }
+        #expect(backup.openCount == 2 * backup.contents.count)
+    }
+
+    @Test func `a file that has become shorter stops the upload`() throws {
+        let upload = try BackupUpload(verifying: backup, slots: .all)
+        backup.contents[0].removeLast(1_000_000)
+        #expect(throws: CommandError.self) { try upload.piece(at: 0) }
+    }
+
+    @Test func `the snapshot of an export needs no later level than that of 0.6.0`() throws {
+        let node = NodeID(high: 1, middle: 0, low: 0)
+        let address = NodeAddress(host: "h", respPort: 1, httpPort: 2, busPort: 3)
+        var state = ClusterState(id: ClusterID(high: 1, middle: 2, low: 3))
+        _ = state.apply(.found(founder: node, address: address, at: .highest), at: 1)
+        _ = state.apply(.archive(.claim(writer: 7)), at: 2)
+        state.settings.durability = .sync
+        state.settings.archivesContinuously = false
+        state.settings.parameters = ["maxmemory": "100"]
+        #expect(state.contentLevel > .oldest)
+        let read = try ClusterState(wireBytes: state.portable.wireBytes)
+        #expect(read.featureLevel == .oldest && read.contentLevel == .oldest)
+        #expect(read.nodes == state.nodes && read.slots == state.slots)
+        state.settings.archivesContinuously = true
+        #expect(read.settings == state.settings)
+    }
+}
