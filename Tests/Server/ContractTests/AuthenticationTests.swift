@@ -65,7 +65,11 @@ extension RunningAPI {
         for operation in contract.operations {
             let role = operation.definition["x-ember-role"]?.string
             let isAdmin =
-                ["/v1/users", "/v1/tokens", "/v1/audit"].contains(where: operation.path.hasPrefix)
+                [
+                    "/v1/users", "/v1/tokens", "/v1/audit", "/v1/archive", "/v1/backup",
+                    "/v1/restore",
+                ]
+                .contains(where: operation.path.hasPrefix)
                 || [
                     "getSnapshot", "restoreCluster", "startImport", "uploadImportData",
                     "restoreUsers", "listSlotKeys", "listKeys", "getHotKeys",

@@ -57,6 +57,14 @@ private let documents: [String: any (Codable & Hashable & Sendable).Type] = [
     "KeyOperationResult": KeyOperationResultDocument.self,
     "Maintenance": MaintenanceDocument.self, "MaintenanceList": MaintenanceListDocument.self,
     "MaintenanceRequest": MaintenanceRequestDocument.self,
+    "Archive": ArchiveDocument.self, "Backup": BackupDocument.self,
+    "BackupList": BackupListDocument.self, "BackupRequest": BackupRequestDocument.self,
+    "BackupSchedule": BackupScheduleDocument.self,
+    "BackupScheduleList": BackupScheduleListDocument.self,
+    "BackupScheduleRequest": BackupScheduleRequestDocument.self,
+    "RestorePoint": RestorePointDocument.self, "RestorePointList": RestorePointListDocument.self,
+    "RestorePointRequest": RestorePointRequestDocument.self,
+    "KeyRestoreRequest": KeyRestoreRequestDocument.self,
     "Spec": SpecDocument.self, "SpecPlan": SpecPlanDocument.self,
 ]
 

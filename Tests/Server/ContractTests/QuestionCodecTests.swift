@@ -1,3 +1,4 @@
+import ArchiveReplay
 import ClusterEngine
 import ClusterService
 import EmberCluster
@@ -68,6 +69,20 @@ import Testing
         #expect(try rewritten(hotKeys, to: .hotKeys(window: .seconds(2))) == hotKeys)
         #expect(try rewritten(keys, to: scan) == keys)
         #expect(try rewritten(position, to: .streamEnd(StubCluster.shardIDs[0])) == position)
+    }
+
+    @Test func `a question about a restore of a thousand shards fits the fields of a request`() {
+        let history = History(shard: StubCluster.shardIDs[0], since: 1, boot: 2)
+        let cuts = (1...1_000).map {
+            StreamCut(at: TimeMark(.periodic, at: 5, revision: 6), offset: $0, in: history)
+        }
+        let reading = ArchiveReading(
+            Exchanges.job, of: StubCluster.initialState.id, cuts: cuts, at: 5)
+        let question = NodeQuestion.archive(.preview(RestoreOrder(reading)))
+        let request = codec.request(for: question, to: node)
+        #expect((2...ForwardedRequest.fieldLimit).contains(request.query.count))
+        #expect(request.query.allSatisfy { $0.value.count <= ForwardedRequest.textByteLimit })
+        #expect(codec.question(in: request) == question)
     }
 
     @Test func `a slow pattern is the fault of the question, and other errors are silence`() throws

@@ -37,7 +37,7 @@ struct RouteTests {
         let source = try files.map { try String(contentsOf: $0, encoding: .utf8) }.joined()
         // The reads of a kind of job share two handlers, and their rows name the kind.
         let shared = try Repository.text(of: "Sources/Server/HTTPAdapter/Routes/RouteTable.swift")
-            .matches(of: /"(\w+)", \.viewer,\s+\.operations?\(/).map { String($0.1) }
+            .matches(of: /"(\w+)", \.\w+,\s+\.operations?\(/).map { String($0.1) }
         for operation in try Contract.load().operations where !shared.contains(operation.id) {
             #expect(
                 source.contains("func \(operation.id)(_ request: HTTPRequest"),

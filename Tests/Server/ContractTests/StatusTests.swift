@@ -62,6 +62,7 @@ import Testing
             "startFailover": "failover", "startMigration": "migration", "startDrain": "drain",
             "startRebalance": "rebalance", "startImport": "import",
             "startKeyOperation": "key_operation", "applySpecPlan": "plan",
+            "startBackup": "backup", "verifyBackup": "verification", "startRestore": "key_restore",
         ]
         // Only the autopilot changes a membership; see `SpecTests`. A maintenance has a document of
         // its own; see `MaintenanceTests`.
@@ -86,7 +87,9 @@ import Testing
                     }
                 }
                 let own = "\(exchange.request.target)/\(made["id"]?.string ?? "")"
-                guard exchange.request.target == "/v1/\(kind)s" else { return }
+                // `/v1/backups` lists the results of operations.
+                let collection = kind == "key_restore" ? "/v1/restores" : "/v1/\(kind)s"
+                guard exchange.request.target == collection, kind != "backup" else { return }
                 #expect(reply.fields["location"] == own)
                 for path in [own, "/v1/operations/\(made["id"]?.string ?? "")"] {
                     let read = try await api.send(.get(path)).json()

@@ -65,7 +65,7 @@ enum Exchanges {
         + starts("bootstrapCluster", "/v1/cluster/bootstrap", manifest)
         + starts("restoreCluster", "/v1/cluster/restore", restore)
         + failovers + automation + migrations + imports + keyOperations + restores + setAside
-        + audit + tagged + spec + maintenances
+        + audit + tagged + spec + maintenances + archive
 
     /// The replies that every operation with a job has.
     private static func starts(

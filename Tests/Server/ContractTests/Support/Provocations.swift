@@ -70,6 +70,8 @@ struct Provocation {
         case .specBlocked: cluster.apply(.automate(.specify(ClusterSpec(replicasPerShard: 1))))
         case .stepsAdvised: adviseRelease()
         case .uploadUnfinished: return (cancelUpload(), false)
+        case .archiveDiverged, .archiveUnavailable, .archiveBehind, .backupFailed, .backupOverdue:
+            return (troubleArchive(code) ?? whole, code == .archiveDiverged)
         case .openSlot:
             openSlot()
             return ("slot:7", false)
@@ -122,6 +124,27 @@ struct Provocation {
                 NodeReport.Failure(check: $0, message: "it fails", since: StubCluster.created - age)
             }
         }
+    }
+
+    /// - Returns: The subject of the finding, unless that is the cluster.
+    private func troubleArchive(_ code: Finding.Code) -> String? {
+        let now = StubCluster.created
+        cluster.archive.fill(cluster, until: code == .archiveBehind ? now - 60_001 : now)
+        switch code {
+        case .archiveDiverged, .archiveUnavailable:
+            let trouble = ArchiveTrouble(code == .archiveDiverged ? .diverged : .unavailable, "why")
+            cluster.apply(.archive(.report(trouble)))
+        case .backupFailed:
+            Exchanges.start(.archive(ArchiveOrder(.backup(BackupOrder()))), cluster)
+            cluster.apply(.endJob(Exchanges.job, .failed(.notReady("it is full")), at: now))
+            return "operation:\(Exchanges.job)"
+        case .backupOverdue:
+            let schedule = BackupSchedule("often", cron: "* * * * *", createdAt: now - 1_000_000)
+            cluster.apply(.archive(.putSchedule(schedule)))
+            return "schedule:often"
+        default: break
+        }
+        return nil
     }
 
     private func stopFailovers() {

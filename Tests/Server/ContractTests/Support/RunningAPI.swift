@@ -14,6 +14,7 @@ struct RunningAPI: Sendable {
     let router: Router
     let api: ControlAPI
     let audit: AuditBuffer
+    let service: ClusterService
 
     func send(_ request: Request) async throws -> Reply {
         try await Client.send(request, to: port)
@@ -24,13 +25,15 @@ struct RunningAPI: Sendable {
     /// Runs while `body` does.
     static func run(
         over cluster: StubCluster = StubCluster(), imports: (any KeyImports)? = nil,
-        hasPublicMetrics: Bool = false, _ body: (RunningAPI) async throws -> Void
+        hasPublicMetrics: Bool = false, hasLocation: Bool = true,
+        _ body: (RunningAPI) async throws -> Void
     ) async throws {
         let (persistence, uploads) = (StubPersistence(), StubUploads())
         let service = ClusterService(
             control: cluster, keys: StubKeys(), replicas: StubReplicas(),
             persistence: persistence, imports: imports ?? uploads,
-            exports: KeyExports(StubStore()), store: StubInspection())
+            exports: KeyExports(StubStore()), store: StubInspection(),
+            archive: hasLocation ? cluster.archive.node : nil)
         var settings = ControlAPI.Settings(about: about)
         (settings.allowedHosts, settings.ownHosts) = (["Ember.example"], ["node-1.internal"])
         settings.hasPublicMetrics = hasPublicMetrics
@@ -48,7 +51,8 @@ struct RunningAPI: Sendable {
         defer { auditing.cancel() }
         let running = RunningAPI(
             cluster: cluster, persistence: persistence, uploads: uploads, port: port,
-            router: ControlAPI.router(service, about: about), api: api, audit: service.audit)
+            router: ControlAPI.router(service, about: about), api: api, audit: service.audit,
+            service: service)
         let result: Result<Void, any Error>
         do { result = .success(try await body(running)) } catch { result = .failure(error) }
         ticking.cancel()

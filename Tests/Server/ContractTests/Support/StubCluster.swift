@@ -21,6 +21,8 @@ final class StubCluster: ControlPlane {
         var silence = ForwardOutcome.silent
         /// The slots whose statistics the primaries report.
         var reportedSlots = SlotSet.all
+        /// Whether the primaries report the keys of ``StubKeys`` as weights.
+        var hasKeys = true
         /// What each primary reports as its room for keys, in bytes.
         var room: UInt64?
         /// Nodes that report something else than that they are well, or nothing.
@@ -48,9 +50,12 @@ final class StubCluster: ControlPlane {
     }()
 
     let published: PublishedState
+    let archive = StubArchive()
     private let selfID: NodeID
     private let state: Mutex<State>
     private let start = ContinuousClock.now
+    /// The clock is so far ahead.
+    let timeAdded = Mutex(Duration.zero)
 
     /// - Parameter position: Of the member whose view this is.
     init(as position: Int = 0) {
@@ -65,7 +70,8 @@ final class StubCluster: ControlPlane {
     // MARK: ControlPlane
 
     func now() -> Instant {
-        Instant(nanoseconds: 60_000_000_000).advanced(by: ContinuousClock.now - start)
+        Instant(nanoseconds: 60_000_000_000).advanced(
+            by: ContinuousClock.now - start + timeAdded.withLock { $0 })
     }
 
     func wallMilliseconds() -> Int64 { Self.created }
@@ -109,8 +115,9 @@ final class StubCluster: ControlPlane {
             return .primaries(.rooms((shards ?? []).map { MemoryRoom(of: $0, byteCount: room) }))
         case .query(.weights(let measure), _):
             var weights = SlotWeights()
-            for slot in state.withLock({ $0.script.reportedSlots }).slots {
-                weights[slot] = measure.weight(of: StubKeys().load(of: slot))
+            let script = state.withLock { $0.script }
+            for slot in script.reportedSlots.slots {
+                weights[slot] = script.hasKeys ? measure.weight(of: StubKeys().load(of: slot)) : 0
             }
             return .primaries(.weights(weights))
         case .query(.preview, _): return .primaries(.preview(Self.preview))
@@ -121,6 +128,9 @@ final class StubCluster: ControlPlane {
             }
             return .primaries(.statistics(SlotStatistics.list(slots, load: StubKeys().load)))
         case .forward(let request, _):
+            if let reply = archive.reply(to: request, in: published.view) {
+                return .forwarded(.answered(reply))
+            }
             let script = state.withLock { $0.script }
             guard let peer = script.peer, peer.view.selfID == request.node else {
                 return .forwarded(script.silence)
@@ -161,7 +171,19 @@ final class StubCluster: ControlPlane {
                 _ = apply(.endJob(job.id, status, at: Self.created + 250))
             }
         }
+        archive.tick(self)
         publish { $0 }
+    }
+
+    /// Later requests with keys push all receipts out of the log.
+    func forgetReceipts() {
+        let record = AuditRecord(
+            .change, at: 0, on: Self.nodeIDs[0], user: "", address: "", action: "", reason: "",
+            subject: "", detail: "")
+        for number in 0..<ClusterState.receiptLimit {
+            let origin = ChangeOrigin(record, key: IdempotencyKey("\(number)", fingerprint: 0))
+            apply(.requested(origin, .audit([])))
+        }
     }
 
     @discardableResult

@@ -1,0 +1,70 @@
+import ClusterEngine
+import ClusterService
+import EmberCluster
+
+extension Exchanges {
+    static let archive: [Exchange] = {
+        let (first, second) = ("/v1/backups/\(StubArchive.backups[0])", StubArchive.backups[1])
+        let (backup, none) = ("/v1/backups/\(second)", "/v1/backups/\(job)")
+        let (schedules, points) = ("/v1/backup_schedules", "/v1/restore_points")
+        let (nightly, cron) = (schedules + "/nightly", #"{"cron":"@hourly","keep_count":24}"#)
+        let keys = #"{"backup_id":"\#(second)","pattern":"a:*","on_conflict":"keep"}"#
+        let changes: [(String, Int, Request)] = [
+            ("startBackup", 202, .post("/v1/backups", "{}")),
+            ("verifyBackup", 202, .post(backup + "/verify", "")),
+            ("startRestore", 202, .post("/v1/restores", keys)),
+            ("removeBackup", 204, .delete(backup)),
+            ("putBackupSchedule", 201, .put(schedules + "/hourly", cron)),
+            ("addRestorePoint", 201, .post(points, #"{"name":"now"}"#)),
+            ("removeRestorePoint", 204, .delete("\(points)/\(StubArchive.point)")),
+        ]
+        let others: [(String, Int, Request)] = [
+            ("getArchive", 200, .get("/v1/archive")),
+            ("getArchive", 404, .get("/v1/archive?cluster_id=\(unknown)")),
+            ("resetArchive", 200, .post("/v1/archive/reset", "")),
+            ("listBackups", 200, .get("/v1/backups")),
+            ("listBackups", 404, .get("/v1/backups?cluster_id=\(unknown)")),
+            ("getBackup", 200, .get(backup)), ("getBackup", 404, .get(none)),
+            ("removeBackup", 404, .delete(none)), ("removeBackup", 422, .delete(first)),
+            ("verifyBackup", 404, .post(none + "/verify", "")),
+            ("listBackupSchedules", 200, .get(schedules)),
+            ("getBackupSchedule", 200, .get(nightly)),
+            ("getBackupSchedule", 304, .get(nightly, ["If-None-Match": "*"])),
+            ("getBackupSchedule", 404, .get(schedules + "/other")),
+            ("putBackupSchedule", 200, .put(nightly, cron)),
+            ("removeBackupSchedule", 204, .delete(nightly)),
+            ("removeBackupSchedule", 404, .delete(schedules + "/other")),
+            ("listRestorePoints", 200, .get(points)),
+            ("listRestorePoints", 404, .get(points + "?cluster_id=\(unknown)")),
+            ("removeRestorePoint", 404, .delete(points + "/other")),
+            ("startRestore", 200, .post("/v1/restores?dry_run", #"{"at":"latest"}"#)),
+            ("listRestores", 404, .get("/v1/restores?shard_id=eeee")),
+            ("getCluster", 200, .get("/v1/cluster")),
+        ]
+        let refused = changes.map { operation, _, request in
+            Exchange(operation, 409, request) {
+                fillArchive($0)
+                $0.follow { $0.refusal = .conflictingJob(job) }
+            }
+        }
+        return (changes + others).map { Exchange($0, $1, $2, setUp: fillArchive) } + refused
+            + readsOfJob("Restore", "/v1/restores", runRestore)
+    }()
+
+    @Sendable static func fillArchive(_ cluster: StubCluster) {
+        cluster.archive.fill(cluster)
+        let schedule = BackupSchedule("nightly", cron: "30 2 * * *", createdAt: StubCluster.created)
+        cluster.apply(.archive(.putSchedule(schedule)))
+    }
+
+    @Sendable static func runRestore(_ cluster: StubCluster) {
+        fillArchive(cluster)
+        var order = RestoreOrder(
+            ArchiveReading(
+                StubArchive.backups[0], of: StubCluster.initialState.id, at: StubArchive.windowStart
+            )
+        )
+        order.pattern = Array("secret".utf8)
+        start(.archive(ArchiveOrder(.restore(order))), cluster)
+    }
+}
