@@ -31,10 +31,7 @@ enum ImportRules {
         "BackupExport": ["EmberCluster", "RDBFormat", "Keyspace", "KeyBackup"],
         "KeyArchive": ["EmberCluster", "RDBFormat", "WireCodec", "KeyBackup"],
         "ArchiveReplay": ["EmberCluster", "RDBFormat", "WireCodec", "Keyspace", "KeyArchive"],
-        "WireCodec": [
-            "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
-            "CIsal",
-        ],
+        "WireCodec": ["EmberCluster", "GossipProtocol", "RaftConsensus", "CIsal"],
         "DurableLog": ["EmberCluster", "RaftConsensus", "WireCodec"],
         "KeyStorage": ["EmberCluster", "ShardReplication", "WireCodec", "DurableLog"],
         "ClusterEngine": [

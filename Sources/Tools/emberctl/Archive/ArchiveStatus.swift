@@ -81,11 +81,11 @@ struct ArchiveStatus {
             let share = Double(Self.time(text) - start) / Double(length)
             return min(Int(max(share, 0) * Double(count)), count - 1)
         }
-        func row(_ label: String, _ style: Style, _ signs: [(Character, String, String)])
+        func row(_ label: String, _ style: Style, _ spans: [(Character, String, String)])
             -> [StyledText]
         {
             var cells: [Character] = []
-            for (sign, from, to) in signs {
+            for (sign, from, to) in spans {
                 cells += repeatElement(" ", count: max(column(to) + 1 - cells.count, 0))
                 for index in min(column(from), column(to))...column(to) { cells[index] = sign }
             }

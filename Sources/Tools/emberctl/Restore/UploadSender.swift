@@ -1,5 +1,6 @@
 import APIDocuments
 import Glibc
+import KeyArchive
 
 /// Starts the import of an upload, and sends the pieces that it asks for until it has ended.
 ///
@@ -13,6 +14,7 @@ struct UploadSender {
     /// The cluster notices a dead node much sooner than this.
     private static let silenceLimit = Duration.seconds(45)
     private static let pollInterval = Duration.milliseconds(50)
+    private static let unfinishedHint = "the restore is unfinished; run the same command again"
 
     let upload: BackupUpload
     let start: APIRequest
@@ -39,9 +41,11 @@ struct UploadSender {
                 Terminal.note("  Finish it:  run the same command again, now or later")
                 Terminal.note("  Cancel it:  emberctl operation cancel \(operation.id)")
             } else {
-                error.hint = "the restore is unfinished; run the same command again"
+                error.hint = Self.unfinishedHint
             }
             throw error
+        } catch let error as ArchiveError {
+            throw CommandError("\(error)", hint: Self.unfinishedHint)
         }
     }
 
