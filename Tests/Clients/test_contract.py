@@ -9,11 +9,25 @@ import sys
 import pytest
 
 from Tests.Harness.cluster import Cluster
+from Tests.Harness.resp import slot_of
 from Tests.Harness.servers import credentials, with_tls, with_token
 from Tests.Harness.tools import REPOSITORY, attempt, report, require, run, run_visibly
 
 HERE = pathlib.Path(__file__).parent
 CONTRACT = REPOSITORY / "openapi/openapi.json"
+
+
+def with_archive(directory):
+    """The settings of nodes whose location is in the directory."""
+    (location := directory / "archive").mkdir()
+    return {"archive_url": location}
+
+
+def generate_python_client(directory, program):
+    shutil.copy(CONTRACT.with_name("ember_replies.py"), directory)
+    shutil.copy(HERE / program, directory)
+    run("openapi-python-client", "generate", "--path", CONTRACT, "--meta", "none",
+        "--output-path", "ember_client", "--fail-on-warning", cwd=directory)
 
 
 def drive(directory, *program, node_count=4):
@@ -29,11 +43,21 @@ def drive(directory, *program, node_count=4):
 @pytest.mark.program("generated_clients")
 def test_a_generated_python_client_drives_a_cluster(tmp_path):
     """It also adds a replica, holds a maintenance, applies a spec, and waits for the shape."""
-    shutil.copy(CONTRACT.with_name("ember_replies.py"), tmp_path)
-    shutil.copy(HERE / "generated_client.py", tmp_path)
-    run("openapi-python-client", "generate", "--path", CONTRACT, "--meta", "none",
-        "--output-path", "ember_client", "--fail-on-warning", cwd=tmp_path)
+    generate_python_client(tmp_path, "generated_client.py")
     drive(tmp_path, sys.executable, "generated_client.py", node_count=5)
+
+
+@pytest.mark.program("generated_clients")
+def test_a_generated_python_client_backs_up_and_restores(tmp_path):
+    """It deletes all keys, and gets them back from a backup, a restore point and a time."""
+    generate_python_client(tmp_path, "generated_backups.py")
+    with Cluster(**with_token(), **with_archive(tmp_path)) as cluster:
+        owners, node = cluster.owners(), cluster.nodes[0]
+        keys = {f"key:{number}": owners[slot_of(f"key:{number}")] for number in range(100)}
+        for key, owner in keys.items():
+            owner.ask("SET", key, key)
+        run(sys.executable, "generated_backups.py", node.url, node.token, len(keys), cwd=tmp_path)
+        assert all(owner.ask("GET", key) == key.encode() for key, owner in keys.items())
 
 
 @pytest.mark.program("generated_clients")
@@ -59,10 +83,11 @@ def test_schemathesis_finds_no_difference(phases, role, tmp_path, pytestconfig):
         options += ["--max-examples", 1, "--max-time", 5]
     elif phases == "stateful":
         options += ["--max-time", 90]
-    with Cluster(**with_token(), **with_tls()) as cluster:
+    with Cluster(**with_token(), **with_tls(), **with_archive(tmp_path)) as cluster:
         node = cluster.nodes[0]
         if role == "admin":
             options += ["--header", f"Authorization: Bearer {node.token}"]
+        cluster.operate("/v1/backups", {})
         # An operation and a maintenance that go on, so that links lead to them.
         cluster.post("/v1/maintenances?override=stops_serving",
                      {"nodes": [cluster.nodes[2].address], "ttl_ms": 3_600_000})

@@ -5,7 +5,6 @@ import EmberCluster
 import HostSystem
 import SecretHashing
 import Synchronization
-import TestKit
 import Testing
 
 extension Reply {
@@ -34,19 +33,16 @@ extension RunningAPI {
         #expect(state.archiveJobs.isEmpty)
     }
 
-    /// Sends the request, and lets its time pass once the log has its entry.
+    /// Sends the request while the clock runs a hundred times as fast.
     fileprivate func sendInVain(_ request: Request) async throws -> Reply {
-        let before = cluster.changeCount
-        async let reply = send(request)
-        try await eventually("the request has its entry") { cluster.changeCount > before }
         let clock = Task {
             while !Task.isCancelled {
                 cluster.timeAdded.withLock { $0 += .seconds(1) }
-                try? await Task.sleep(for: .milliseconds(5))
+                try? await Task.sleep(for: .milliseconds(10))
             }
         }
         defer { clock.cancel() }
-        return try await reply
+        return try await send(request)
     }
 }
 
@@ -257,6 +253,14 @@ extension RunningAPI {
             #expect(reply.status == 422 && reply.text.contains("taken back"), "\(reply.text)")
             api.cluster.archive.follow { $0.lags = false }
             #expect(try await api.send(request).status == 201)
+        }
+    }
+
+    @Test func `a restore point waits for the first window, and then is refused`() async throws {
+        try await withArchive { api in
+            _ = try await api.send(.post("/v1/archive/reset", ""))
+            let reply = try await api.sendInVain(.post("/v1/restore_points", #"{"name":"now"}"#))
+            #expect(reply.text.contains("in no restorable window"), "\(reply.text)")
         }
     }
 

@@ -105,7 +105,7 @@ package struct Catalog: Hashable, Sendable {
     package var states: [ListedState] = []
     var spans: [RestorableSpan] = []
     /// Whether the last span still grows.
-    var isSpanOpen = false
+    package internal(set) var isSpanOpen = false
 
     /// Each manifest has them all, with a cut for each shard.
     package static let pointLimit = 256

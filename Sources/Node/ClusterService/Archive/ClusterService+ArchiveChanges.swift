@@ -57,6 +57,12 @@ extension ClusterService {
         }
         return PlannedChange(plan: { [plan] _ in plan }) { [plan] () throws(ClusterError) in
             if let refusal = plan.blockers.first { throw refusal }
+            // A new archive, or one with a gap, first needs a backup.
+            guard try await catalog(satisfying: \.isSpanOpen) != nil else {
+                throw .archiveUnavailable(
+                    "the present moment is in no restorable window; repeat when the next backup "
+                        + "has ended, or see GET /v1/cluster/problems")
+            }
             let point = RestorePoint(name, createdBy: author, cuts: try await cutAllStreams())
             try await commit(.archive(.request(.addPoint(point))))
             return try await confirm(point)

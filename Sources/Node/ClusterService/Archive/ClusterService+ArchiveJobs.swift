@@ -110,7 +110,7 @@ extension ClusterService {
     ) async throws(ClusterError) -> ChangePlan {
         var plan = first
         let state = view.state
-        if order.restore == nil, let refusal = state.archive.refusalOfWrites {
+        if order.backup != nil, let refusal = state.archive.refusalOfWrites {
             plan.blockers.append(refusal)
         }
         plan.warnings += view.obstacles(in: .all, waitsForOpenSlots: order.restore != nil)
@@ -287,10 +287,9 @@ extension ArchiveOrder: ServedJob {
         found += job.obstacles.map {
             JobObstacle(address: $0.address, reason: .archiveUnavailable($0.reason.clause))
         }
-        // The leader ends the other jobs with a manifest.
-        let trouble =
-            !state.archive.isOn
-            ? "the archive is off" : restore == nil ? state.archive.trouble?.message : nil
+        // A backup and a verification end with a manifest.
+        var trouble = restore == nil ? state.archive.trouble?.message : nil
+        if !state.archive.isOn { trouble = "the archive is off" }
         if let trouble, job.obstacles.isEmpty {
             found.append(JobObstacle(address: leader, reason: .archiveUnavailable(trouble)))
         }

@@ -35,8 +35,8 @@ extension FindingRules {
             return Finding(
                 .archiveUnavailable, of: cluster, "the archive does not go on: \(trouble.message)",
                 remedy:
-                    "give all nodes access to the location; the dry run of a backup tries each. "
-                    + "If --archive-url was removed on purpose, reset the archive",
+                    "give all nodes access to the location; the dry run of a backup tries each; "
+                    + "if --archive-url was removed on purpose, reset the archive",
                 [.request(method: "POST", path: "/v1/backups?dry_run=true")])
         case .diverged:
             return Finding(

@@ -35,9 +35,7 @@ struct Provocation {
             changeCondition { $0.notFormed = "founder a.test:6379 is silent" }
             return ("node:\(nodes[0])", false)
         case .slotsUnassigned:
-            let range = StubCluster.range(16_000, 16_383)
-            cluster.apply(.unassignSlots(SlotSet([range]), from: nil))
-            cluster.apply(.releaseSlots(shards[2], upTo: state.revision))
+            freeLastSlots()
             return (whole, true)
         case .slotsUnserved, .nodeDown, .lowFailureTolerance:
             cluster.publish { $0.losing(StubCluster.nodeIDs[1]) }
@@ -145,6 +143,11 @@ struct Provocation {
         default: break
         }
         return nil
+    }
+
+    private func freeLastSlots() {
+        cluster.apply(.unassignSlots(SlotSet([StubCluster.range(16_000, 16_383)]), from: nil))
+        cluster.apply(.releaseSlots(shards[2], upTo: state.revision))
     }
 
     private func stopFailovers() {
