@@ -84,6 +84,14 @@ import Testing
         #expect(leader.window == window + [leader.time...leader.time])
     }
 
+    @Test(arguments: [false, true])
+    mutating func `a gap of a spare counts only while slots move`(isMoving: Bool) {
+        if isMoving { _ = leader.log.beginMove(of: SlotSet(keySlot("b")), from: 0, to: 2) }
+        leader.failOver(2, .gap, at: 5_000)
+        leader.step()
+        #expect((leader.window.last?.upperBound == leader.time) != isMoving)
+    }
+
     @Test(arguments: [0, 2])
     mutating func `an empty restart needs no base, and skips the times of its slots`(shard: Int) {
         leader.failOver(shard, .empty, at: 0)

@@ -173,7 +173,9 @@ extension Catalog {
             var listed = ListedRun(run)
             if run.origin == .continuation, run.fork < stream.floor { listed.origin = .gap }
             if listed.origin != .continuation { stream.floor = run.start + TimeMark.byteCount }
-            if listed.origin == .gap, !Mutant.gapIgnored.isPlanted { noteGap() }
+            // A shard that has never had a slot gets each one by a whole copy, in this run or later.
+            let isSpare = stream.awaited == 0 && !state.hasRunningMigration
+            if listed.origin == .gap, !isSpare, !Mutant.gapIgnored.isPlanted { noteGap() }
             // The shard has lost its keys, and the archive may lack their last changes.
             if listed.origin == .empty, stream.isOpen,
                 neededStreams(in: state).contains(where: { $0.id == stream.id })
