@@ -59,7 +59,8 @@ final class ScratchStore {
     /// Takes a slot whose keys the base has, as they were at this offset.
     func add(_ slot: HashSlot, from part: BackupPart, at offset: UInt64) {
         slots.insert(slot)
-        progress[slot.index].start = Mutant.baseOffsetIgnored.isPlanted ? 0 : offset
+        progress[slot.index].start = offset
+        if Mutant.baseOffsetIgnored.isPlanted { progress[slot.index].start = 0 }
         progress[slot.index].isOfGeneration = progress[slot.index].generation <= part.revision
     }
 
@@ -67,7 +68,8 @@ final class ScratchStore {
     func load(_ keys: [ImportedKey], into slot: HashSlot) throws(ArchiveError) {
         for key in keys {
             let dumped = DumpedKey(key.name, payload: key.payload ?? [], expiry: key.expiry)
-            let now: Int64 = Mutant.expiredKeysLeaveBase.isPlanted ? .max : 0
+            var now: Int64 = 0
+            if Mutant.expiredKeysLeaveBase.isPlanted { now = .max }
             if let refusal = keyspace.restore(dumped, in: slot, replaces: true, now: now) {
                 throw .refused("a value of the backup in slot \(slot) is refused: \(refusal)")
             }
@@ -148,7 +150,8 @@ final class ScratchStore {
 
     private func takeSeveralSlots(_ body: UnsafeRawBufferPointer) throws(ArchiveError) {
         let (units, removesAll) = reader.divideAfterFlush(body, over: slots)
-        if removesAll, !Mutant.flushNotReplayed.isPlanted {
+        if Mutant.flushNotReplayed.isPlanted, removesAll { return }
+        if removesAll {
             let taking = slots.slots.filter { progress[$0.index].takes(unitAt: offset) }
             try empty(SlotSet(taking.map { SlotRange($0) }))
         }

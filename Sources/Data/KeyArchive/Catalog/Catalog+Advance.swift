@@ -173,9 +173,11 @@ extension Catalog {
             var listed = ListedRun(run)
             if run.origin == .continuation, run.fork < stream.floor { listed.origin = .gap }
             if listed.origin != .continuation { stream.floor = run.start + TimeMark.byteCount }
-            // A shard that has never had a slot gets each one by a whole copy, in this run or later.
+            // A shard that has never had a slot gets each one as a whole copy, from now on.
             let isSpare = stream.awaited == 0 && !state.hasRunningMigration
-            if listed.origin == .gap, !isSpare, !Mutant.gapIgnored.isPlanted { noteGap() }
+            var isGap = listed.origin == .gap && !isSpare
+            if Mutant.gapIgnored.isPlanted { isGap = false }
+            if isGap { noteGap() }
             // The shard has lost its keys, and the archive may lack their last changes.
             if listed.origin == .empty, stream.isOpen,
                 neededStreams(in: state).contains(where: { $0.id == stream.id })
@@ -226,7 +228,8 @@ extension Catalog {
         guard times.count == needed.count, let earliest = times.min(), let latest = times.max()
         else { return }
         if isSpanOpen {
-            let end = Mutant.windowAhead.isPlanted ? latest + 1_000 : earliest
+            var end = earliest
+            if Mutant.windowAhead.isPlanted { end = latest + 1_000 }
             spans[spans.count - 1].end = max(spans[spans.count - 1].end, end)
         } else if let start = base(at: .max - 1, in: epoch)?.base?.startTime,
             needed.allSatisfy(\.isCaughtUp)

@@ -111,16 +111,18 @@ extension Catalog {
         for tenure in tenures.filter({ $0.epoch <= epoch }).map(\.tenure).reversed() {
             let slots = rest.intersection(tenure.slots)
             guard !slots.isEmpty else { continue }
-            let known = cuts.first { $0.shard == tenure.shards.last }?.mark.revision
-            guard known ?? 0 >= tenure.revision || Mutant.newestOwnerTaken.isPlanted else {
+            var known = cuts.first { $0.shard == tenure.shards.last }?.mark.revision ?? 0
+            if Mutant.newestOwnerTaken.isPlanted { known = .max }
+            guard known >= tenure.revision else {
                 later.append(tenure)
                 continue
             }
             add(slots, of: tenure.shard, generation: tenure.generation, isImport: false)
-            if let importer = tenure.importer, !Mutant.importedHalfIgnored.isPlanted {
+            rest = rest.subtracting(slots)
+            if Mutant.importedHalfIgnored.isPlanted { continue }
+            if let importer = tenure.importer {
                 add(slots, of: importer.shard, generation: importer.opening, isImport: true)
             }
-            rest = rest.subtracting(slots)
         }
         return sources.filter { !$0.isImport } + sources.filter(\.isImport)
     }
@@ -138,7 +140,8 @@ extension ShardStream {
                 ranges.append(RestoreSource.Range(listed: listed, end: min(end, listed.run.end)))
             }
             guard listed.origin == .continuation else { break }
-            end = Mutant.lostTailReplayed.isPlanted ? .max : min(end, listed.start)
+            end = min(end, listed.start)
+            if Mutant.lostTailReplayed.isPlanted { end = .max }
         }
         return ranges.reversed()
     }

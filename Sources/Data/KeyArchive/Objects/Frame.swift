@@ -12,8 +12,8 @@
 //     22+n      8  CRC-64 of the context, and of the bytes before it
 //
 // The context is the last word of the object's name, the frame's position, and byte 5. It is also
-// authenticated with the encrypted bytes. So an object that is cut, reordered or renamed is refused,
-// and the folder of a backup can be copied elsewhere.
+// authenticated with the encrypted bytes. So an object that is cut, reordered or renamed is
+// refused, and the folder of a backup can be copied elsewhere.
 
 import EmberCluster
 import RDBFormat

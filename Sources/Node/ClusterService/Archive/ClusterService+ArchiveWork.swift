@@ -181,7 +181,9 @@ extension ClusterService {
         var (written, unserved, counts) = (SlotSet(), SlotSet(), ArchiveCounts())
         var reportDue = deadline(archiveSettings.interval)
         func report() async throws(ArchiveError) {
-            if !Mutant.restoreReportedEarly.isPlanted, await !stream.secure(history) {
+            var waits = true
+            if Mutant.restoreReportedEarly.isPlanted { waits = false }
+            if waits, await !stream.secure(history) {
                 throw .interrupted("the replicas or the disk do not have the keys")
             }
             let done = written.subtracting(unserved)

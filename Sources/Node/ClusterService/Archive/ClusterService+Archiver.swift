@@ -7,7 +7,7 @@ import KeyArchive
 import Synchronization
 
 extension ClusterService {
-    /// The location is confirmed again after so many intervals. A directory may have been unmounted.
+    /// The location is confirmed again after so many intervals. A directory may be unmounted.
     private static let confirmationDistance = 10
 
     func archiveStream() async {
