@@ -225,7 +225,7 @@ let data: [Target] = [
         "ShardReplicationTests",
         [
             "EmberCluster", "RESPCodec", "Keyspace", "ShardReplication", "WireCodec",
-            "ClusterEngine", "ClusterService", "NodeDriver", "DataPath",
+            "ClusterEngine", "ClusterService", "NodeDriver", "DataPath", "ArchiveReplay",
         ]),
     Layer.data.tests(
         "SlotMigrationTests",

@@ -17,6 +17,9 @@ package protocol Disk: AnyObject {
     /// Up to `count` bytes, fewer where the file ends.
     func read(_ name: String, from offset: Int, count: Int) throws(DiskError) -> [UInt8]
 
+    /// The same for a second user, on another thread. The first one may remove the file meanwhile.
+    func readConcurrently(_ name: String, from offset: Int, count: Int) throws(DiskError) -> [UInt8]
+
     /// Makes an empty file; one that exists is emptied.
     func create(_ name: String) throws(DiskError)
 
@@ -47,6 +50,12 @@ package protocol Disk: AnyObject {
 extension Disk {
     package func space() -> DiskSpace? { nil }
     package func release(_ name: String) {}
+
+    package func readConcurrently(
+        _ name: String, from offset: Int, count: Int
+    ) throws(DiskError) -> [UInt8] {
+        try read(name, from: offset, count: count)
+    }
 }
 
 /// The bytes of a volume.

@@ -7,7 +7,8 @@
 //   floor              never: it belongs to the Raft log
 //
 // So a volume holds keys of a little less than half its size. Writes stop before a rewrite becomes
-// impossible, and each deletion gives slack back at once.
+// impossible, and each deletion gives slack back at once. Segments that are kept for the archive
+// take a quarter of the slack at most, so they are gone before it ends.
 
 import DurableLog
 import EmberCluster
@@ -36,6 +37,25 @@ struct KeyDiskBudget: Sendable {
         min(keyByteCount, deletionReserve(of: space)) / 2
     }
 
+    /// The bytes that segments for the archive may take.
+    static func keptByteLimit(
+        _ space: DiskSpace?, for log: KeyLog<some Disk>, keyByteCount: Int,
+        _ settings: KeyLogSettings
+    ) -> Int {
+        guard let space else { return settings.keptByteLimit }
+        let slack = slack(in: space, for: log, keyByteCount: keyByteCount) + log.keptByteCount
+        return min(settings.keptByteLimit, max(0, slack / 4))
+    }
+
+    private static func slack(
+        in space: DiskSpace, for log: KeyLog<some Disk>, keyByteCount: Int
+    ) -> Int {
+        let needed = max(0, keyByteCount - (log.rewrittenByteCount ?? 0))
+        // If the keys have grown since this base began, it frees less than the next one needs.
+        let growth = max(0, keyByteCount - (log.replacedByteCount ?? keyByteCount))
+        return freeByteCount(of: space) - needed - growth - deletionReserve(of: space)
+    }
+
     /// Before the first measurement.
     init() { (checkByteCount, mayRewrite) = (0, false) }
 
@@ -58,9 +78,7 @@ struct KeyDiskBudget: Sendable {
 
         let (free, reserve) = (Self.freeByteCount(of: space), Self.deletionReserve(of: space))
         let needed = max(0, keyByteCount - (log.rewrittenByteCount ?? 0))
-        // If the keys have grown since this base began, it frees less than the next one needs.
-        let growth = max(0, keyByteCount - (log.replacedByteCount ?? keyByteCount))
-        let slack = free - needed - growth - reserve
+        let slack = Self.slack(in: space, for: log, keyByteCount: keyByteCount)
         // A base begins at the latest when half of the room for old records is used.
         // The estimate is high, so a log that has grown gets one before writes are refused.
         let isTight =
@@ -73,9 +91,11 @@ struct KeyDiskBudget: Sendable {
         freeByteCount = free
         // Consumers leave the room for a rewrite, which frees their records, unless that is gone.
         let consumerRoom = (free < needed ? free : slack + reserve) - reserve / 2
-        // A write takes its size twice: in the log, and in the next base.
+        // A write takes its size twice: in the log, and in the next base. Kept segments give way
+        // before that base.
+        let room = slack + min(log.keptByteCount, slack / 3)
         admission = DiskAdmission(
-            requestByteLimit: slack > 0 ? slack / 2 + reserve / 4 : 0,
+            requestByteLimit: slack > 0 ? room / 2 + reserve / 4 : 0,
             consumerByteLimit: min(max(0, consumerRoom / 2), reserve / 4),
             admitsDeletions: free > reserve / 4, isRewriting: mayRewrite || isFreeing)
         checkByteCount = min(settings.checkInterval, max(slack / 8, reserve / 32))

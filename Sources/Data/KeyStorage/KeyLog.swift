@@ -3,7 +3,7 @@
 // Writing hands bytes to the kernel, so they survive the end of the process. Flushing makes them
 // survive the end of the machine. The two may run on different threads: whoever writes does not
 // wait for a flush. Now and then the journal has copies of all keys, a *base*. When a base is whole
-// and flushed, the segments before it are removed, oldest first.
+// and flushed, the segments before it are removed, oldest first, or kept for the archive.
 
 package import DurableLog
 @_spi(Mutants) import EmberCluster
@@ -18,6 +18,9 @@ package struct KeyLogSettings: Sendable {
     /// Bytes between two checks of the free space, at most. A disk that fills up is checked more
     /// often.
     package var checkInterval = 16 << 20
+    /// Obsolete segments that are kept for the archive, at most. Lower: a shorter outage of its
+    /// location leaves a gap.
+    package var keptByteLimit = 16 << 30
 
     package init() {}
 }
@@ -40,9 +43,11 @@ package struct KeyLog<Storage: Disk> {
 
     /// Segments that a whole base has made obsolete, oldest first.
     package struct Obsolete: Sendable {
-        fileprivate let files: [(name: String, setAside: SetAsideID?)]
+        /// Files that were kept for the archive. They are older than the others.
+        fileprivate let surplus: [String]
+        fileprivate let files: [(name: String, setAside: SetAsideID?, keptName: String?)]
 
-        package var isEmpty: Bool { files.isEmpty }
+        package var isEmpty: Bool { surplus.isEmpty && files.isEmpty }
         /// The name under which some of them are kept.
         var setAside: SetAsideID? { files.first?.setAside }
     }
@@ -54,6 +59,7 @@ package struct KeyLog<Storage: Disk> {
     /// Records up to this one are on stable storage.
     private(set) var flushed: UInt64
     private var bases: KeyLogBases
+    var index: KeyLogIndex
     private var position: Int
     private var offset: UInt64 = 0
     private var dirty: [String] = []
@@ -76,6 +82,7 @@ package struct KeyLog<Storage: Disk> {
         nextNumber = found.nextNumber
         flushed = found.nextNumber - 1
         bases = found.bases
+        index = found.index
         position = found.position
         hasPeers = found.hasPeers
         self.hasCheckpoint = hasCheckpoint
@@ -86,6 +93,9 @@ package struct KeyLog<Storage: Disk> {
 
     /// Size of all segments.
     package var byteCount: Int { segments.reduce(0) { $0 + $1.byteCount } }
+
+    /// Size of the files that are kept for the archive. ``byteCount`` does not include them.
+    package var keptByteCount: Int { index.keptByteCount }
 
     /// Size of the part that begins with the last whole base.
     package var usedByteCount: Int { position - bases.start.position }
@@ -106,7 +116,7 @@ package struct KeyLog<Storage: Disk> {
     var isCopyUnderWay: Bool { bases.unfinished != nil }
 
     /// Whether a flush would make segments obsolete.
-    var freesByFlush: Bool { bases.awaitsFlush || obsoleteCount > 0 }
+    var freesByFlush: Bool { bases.awaitsFlush || hasObsoleteFiles }
 
     /// Bytes that were written since the end of the last whole base.
     var grownByteCount: Int { usedByteCount - bases.byteCount }
@@ -123,6 +133,10 @@ package struct KeyLog<Storage: Disk> {
     package func needsBase(for keyByteCount: Int) -> Bool {
         let worthwhile = min(2 * bases.byteCount, 4 * keyByteCount)
         return !isBaseUnderWay && usedByteCount >= max(settings.baseByteLimit, worthwhile)
+    }
+
+    func extent(of history: History, at offset: UInt64) -> StreamExtent? {
+        index.extent(of: history, at: offset, in: segments)
     }
 
     // MARK: Writing
@@ -146,7 +160,13 @@ package struct KeyLog<Storage: Disk> {
             try? disk.truncate(segments[last].name, to: segments[last].byteCount)
             throw .disk(LogError(error))
         }
-        segments[last].byteCount += output.count
+        let number = segments[last].firstNumber
+        var end = segments[last].byteCount
+        batch.forEach { kind, payload in
+            index.note(kind, payload, in: number, at: end)
+            end += KeyRecord.headByteCount + payload.count
+        }
+        segments[last].byteCount = end
         position += output.count
         unflushedByteCount += output.count
         offset = batch.end
@@ -196,7 +216,7 @@ package struct KeyLog<Storage: Disk> {
     ///
     /// - Parameter withCheckpoint: Whether the checkpoint is flushed too. That doubles the time.
     package mutating func beginFlush(withCheckpoint: Bool = true) -> Flush? {
-        guard !dirty.isEmpty || obsoleteCount > 0 || withCheckpoint && isCheckpointDirty else {
+        guard !dirty.isEmpty || hasObsoleteFiles || withCheckpoint && isCheckpointDirty else {
             return nil
         }
         defer { (dirty, hasNewNames, unflushedByteCount) = ([], false, 0) }
@@ -235,12 +255,16 @@ package struct KeyLog<Storage: Disk> {
         if Mutant.oldKeysRemovedEarly.isPlanted { bases.flushed(through: nextNumber - 1) }
         let count = obsoleteCount
         defer { segments.removeFirst(count) }
+        let (surplus, keptNames) = index.retire(segments[..<count])
         return Obsolete(
-            files: segments[..<count].map { segment in
+            surplus: surplus,
+            files: zip(segments, keptNames).map { segment, keptName in
                 let isSetAside = segment.firstNumber < bases.setAside?.before ?? 0
-                return (segment.name, isSetAside ? bases.setAside?.id : nil)
+                return (segment.name, isSetAside ? bases.setAside?.id : nil, keptName)
             })
     }
+
+    private var hasObsoleteFiles: Bool { obsoleteCount > 0 || index.hasSurplus }
 
     private var obsoleteCount: Int {
         segments.dropFirst().prefix { $0.firstNumber <= bases.start.number }.count
@@ -248,7 +272,16 @@ package struct KeyLog<Storage: Disk> {
 
     /// Each removal is durable before the next one, so that no gap can be left.
     package static func remove(_ obsolete: Obsolete, from disk: Storage) throws(KeyLogError) {
-        for file in obsolete.files { try remove(file.name, settingAside: file.setAside, on: disk) }
+        for name in obsolete.surplus { try remove(name, settingAside: nil, on: disk) }
+        for file in obsolete.files {
+            // A full disk may have no room for the new name. The archive has a gap then.
+            if let name = file.keptName, (try? disk.rename(file.name, to: name)) != nil {
+                disk.release(name)
+                try onDisk { () throws(DiskError) in try disk.flushDirectory() }
+            } else {
+                try remove(file.name, settingAside: file.setAside, on: disk)
+            }
+        }
     }
 
     static func remove(

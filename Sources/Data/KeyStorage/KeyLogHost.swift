@@ -138,8 +138,9 @@ extension KeyLogHost {
     }
 
     /// Whether so many bytes fit beside all files and the reserves. True if the space is unknown.
+    /// Segments that are kept for the archive give way.
     package func hasRoom(for byteCount: Int) -> Bool {
-        KeyLogWriter.hasRoom(for: byteCount, on: disk)
+        KeyLogWriter.hasRoom(for: byteCount - withWriter { $0.log.keptByteCount }, on: disk)
     }
 
     package func setAside(writes: [UInt8], commands: [UInt8], as number: UInt64) -> Bool {

@@ -10,6 +10,9 @@ struct KeyLogScan {
     private(set) var nextNumber: UInt64 = 1
     private(set) var position = 0
     private(set) var bases = KeyLogBases()
+    private(set) var index = KeyLogIndex()
+    /// As it was before the unfinished copy.
+    private var indexBeforeCopy = KeyLogIndex()
     /// Why the walk ended early.
     private(set) var repair: String?
     /// Whether the log ends in the middle of records that were not flushed.
@@ -29,6 +32,12 @@ struct KeyLogScan {
         let names = try onDisk { () throws(DiskError) in try disk.list() }
         let numbers = names.compactMap { KeySegment.firstNumber(ofName: $0) }.sorted()
         nextNumber = numbers.first ?? 1
+        index = KeyLogIndex(firstNumber: nextNumber)
+        var kept = names.compactMap(KeptSegment.init(name:))
+        for (place, file) in kept.enumerated() {
+            let count = try onDisk { () throws(DiskError) in try disk.byteCount(of: file.name) }
+            kept[place].byteCount = count ?? 0
+        }
         var rest = numbers[...]
         while let number = rest.first, try walk(number, on: disk) { rest.removeFirst() }
         isTorn = !rest.isEmpty
@@ -39,12 +48,13 @@ struct KeyLogScan {
         if isCheckpointLost {
             repair = "the file 'checkpoint' is lost, so the log may lack its end"
         }
-        guard let first = numbers.first, bases.start.number < first else {
+        if let first = numbers.first, bases.start.number < first {
+            isBaseCut = damage != nil && bases.startWithUnfinished()
+            if !isBaseCut { try beginAnew(without: numbers, on: disk) }
+        } else {
             dropUnfinishedCopy()
-            return
         }
-        isBaseCut = damage != nil && bases.startWithUnfinished()
-        if !isBaseCut { try beginAnew(without: numbers, on: disk) }
+        index.adopt(kept)
     }
 
     /// Whether the log had a checkpoint that is missing or damaged now. Any record behind the last
@@ -70,6 +80,7 @@ struct KeyLogScan {
             damage = .missing(before: surplus[0])
         }
         (segments, nextNumber, position, bases) = ([], 1, 0, KeyLogBases())
+        index = KeyLogIndex()
         repair = "nothing was ever flushed"
     }
 
@@ -97,6 +108,8 @@ struct KeyLogScan {
                 guard let kind = UInt8(exactly: record.kind).flatMap(StoreJournal.Kind.init) else {
                     throw .unknownFormat(file: name, offset: offset)
                 }
+                if kind == .restart, bases.unfinished == nil { indexBeforeCopy = index }
+                index.note(kind, payload, in: firstNumber, at: offset)
                 bases.note(kind, payload, at: mark)
                 if record.hasCheckpoint { hadCheckpoint = true }
                 isNext = true
@@ -155,6 +168,7 @@ struct KeyLogScan {
     private mutating func dropUnfinishedCopy() {
         guard let mark = bases.unfinished?.first else { return }
         bases.dropUnfinished()
+        index = indexBeforeCopy
         repair = "an unfinished copy was dropped"
         let last = segment(of: mark)
         surplus = segments[(last + 1)...].map(\.name) + surplus

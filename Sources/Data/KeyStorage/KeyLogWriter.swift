@@ -124,6 +124,7 @@ package struct KeyLogWriter<Storage: Disk> {
         do throws(KeyLogError) {
             if !batch.isEmpty { try writeBatch() }
             taken = journal.takeJournal(&batch)
+            log.index.keptFrom = batch.keptFrom
             if replacement != nil { continueReplacement() }
             try writeBatch()
             if replacement == nil { stall = nil }
@@ -218,8 +219,11 @@ package struct KeyLogWriter<Storage: Disk> {
         let expansion = max(1, log.baseKeyByteCount / max(1, estimates.largest))
         let space = disk.space()
         if let space {
-            largestRoom = max(largestRoom, KeyDiskBudget.freeByteCount(of: space) + log.byteCount)
+            let free = KeyDiskBudget.freeByteCount(of: space) + log.keptByteCount
+            largestRoom = max(largestRoom, free + log.byteCount)
         }
+        log.index.keptByteLimit = KeyDiskBudget.keptByteLimit(
+            space, for: log, keyByteCount: keyByteCount, settings)
         budget = KeyDiskBudget(
             space, for: log, keyByteCount: keyByteCount, expansion: expansion,
             isFreeing: isRemoving, isRequested: isBaseRequested, settings)
@@ -285,6 +289,9 @@ package struct KeyLogWriter<Storage: Disk> {
 
     /// The obsolete segments are gone.
     mutating func endRemoval() { (isFlushing, isRemoving) = (false, false) }
+
+    /// A reader has found damage. No effects that are written so far can be read any more.
+    mutating func giveUpStream() { log.index.noteBreak() }
 
     // MARK: Reloading
 

@@ -4,6 +4,7 @@
 // The bytes are in blocks. A reader takes a reference to a block under the lock and copies the
 // bytes without it: what is written once never changes. A block that nobody reads is used again.
 
+import EmberCluster
 package import Keyspace
 
 /// Memory of a part of the stream.
@@ -70,11 +71,15 @@ package struct Backlog: Sendable {
     package var retainedFrom = UInt64.max
     /// The records on their way to the disk; nil for a store in memory only.
     package var journal: StoreJournal?
+    package internal(set) var marks = StreamMarks()
 
     package init(byteLimit: Int) { self.byteLimit = byteLimit }
 
     /// Offset of the first byte that is still there.
     package var start: UInt64 { pieces.first?.start ?? end }
+
+    /// ``BacklogAccess/effectsEnd``.
+    package var effectsEnd: UInt64 { marks.offsetBeforeMarks(endingAt: end) }
 
     /// Memory of all blocks. At most the limit, a block, and one unit of each writing thread.
     package var byteCount: Int {
@@ -86,6 +91,7 @@ package struct Backlog: Sendable {
         pieces = []
         used = 0
         end = offset
+        marks.restart()
     }
 
     // MARK: Writing
@@ -99,9 +105,28 @@ package struct Backlog: Sendable {
 
     /// Appends whole units that came from another store.
     package mutating func append(_ bytes: UnsafeRawBufferPointer) -> Bool {
-        journal?.append(.effects, bytes)
-        if isKept { add(bytes) } else { end += UInt64(bytes.count) }
+        appendUnits(bytes)
         return endWait()
+    }
+
+    /// Appends a mark with this time, or just behind the last one. It wakes nobody: the caller is
+    /// the reader itself, or appends another unit next.
+    mutating func mark(_ kind: TimeMark.Kind, at time: Int64, revision: Revision) -> TimeMark {
+        let mark = TimeMark(kind, at: marks.time(notBefore: time), revision: revision)
+        mark.unit.withUnsafeBytes { appendUnits($0) }
+        return mark
+    }
+
+    private mutating func appendUnits(_ bytes: UnsafeRawBufferPointer) {
+        journal?.append(.effects, bytes)
+        marks.note(bytes, at: end)
+        if isKept { add(bytes) } else { end += UInt64(bytes.count) }
+    }
+
+    /// Journals units of a copy, which are no part of the stream.
+    mutating func append(copy units: UnsafeRawBufferPointer) {
+        journal?.append(.copy, units)
+        marks.note(units, at: nil)
     }
 
     /// Journals the store's place, with the end of the stream as its offset.
@@ -215,6 +240,7 @@ extension BacklogAccess {
     package func takeJournal(_ batch: inout StoreJournal.Batch) -> UInt64 {
         withBacklog { backlog in
             backlog.journal?.take(&batch, end: backlog.end)
+            batch.keptFrom = backlog.marks.keptFrom
             return backlog.journal?.byteCount ?? 0
         }
     }
@@ -226,7 +252,7 @@ extension BacklogAccess {
 package final class UnguardedBacklog: BacklogAccess, @unchecked Sendable {
     private var backlog: Backlog
     private var feeds = ReplicaFeeds()
-    /// Gets the end of the stream whenever it has moved, and whether a reader waits for that.
+    /// Gets ``effectsEnd`` whenever the stream has moved, and whether a reader waits for that.
     package var onChange: (_ end: UInt64, _ isAwaited: Bool) -> Void = { _, _ in }
 
     package init(byteLimit: Int) { backlog = Backlog(byteLimit: byteLimit) }
@@ -235,7 +261,7 @@ package final class UnguardedBacklog: BacklogAccess, @unchecked Sendable {
 
     package func append(_ unit: EffectUnit) {
         let isAwaited = backlog.append(unit)
-        onChange(backlog.end, isAwaited)
+        onChange(backlog.effectsEnd, isAwaited)
     }
 
     package func enter(_ cluster: EnteredCluster) { backlog.enter(cluster) }
@@ -244,7 +270,7 @@ package final class UnguardedBacklog: BacklogAccess, @unchecked Sendable {
         _ body: (inout Backlog) -> sending Result
     ) -> sending Result {
         let end = backlog.end
-        defer { if backlog.end != end { onChange(backlog.end, false) } }
+        defer { if backlog.end != end { onChange(backlog.effectsEnd, false) } }
         return body(&backlog)
     }
 
@@ -254,5 +280,5 @@ package final class UnguardedBacklog: BacklogAccess, @unchecked Sendable {
         body(&feeds)
     }
 
-    package func wakeReader() { onChange(backlog.end, true) }
+    package func wakeReader() { onChange(backlog.effectsEnd, true) }
 }

@@ -117,7 +117,7 @@ package struct PrimaryLink: Identifiable, Sendable {
         guard store.followers?.contains(request.node) ?? true else {
             throw .refused("the primary does not list the node as a replica, or not yet")
         }
-        let (start, end) = store.log.withBacklog { ($0.start, $0.end) }
+        let (start, end, mark) = store.log.withBacklog { ($0.start, $0.end, $0.marks.last) }
         if let position = request.position {
             if position.history.shard == request.shard, position.history.since == request.since,
                 position.history != histories.current || position.offset > end
@@ -153,6 +153,7 @@ package struct PrimaryLink: Identifiable, Sendable {
         if Mutant.copyOffByOne.isPlanted { first += 1 }
         let byteCount = UInt64(store.keyspace.copyByteCount)
         output.insert(.synchronise(histories, from: first, byteCount: byteCount), at: end)
+        if let mark { output.insert(.copy, mark.unit, at: end) }
     }
 
     mutating func takeDigests() -> [(slot: HashSlot, digest: SlotDigest)] {

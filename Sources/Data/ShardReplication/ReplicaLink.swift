@@ -142,9 +142,9 @@ package struct ReplicaLink: Identifiable, Sendable {
     ) {
         guard let position = store.position,
             let common = histories.commonEnd(with: position.history),
-            position.offset > common
+            store.log.effectsEnd > common
         else { return }
-        givenUp = position.offset - common
+        givenUp = store.log.effectsEnd - common
     }
 
     private mutating func noteEnd<Partitions, Log>(

@@ -15,6 +15,8 @@ struct Fallback {
     /// Nil if there are no files, or they are of no history.
     let histories: HistoryChain?
     let offset: UInt64
+    /// ``BacklogAccess/effectsEnd``.
+    let effectsEnd: UInt64
     let isRecovered: Bool
     let keptBoot: Boot
     let keyCount: Int
@@ -23,7 +25,7 @@ struct Fallback {
 
     init(_ store: ReplicatedStore<some PartitionAccess, some BacklogAccess>) {
         histories = store.disk == nil ? nil : store.histories
-        offset = store.offset
+        (offset, effectsEnd) = (store.offset, store.log.effectsEnd)
         keyCount = store.disk == nil ? 0 : store.keyspace.storedKeyCount()
         (isRecovered, keptBoot) = (store.isRecovered, store.keptBoot)
         // The shard that the store leaves may lack these keys.
@@ -124,7 +126,7 @@ extension ReplicatedStore {
         if let own = files.histories, own.current.shard == primary.current.shard {
             files.setAsideNumber = files.keyCount > 0 ? files.number : nil
             if let common = primary.commonEnd(withAnyOf: own),
-                let units = files.offset > common ? units(after: common) : []
+                let units = files.effectsEnd > common ? units(after: common) : []
             {
                 try setAside(units, as: files.number, on: disk, leaving: byteCount)
                 files.setAsideNumber = nil

@@ -62,7 +62,9 @@ extension ReplicatedStore {
                     try execute(body, ignoring: failures)
                 }
             guard count == body.count else { throw .malformed("a unit that is cut") }
-            if kind == .effects { _ = log.withBacklog { $0.append(body) } }
+            log.withBacklog { backlog in
+                if kind == .copy { backlog.append(copy: body) } else { _ = backlog.append(body) }
+            }
         case .position, .restart, .base, .whole:
             let position = try JournalPosition(body)
             if kind == .base, recovery?.position != nil {
@@ -93,7 +95,11 @@ extension ReplicatedStore {
         let isAccepted = isDamaged && acceptsLoss
         if isAccepted { isDamaged = false }
         let journal = StoreJournal(at: journalPosition, byteCount: found.journaled)
-        log.withBacklog { $0.journal = journal }
+        log.withBacklog { backlog in
+            backlog.journal = journal
+            // A new process keeps the stream until the log says what the archive has of it.
+            if found.journaled == 0, backlog.marks.last != nil { backlog.marks.keptFrom = 0 }
+        }
         hasUnloggedChanges = false
         (isRecovered, hasFoundNothing) = (histories != nil, histories == nil && !acceptsLoss)
         if found.skipsCopies, histories != nil { nextCopy = (found.copiedSlot, SlotCursor()) }

@@ -265,7 +265,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         guard count > 0 else { return 0 }
         let units = UnsafeRawBufferPointer(rebasing: copy[..<count])
         incompleteSlot = EffectHead.lastSlot(in: units)?.index ?? incompleteSlot
-        log.withBacklog { $0.journal?.append(.copy, units) }
+        log.withBacklog { $0.append(copy: units) }
         return count
     }
 
@@ -338,6 +338,9 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     package func beginBase() -> Bool {
         guard histories != nil, nextCopy == nil else { return false }
         note(.base)
+        log.withBacklog { backlog in
+            backlog.marks.last?.unit.withUnsafeBytes { backlog.append(copy: $0) }
+        }
         nextCopy = (0, SlotCursor())
         return true
     }

@@ -348,7 +348,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     /// Call this every ``ReplicationSettings/heartbeatInterval``, and write to the links then.
     package func tick(at now: Instant) {
         excuseReplicas(at: now)
-        clock.note(store.offset, at: now)
+        clock.note(store.log.effectsEnd, at: now)
         if let pause, pause.end <= now, !store.areKeysBusy { resume(at: now) }
         endTaking(at: now)
         if let link = primary, !store.areKeysBusy,

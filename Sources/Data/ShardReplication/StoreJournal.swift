@@ -50,6 +50,8 @@ package struct StoreJournal: Sendable {
 
         /// Whether the shard has other members; nil while the store has no role.
         package fileprivate(set) var hasPeers: Bool?
+        /// ``StreamMarks/keptFrom``.
+        package internal(set) var keptFrom = UInt64.max
 
         package init() {}
 

@@ -76,7 +76,7 @@ struct EffectFilter: Sendable {
     }
 
     private mutating func treatment(of unit: EffectHead) -> Treatment {
-        guard let slot = unit.slot else { return .gather }
+        guard let slot = unit.slot else { return unit.kind == .mark ? .skip : .gather }
         guard slots.contains(slot) else { return .skip }
         // The generation of a slot changes when the slot changes hands.
         guard unit.kind == .commands else {

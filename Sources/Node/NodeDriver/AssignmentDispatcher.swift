@@ -26,6 +26,8 @@ package struct FoundKeys: Hashable, Sendable {
     let shard: ShardID?
     /// ``Shard/primarySince`` of the last primary that changed them.
     let since: Revision
+    /// Whether the key log keeps the stream until it hears what the archive needs.
+    var keepsStream = false
 
     package init(in cluster: ClusterID? = nil, of shard: ShardID? = nil, since: Revision = 0) {
         self.cluster = cluster
@@ -42,6 +44,10 @@ package struct AssignmentDispatcher: Sendable {
     private var member: MemberAssignment?
     private var migration: MigrationAssignment?
     private var keyJobs: KeyJobAssignment?
+    /// The last ``DataTask/archiveStream(_:)``; `.none` before the first.
+    private var stream: StreamAssignment??
+    /// The revision of the last ``DataTask/routingChanged``.
+    private var markedRevision: Revision = 0
     /// The entry of the log that ``migration`` and ``keyJobs`` were derived from.
     private var derivedAt: (cluster: ClusterID, applied: LogIndex)?
     /// The last time that the planner has removed this node. The node then reads the log again from
@@ -123,6 +129,7 @@ package struct AssignmentDispatcher: Sendable {
             removal = (view.state.id, tombstone.revision)
             wasRemoved = true
         }
+        followArchive(view, through: ports)
         if mayFollow(view, with: ports.foundKeys), var assignment = MemberAssignment(view) {
             if let former = member?.replication {
                 assignment.inferDeparture(from: former, wasRemoved: wasRemoved, in: view.state)
@@ -135,6 +142,10 @@ package struct AssignmentDispatcher: Sendable {
         if hasOtherMoves { ports.send(.migrate(migration)) }
         if hasOtherEntries, followKeyJobs(view) { ports.send(.runKeyJobs(keyJobs)) }
         ports.show(view)
+        if case _?? = stream, markedRevision != view.state.revision {
+            markedRevision = view.state.revision
+            ports.send(.routingChanged)
+        }
         guard hasOtherMoves, let revision = migration?.barrier else { return }
         ports.send(afterThreadsPolled: .slotsQuiesced(through: revision))
     }
@@ -150,6 +161,25 @@ package struct AssignmentDispatcher: Sendable {
         member = assignment
         ports.send(.follow(assignment, holds ? ports.published.effects.holdAll() : nil))
         if isOtherRole { awaitData(through: ports) }
+    }
+
+    /// The entries that a new process replays may be older than the archive. They must not make
+    /// the key log give its stream up.
+    private mutating func followArchive(_ view: ClusterView, through ports: some AssignmentPorts) {
+        let state = view.state
+        guard view.condition.knowsPast || state.processes[view.selfID]?.boot == view.boot else {
+            return
+        }
+        var next: StreamAssignment?
+        if state.archivesStreams, let shard = view.selfNode?.shard {
+            let end = state.archive.summary.positions[shard]
+            next = StreamAssignment(
+                archived: end.map { HistoryPosition(history: $0.history, offset: $0.offset) })
+        }
+        guard stream.map({ $0 != next }) ?? (next != nil || ports.foundKeys?.keepsStream == true)
+        else { return }
+        stream = .some(next)
+        ports.send(.archiveStream(next))
     }
 
     /// After a restart, the applied log may be older than the keys. The view then shows an earlier

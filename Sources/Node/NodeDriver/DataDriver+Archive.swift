@@ -12,7 +12,10 @@ extension DataDriver {
         switch task {
         case .history(let reply): reply(ledHistory)
 
-        case .status, .pauseWrites, .markPoint: task.dismiss()
+        case .status(let history, let reply): reply(streamStatus(comparedWith: history))
+        case .pauseWrites(let token, let duration, let reply):
+            reply(pauseWrites(token, until: now.advanced(by: duration), at: now))
+        case .markPoint(let token, let reply): reply(markPoint(token, at: now))
 
         case .secure, .write: task.dismiss()
         }

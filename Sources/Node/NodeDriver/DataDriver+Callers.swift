@@ -79,6 +79,7 @@ extension DataDriver {
         _ id: UInt64, for count: Int, through offset: UInt64, until deadline: Instant,
         at now: Instant, answer: @escaping (Int) -> Void
     ) {
+        let offset = offsetOfWrites(before: offset)
         let known = replicaCount(at: offset)
         guard known < count, deadline > now, mayWait else { return answer(known) }
         waiters.add(
@@ -96,6 +97,7 @@ extension DataDriver {
         at now: Instant, answer: @escaping (Bool, Int) -> Void
     ) {
         guard mayWait else { return answer(false, 0) }
+        let offset = offsetOfWrites(before: offset)
         waiters.add(
             .init(
                 id: id, offset: offset, replicaCount: count, deadline: deadline,

@@ -82,7 +82,10 @@ extension DataDriver {
             }
             replicator.receive(rest, on: link.id, at: heard)
             admitReplicas(at: now)
-        case .migration: mover.receive(bytes, on: link.id, at: now)
+        case .migration:
+            // The first mark of a new shard should find its store empty.
+            writeMark(at: now)
+            mover.receive(bytes, on: link.id, at: now)
         case .keys: keyMover.receive(bytes, on: link.id, at: now)
         }
         step(at: now)
@@ -176,8 +179,9 @@ extension DataDriver {
         let sender = mover.sender.flatMap {
             $0.isComplete ? nil : FlowControl.Reader(sent: $0.sent)
         }
-        let limits = replicas.combined(
+        var limits = replicas.combined(
             with: flow.migration.limits(for: sender.map { [$0] } ?? [], end: end, at: now))
+        if marks.isPaused { limits.writeLimit = 0 }
         guard limits != flowLimits else { return }
         flowLimits = limits
         store.log.withBacklog { $0.retainedFrom = limits.retainedFrom }

@@ -22,6 +22,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     package let member: ShardMember<Partitions, Log>
     package let mover: SlotMover<Partitions, Log>
     let keyMover: KeyMover<Partitions, Log>
+    let marks: MarkWriter<Partitions, Log>
     package var replicator: Replicator<Partitions, Log> { member.replicator }
     package var store: ReplicatedStore<Partitions, Log> { member.replicator.store }
 
@@ -76,7 +77,12 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         flow = (FlowControl(backlogByteLimit: byteLimit), FlowControl(backlogByteLimit: byteLimit))
         member = ShardMember(replicator) { replies.apply($0) }
         mover = SlotMover(replicator.store, node: replicator.node, settings: migration)
-        keyMover = KeyMover(replicator.store) { [unowned ports] in ports.wallMilliseconds }
+        let wallClock = { [unowned ports] in ports.wallMilliseconds }
+        marks = MarkWriter(replicator.store, wallClock: wallClock)
+        keyMover = KeyMover(replicator.store, marks: marks, wallClock: wallClock)
+        marks.routing = { [unowned ports] in
+            ports.refreshedGate().map { ($0.routing.owned, $0.holdsLease) }
+        }
         mover.evictionScope = { [unowned ports] in
             ports.refreshedGate()?.evictionScope(now: ports.wallMilliseconds)
         }
@@ -92,7 +98,9 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     /// Takes a task of another thread. Tasks after ``stop(at:)`` are dropped.
     package func handle(_ task: DataTask, at now: Instant) {
         switch task {
-        case .effectsAppended, .disk: takeInput(at: now) { carryOut(task, at: now) }
+        case .effectsAppended, .disk, .routingChanged, .archive(.status), .archive(.pauseWrites),
+            .archive(.markPoint):
+            takeInput(at: now) { carryOut(task, at: now) }
         case .barrier where postponed.inputs.isEmpty: carryOut(task, at: now)
         default: takeInputOnKeys(at: now) { [unowned self] in carryOut(task, at: $0) }
         }
@@ -105,6 +113,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         }
         switch task {
         case .archive(let call): carryOut(call, at: now)
+        case .archiveStream(let assignment): marks.follow(assignment)
         case .follow(let assignment, let hold): follow(assignment, after: hold, at: now)
         case .migrate(let assignment): migrate(assignment, at: now)
         case .runKeyJobs(let assignment): followKeyJobs(assignment, at: now)
@@ -128,7 +137,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
             // next tick.
             if isDecided { updateInSync(at: now) }
         case .barrier(let number): return ports.report(.barrier(number))
-        case .effectsAppended: break
+        case .effectsAppended, .routingChanged: break
         case .disk(let event): guard handle(event) else { return }
         }
         step(at: now)
@@ -152,6 +161,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
             mover.tick(at: now)
             keyMover.tick(at: now)
         }
+        if due.contains(.mark) { resumeKeyMover(at: now) }
         step(at: now)
     }
 
@@ -187,6 +197,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     private func migrate(_ assignment: MigrationAssignment?, at now: Instant) {
         // Another stream has other offsets.
         if assignment?.since != mover.assignment?.since { flush = FlushProgress() }
+        if assignment != nil { writeMark(at: now) }
         mover.follow(assignment, at: now)
         keyMover.follow(assignment, at: now)
     }
@@ -245,6 +256,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         isStepDue = true
         guard !isStepping, !isStopped else { return }
         isStepping = true
+        writeMark(at: now)
         runKeyJobs(at: now)
         while isStepDue {
             isStepDue = false
@@ -318,6 +330,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         if needsTicks {
             timers.set(.tick, to: now.advanced(by: replicator.settings.heartbeatInterval))
         }
+        if marks.isOn, ledHistory != nil { timers.set(.mark, to: marks.deadline(at: now)) }
         guard mover.isBusy || keyMover.isBusy else { return }
         timers.set(.migrationTick, to: now.advanced(by: Self.migrationTickInterval))
     }

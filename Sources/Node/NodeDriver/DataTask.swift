@@ -4,6 +4,7 @@
 package import ClusterEngine
 package import DataPath
 package import EmberCluster
+package import ShardReplication
 package import SlotMigration
 package import WireCodec
 
@@ -29,7 +30,11 @@ package enum DataTask: Sendable {
     case proposalEnded(ClusterCommand, isDecided: Bool)
     /// Asks for a report when all earlier tasks are done.
     case barrier(Int)
+    /// The log asks for marks and for the retention of the stream; nil: for neither.
+    case archiveStream(StreamAssignment?)
     case archive(ArchiveTask)
+    /// The published routing has another revision, which the stream's next mark must have.
+    case routingChanged
     /// The stream has effects that a link waits for.
     case effectsAppended
     case disk(KeyDiskEvent)

@@ -12,6 +12,8 @@ struct DataTimers {
         case migrationTick
         /// A key job has its next turn.
         case keyJobs
+        /// A mark of time may be due, or the pause for a restore point is over.
+        case mark
         /// A slow script may have released the keys.
         case keys
         /// The last bytes of a dead primary have had time to arrive.

@@ -25,10 +25,11 @@ extension Replicator {
 
     private func replica(_ link: PrimaryLink, at now: Instant) -> ReplicationStatus.Replica? {
         guard let node = link.replica?.node else { return nil }
+        let end = store.log.effectsEnd
         return .init(
             node: node, link: link.isComplete ? .connected : .synchronizing,
             offset: link.acknowledged,
-            lagBytes: store.offset - min(store.offset, link.acknowledged),
+            lagBytes: end - min(end, link.acknowledged),
             lag: clock.lag(of: link.acknowledged, at: now), silence: link.heard.duration(to: now))
     }
 

@@ -132,6 +132,9 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         }
     }
 
+    /// Clients may know of the effects up to here.
+    var releasedOffset: UInt64 { if case .through(let offset) = rule { offset } else { .max } }
+
     /// The offset that all replicas have reached that are in sync, or may be soon.
     var offsetOfAllInSync: UInt64 {
         guard case .all = rule else { return securedOffset }
@@ -291,5 +294,6 @@ extension FoundKeys {
     package init(_ store: ReplicatedStore<some PartitionAccess, some BacklogAccess>) {
         let history = store.histories?.current
         self.init(in: store.cluster, of: history?.shard, since: history?.since ?? 0)
+        keepsStream = store.log.withBacklog { $0.marks.keptFrom != .max }
     }
 }

@@ -62,9 +62,17 @@ package final class FileDisk: Disk, Sendable {
         precondition(offset >= 0 && count >= 0, "\(count) bytes at \(offset) of \(name)")
         let size = try byteCount(of: name) ?? 0
         let wanted = max(0, min(count, size - offset))
-        let descriptor = isShared ? try openForReading(name) : try descriptor(of: name, .read)
-        defer { if isShared { _ = close(descriptor) } }
-        return try Self.read(descriptor, name, from: offset, count: wanted)
+        if isShared { return try readConcurrently(name, from: offset, count: wanted) }
+        return try Self.read(descriptor(of: name, .read), name, from: offset, count: wanted)
+    }
+
+    /// It has a descriptor of its own, because a removal closes the one that stays open.
+    package func readConcurrently(
+        _ name: String, from offset: Int, count: Int
+    ) throws(DiskError) -> [UInt8] {
+        let descriptor = try openForReading(name)
+        defer { _ = close(descriptor) }
+        return try Self.read(descriptor, name, from: offset, count: count)
     }
 
     /// The caller closes the descriptor. A pipe with this name does not block the call.

@@ -33,7 +33,7 @@ private final class Outlet: LinkOutlet, @unchecked Sendable {
 }
 
 /// A driver whose ports remember what they are asked for. It has at most one link.
-private final class DrivenNode: DataPorts {
+final class DrivenNode: DataPorts {
     let node: TestNode
     let effects = EffectProgress()
     /// Set by `init`, which has to pass `self`.
@@ -74,7 +74,7 @@ private final class DrivenNode: DataPorts {
     func close(_ link: DataLink, farewell: [UInt8]) { self.link = nil }
     var disk: (any KeyDiskPort)?
     func setTimer(to deadline: Instant) { deadlines.append(deadline) }
-    var wallMilliseconds: Int64 { 0 }
+    var wallMilliseconds: Int64 = 0
     func refreshedGate() -> ServingGate? { nil }
     func beginKeyWork(at now: Instant) -> Bool { !hasSlowScript }
     func endKeyWork() {}

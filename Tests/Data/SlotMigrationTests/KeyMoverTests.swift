@@ -5,7 +5,7 @@ import Testing
 
 @testable import SlotMigration
 
-private final class SmallDisk: StoreDisk {
+final class SmallDisk: StoreDisk {
     let kept = UInt64.max
     let mayRewrite = false
     var admission = DiskAdmission.unlimited
@@ -18,24 +18,27 @@ private final class SmallDisk: StoreDisk {
 
 /// The two primaries of an open slot, with the keys `{a}1` and `{a}2` at the source. A test says
 /// when a stream is secured.
-private final class OpenSlotPair {
+final class OpenSlotPair {
     typealias Mover = KeyMover<UnguardedPartitions, UnguardedBacklog>
 
     let world: MoveWorld
     let source: Mover
     let target: Mover
+    let marks: [MarkWriter<UnguardedPartitions, UnguardedBacklog>]
     let slot = keySlot("{a}")
     private(set) var outcomes: [KeyTransfer.Outcome] = []
     private var opening: Revision = 0
     let disks = [SmallDisk(), SmallDisk()]
-    private var now: Instant
+    private(set) var now: Instant
 
-    init() {
+    /// - Parameter clocks: The times of day at the source and at the target. They stand still.
+    init(clocks: [Int64] = [0, 0]) {
         let world = MoveWorld(seed: 1)
         self.world = world
         now = world.now
-        source = Mover(world.movers[0].store) { 0 }
-        target = Mover(world.movers[1].store) { 0 }
+        marks = zip(world.movers, clocks).map { mover, time in MarkWriter(mover.store) { time } }
+        source = Mover(world.movers[0].store, marks: marks[0]) { 0 }
+        target = Mover(world.movers[1].store, marks: marks[1]) { 0 }
         for key in ["{a}1", "{a}2"] { world.set(key, "value") }
         for (mover, disk) in zip(world.movers, disks) { mover.store.disk = disk }
         follow()
@@ -62,7 +65,7 @@ private final class OpenSlotPair {
         target.follow(world.movers[1].assignment, at: now)
     }
 
-    private func exchange() {
+    func exchange() {
         for _ in 0..<4 {
             for (from, to) in [(source, target), (target, source)] {
                 var bytes: [UInt8] = []

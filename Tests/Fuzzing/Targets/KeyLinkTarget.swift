@@ -59,7 +59,9 @@ private final class OpenSlotWorld {
                 keyspace: EmbeddedKeyspace(UnguardedPartitions(partitionCount: 2, seed: seed)),
                 log: UnguardedBacklog(byteLimit: 1 << 20))
         }
-        movers = stores.map { KeyMover($0, settings: settings) { 1_000 } }
+        movers = stores.map {
+            KeyMover($0, marks: MarkWriter($0) { 1_000 }, settings: settings) { 1_000 }
+        }
         keys = (0...random.below(12)).map { number in
             let size = random.chance(5) ? LinkMessage.bodyByteLimit : random.below(40)
             return DumpedKey(

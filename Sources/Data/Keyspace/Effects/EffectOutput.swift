@@ -21,6 +21,10 @@ final class EffectOutput {
     private var depth = 0
     /// A unit of another store that is being executed here. It goes on as it came.
     private var original: UnsafeRawBufferPointer?
+    /// The mark for the unit's first removal of all keys, and where ``composed`` has that removal.
+    private var flush: (position: Int, time: Int64, revision: Revision)?
+    /// ``EmbeddedKeyspace/lastFlushMarkTime``.
+    var flushMarkTime: Int64?
 
     init(_ sink: any EffectSink) { self.sink = sink }
 
@@ -40,6 +44,9 @@ final class EffectOutput {
     /// - Parameter slot: Of all keys; nil for several slots.
     func endUnit(slot: HashSlot?) {
         depth -= 1
+        if slot == nil, depth == 0, let flush = flush.take() {
+            sink.markFlush(at: flush.time, revision: flush.revision)
+        }
         handOver(slot: slot)
     }
 
@@ -50,6 +57,7 @@ final class EffectOutput {
     func truncate(to mark: Int) {
         composed.truncate(to: mark)
         commandStart = mark
+        if flush?.position ?? .min >= mark { flush = nil }
     }
 
     /// The effects of the present command.
@@ -149,8 +157,10 @@ final class EffectOutput {
         composed.restore(key, payload, expiry: expiry)
     }
 
-    func addRemovalOfAll() {
+    func addRemovalOfAll(at now: Int64, revision: Revision) {
         guard begin() else { return }
+        flush = flush ?? sink.flushMarkTime(at: now).map { (composed.count, $0, revision) }
+        flushMarkTime = flush?.time
         composed.array(1)
         composed.bulk("FLUSHALL")
         commandStart = composed.count

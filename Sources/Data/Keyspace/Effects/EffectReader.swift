@@ -116,6 +116,10 @@ package struct EffectReader: ~Copyable {
         {
             return
         }
+        if head.kind == .mark {
+            guard head.slot == nil, TimeMark(body: body) != nil else { throw .malformed }
+            return
+        }
         let hasCommands = head.kind == .commands || head.kind == .copyPart
         guard hasCommands ? isValid(body, in: head.slot) : [0, 8].contains(body.count)
         else { throw .malformed }

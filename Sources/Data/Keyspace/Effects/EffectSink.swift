@@ -152,10 +152,21 @@ package protocol EffectSink: AnyObject, Sendable {
 
     /// The generations of all slots are of this cluster. A call with a lower number may come later.
     func enter(_ cluster: EnteredCluster)
+
+    /// The time of the ``TimeMark`` before a unit that removes all keys; nil if the stream has no
+    /// marks. It holds for as long as the caller holds all partitions.
+    ///
+    /// - Parameter now: In Unix milliseconds.
+    func flushMarkTime(at now: Int64) -> Int64?
+
+    /// Takes that mark. The unit follows at once.
+    func markFlush(at time: Int64, revision: Revision)
 }
 
 extension EffectSink {
     package func enter(_ cluster: EnteredCluster) {}
+    package func flushMarkTime(at now: Int64) -> Int64? { nil }
+    package func markFlush(at time: Int64, revision: Revision) {}
 }
 
 /// The cluster that a store follows.

@@ -85,12 +85,15 @@ extension KeyspaceUnit {
 
     /// Empties all partitions and hands out what was in them. Freeing that takes time: let it end
     /// outside the unit.
-    func detachAll() -> DetachedContents {
+    ///
+    /// - Parameter time: For the mark before the unit, in Unix milliseconds.
+    func detachAll(at time: Int64 = 0) -> DetachedContents {
         // The receiver of a running copy may have keys that are gone here.
         let count = held.reduce(0) {
             $0 + $1.partition!.pointee.keyCount + $1.partition!.pointee.snapshots.count
         }
-        if count > 0 { output?.addRemovalOfAll() }
+        output?.flushMarkTime = nil
+        if count > 0 { output?.addRemovalOfAll(at: time, revision: followedRevision) }
         guard let log = held[0].partition!.pointee.undoLog, log.flush == nil else {
             return DetachedContents(held)
         }

@@ -328,7 +328,7 @@ extension EmbeddedKeyspace {
                         || equalsIgnoringCase(arguments[1], "sync"))
         else { return reply.error("ERR syntax error") }
         // The keys are freed here, when the partitions serve others again.
-        let removed = withUnit(.allSlots) { $0.takesWrites ? $0.detachAll() : nil }
+        let removed = withUnit(.allSlots) { $0.takesWrites ? $0.detachAll(at: call.time) : nil }
         guard removed != nil else {
             return partitions.withPartition(0) { $0.authority.refuseWrite(into: &reply) }
         }

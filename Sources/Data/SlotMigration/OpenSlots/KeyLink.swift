@@ -15,6 +15,9 @@
 //   110 stored     an error line for each key, empty if the key was taken
 //   111 discarded  nothing
 //   112 fetched    answered keys (4), is empty (1), keys with expiry and payload
+//
+// While streams have marks of time (DESIGN D28), `discard` and `stored` end with the time of a mark
+// behind their keys (8).
 
 import EmberCluster
 import Keyspace
@@ -58,8 +61,9 @@ enum KeyMessage: Hashable, Sendable {
     case offer(KeyOffer)
     case heartbeat
     case refusal(String)
-    case request(KeyRequest, HashSlot, opening: Revision)
-    case reply(KeyReply, HashSlot, opening: Revision)
+    /// - markTime: See ``MarkWriter/markArrival(at:)``.
+    case request(KeyRequest, HashSlot, opening: Revision, markTime: Int64? = nil)
+    case reply(KeyReply, HashSlot, opening: Revision, markTime: Int64? = nil)
 }
 
 /// One end of a link: its bytes in both directions.
@@ -139,13 +143,15 @@ extension [UInt8] {
         case .refusal(let reason):
             self += reason.utf8.prefix(1_000)
             return 99
-        case .request(let request, let slot, let opening):
+        case .request(let request, let slot, let opening, let time):
             add(slot.rawValue)
             add(opening)
+            defer { if let time { add(UInt64(bitPattern: time)) } }
             return add(request)
-        case .reply(let reply, let slot, let opening):
+        case .reply(let reply, let slot, let opening, let time):
             add(slot.rawValue)
             add(opening)
+            defer { if let time { add(UInt64(bitPattern: time)) } }
             return add(reply)
         }
     }
@@ -213,10 +219,12 @@ extension BodyReader {
         case 99: return .refusal(String(decoding: rest, as: UTF8.self))
         case 100...104:
             let (slot, opening) = (try slot(), try next(Revision.self))
-            return .request(try keyRequest(of: kind, in: slot), slot, opening: opening)
+            let request = try keyRequest(of: kind, in: slot)
+            return .request(request, slot, opening: opening, markTime: try markTime())
         case 110...112:
             let (slot, opening) = (try slot(), try next(Revision.self))
-            return .reply(try keyReply(of: kind, in: slot), slot, opening: opening)
+            let reply = try keyReply(of: kind, in: slot)
+            return .reply(reply, slot, opening: opening, markTime: try markTime())
         default: return nil
         }
     }
@@ -254,6 +262,14 @@ extension BodyReader {
             }
             return .fetched(keys, answered: answered, isEmpty: isEmpty)
         }
+    }
+
+    private mutating func markTime() throws(LinkEnd) -> Int64? {
+        guard !rest.isEmpty else { return nil }
+        let time = Int64(bitPattern: try next())
+        // Manifests take no larger ones.
+        guard time.magnitude < 1 << 48 else { throw .malformed("a mark without a time") }
+        return time
     }
 
     private mutating func bytes() throws(LinkEnd) -> [UInt8] {

@@ -49,6 +49,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     private typealias Sender = KeySender<Partitions, Log>
 
     private let store: ReplicatedStore<Partitions, Log>
+    private let marks: MarkWriter<Partitions, Log>
     private let settings: KeyMoverSettings
     private let wallClock: () -> Int64
     /// Returns where this node may evict now, to make room for arriving keys.
@@ -65,16 +66,20 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     private var offers: [ShardID: KeyOffer] = [:]
     private var nextConnect: [ShardID: Instant] = [:]
     private var queries: [Query] = []
+    /// Messages wait here during the pause for a restore point. Otherwise a key could arrive behind
+    /// the point of one shard, and leave before that of the other.
+    private var inbox: [(link: LinkID, message: KeyMessage)] = []
     private var lastLink: LinkID = 0
     private var lastHeartbeat = Instant.zero
     private var actions: [KeyMoverAction] = []
 
     /// - Parameter wallClock: In Unix milliseconds.
     package init(
-        _ store: ReplicatedStore<Partitions, Log>, settings: KeyMoverSettings = KeyMoverSettings(),
-        wallClock: @escaping () -> Int64
+        _ store: ReplicatedStore<Partitions, Log>, marks: MarkWriter<Partitions, Log>,
+        settings: KeyMoverSettings = KeyMoverSettings(), wallClock: @escaping () -> Int64
     ) {
         self.store = store
+        self.marks = marks
         self.settings = settings
         self.wallClock = wallClock
     }
@@ -146,7 +151,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
             return kept[open.id]
                 ?? Sender(
                     open, isInherited: isInherited, since: assignment?.since ?? 0, store: store,
-                    settings: settings, wallClock: wallClock)
+                    marks: marks, settings: settings, wallClock: wallClock)
         }
     }
 
@@ -227,17 +232,27 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// Takes the next bytes of a link, cut anywhere. A fault ends the link.
     package func receive(_ bytes: some Collection<UInt8>, on id: LinkID, at now: Instant) {
         do throws(LinkEnd) {
-            for message in try read(bytes, on: id, at: now) {
-                if outbound[id] != nil {
-                    try receive(fromTarget: message, on: id, at: now)
-                } else {
-                    try receive(fromSource: message, on: id, at: now)
-                }
-            }
+            inbox += try read(bytes, on: id, at: now).map { (id, $0) }
         } catch {
             end(id, error, at: now)
         }
         advance(at: now)
+    }
+
+    /// Messages of a link that has ended meanwhile are dropped.
+    private func takeInbox(at now: Instant) {
+        guard !marks.isPaused else { return }
+        for (id, message) in exchange(&inbox, with: []) {
+            do throws(LinkEnd) {
+                if outbound[id] != nil {
+                    try receive(fromTarget: message, on: id, at: now)
+                } else if receivers[id] != nil {
+                    try receive(fromSource: message, on: id, at: now)
+                }
+            } catch {
+                end(id, error, at: now)
+            }
+        }
     }
 
     private func read(
@@ -260,7 +275,8 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         switch message {
         case .heartbeat: outbound.update(id) { $0.isAccepted = true }
         case .refusal(let reason): throw .refused(reason)
-        case .reply(let reply, let slot, let opening):
+        case .reply(let reply, let slot, let opening, let time):
+            marks.markDeparture(after: time, at: now)
             // Without a sender, the slot was closed meanwhile.
             try sender(of: slot, opening)?.receive(reply, at: now)
         case .offer, .request: throw .malformed("a message that a target does not send")
@@ -288,8 +304,8 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
                 receiver.offer = offer
                 receiver.link.send(.heartbeat)
             }
-        case .request(let request, let slot, let opening):
-            receivers.update(id) { $0.add(request, for: slot, opening: opening) }
+        case .request(let request, let slot, let opening, let time):
+            receivers.update(id) { $0.add(request, for: slot, opening: opening, markTime: time) }
         case .reply: throw .malformed("a message that a source does not send")
         }
     }
@@ -334,7 +350,9 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         senders.first { $0.assignment.id == slot && $0.assignment.entry.opening == opening }
     }
 
-    private func advance(at now: Instant) {
+    /// Takes the steps that are due. Call this when the ``MarkWriter`` has made the mover wait.
+    package func advance(at now: Instant) {
+        takeInbox(at: now)
         for index in queries.indices where !queries[index].isPassedOn {
             let query = queries[index]
             guard let sender = sender(of: query.slot, query.opening) else { continue }
@@ -355,7 +373,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
             isBehindBarrier: isBehindBarrier, at: now)
         for request in sender.takeRequests() {
             guard let id else { preconditionFailure("a request for \(entry.slot) without a link") }
-            withLink(id) { $0.send(.request(request, entry.slot, opening: entry.opening)) }
+            withLink(id) { $0.send(request) }
         }
         collect(from: sender)
     }
@@ -374,7 +392,8 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
             do throws(LinkEnd) {
                 try receiver.advance(
                     { imports[$0].flatMap { $0.entry.opening <= barrier ? $0 : nil } }, in: store,
-                    settings: settings, now: wallClock, evictionScope: evictionScope)
+                    marks: marks, settings: settings, wallClock: wallClock,
+                    evictionScope: evictionScope, at: now)
             } catch {
                 failure = error
             }

@@ -9,6 +9,7 @@ struct KeyReceiver: Identifiable, Sendable {
         let id: HashSlot
         let opening: Revision
         let request: KeyRequest
+        let markTime: Int64?
     }
 
     let id: LinkID
@@ -19,14 +20,18 @@ struct KeyReceiver: Identifiable, Sendable {
     private var pending = OrderedTable<Pending>()
     /// Replies that leave when the stream is secured up to their offset.
     private var held: [(offset: UInt64, message: KeyMessage)] = []
+    /// Replies about stored keys that have no mark behind them yet.
+    private var unmarked: [(reply: KeyReply, slot: HashSlot, opening: Revision)] = []
 
     init(id: LinkID, at now: Instant) {
         self.id = id
         link = KeyLink(at: now)
     }
 
-    mutating func add(_ request: KeyRequest, for slot: HashSlot, opening: Revision) {
-        pending[slot] = Pending(id: slot, opening: opening, request: request)
+    mutating func add(
+        _ request: KeyRequest, for slot: HashSlot, opening: Revision, markTime: Int64?
+    ) {
+        pending[slot] = Pending(id: slot, opening: opening, request: request, markTime: markTime)
     }
 
     var awaitedOffset: UInt64? { held.map(\.offset).max() }
@@ -40,12 +45,14 @@ struct KeyReceiver: Identifiable, Sendable {
     ///
     /// - Parameters:
     ///   - imports: The open slots of this target that all threads of clients know.
-    ///   - now: In Unix milliseconds.
+    ///   - wallClock: In Unix milliseconds.
     mutating func advance<Partitions, Log>(
         _ imports: (HashSlot) -> OpenSlotAssignment?, in store: ReplicatedStore<Partitions, Log>,
-        settings: KeyMoverSettings, now: () -> Int64, evictionScope: () -> EvictionScope?
+        marks: MarkWriter<Partitions, Log>, settings: KeyMoverSettings, wallClock: () -> Int64,
+        evictionScope: () -> EvictionScope?, at now: Instant
     ) throws(LinkEnd) {
         guard let offer else { return }
+        markArrivals(in: store, by: marks, at: now)
         for entry in pending {
             guard let open = imports(entry.id), open.entry.opening == entry.opening,
                 open.peer.shard == offer.source, open.peer.since >= offer.sourceSince,
@@ -58,13 +65,32 @@ struct KeyReceiver: Identifiable, Sendable {
                 throw .refused("the source has another primary")
             }
             pending[entry.id] = nil
+            marks.markDeparture(after: entry.markTime, at: now)
             let result = try execute(
-                entry, in: store, settings: settings, now: now(), scope: evictionScope())
+                entry, in: store, settings: settings, now: wallClock(), scope: evictionScope())
             guard let reply = result else { continue }
             let message = KeyMessage.reply(reply, entry.id, opening: entry.opening)
             var isImmediate = entry.request == .discard([]) || reply.isRefusal
             if Mutant.replyBeforeSecured.isPlanted { isImmediate = true }
-            if isImmediate { link.send(message) } else { held.append((store.offset, message)) }
+            if isImmediate {
+                link.send(message)
+            } else if case .stored = reply {
+                unmarked.append((reply, entry.id, entry.opening))
+                markArrivals(in: store, by: marks, at: now)
+            } else {
+                held.append((store.offset, message))
+            }
+        }
+    }
+
+    /// The mark is secured together with the keys.
+    private mutating func markArrivals<Partitions, Log>(
+        in store: ReplicatedStore<Partitions, Log>, by marks: MarkWriter<Partitions, Log>,
+        at now: Instant
+    ) {
+        guard !unmarked.isEmpty, case .marked(let time) = marks.markArrival(at: now) else { return }
+        for (reply, slot, opening) in exchange(&unmarked, with: []) {
+            held.append((store.offset, .reply(reply, slot, opening: opening, markTime: time)))
         }
     }
 

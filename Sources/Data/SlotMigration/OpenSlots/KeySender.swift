@@ -49,6 +49,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
 
     private(set) var assignment: OpenSlotAssignment
     private let store: ReplicatedStore<Partitions, Log>
+    private let marks: MarkWriter<Partitions, Log>
     /// ``Shard/primarySince`` of this primary.
     private let since: Revision
     private let settings: KeyMoverSettings
@@ -63,6 +64,8 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// Whether all keys may be duplicates, and are not listed yet.
     private var mustListKeys: Bool
     private var areDuplicatesSecured = true
+    /// The time of a mark behind the duplicates.
+    private var markTime: Int64?
     /// Whether the target knows the opening, and has no copy from a former primary.
     private var isConfirmed = false
     /// Whether the target may have pinned keys.
@@ -81,11 +84,12 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// - Parameter isInherited: Whether another process may have sent keys of this opening.
     init(
         _ assignment: OpenSlotAssignment, isInherited: Bool, since: Revision,
-        store: ReplicatedStore<Partitions, Log>, settings: KeyMoverSettings,
-        wallClock: @escaping () -> Int64
+        store: ReplicatedStore<Partitions, Log>, marks: MarkWriter<Partitions, Log>,
+        settings: KeyMoverSettings, wallClock: @escaping () -> Int64
     ) {
         self.assignment = assignment
         self.store = store
+        self.marks = marks
         self.since = since
         self.settings = settings
         self.wallClock = wallClock
@@ -108,7 +112,12 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
 
     func takeActions() -> [KeyMoverAction] { exchange(&actions, with: []) }
 
-    func takeRequests() -> [KeyRequest] { exchange(&requests, with: []) }
+    func takeRequests() -> [KeyMessage] {
+        exchange(&requests, with: []).map { request in
+            let time: Int64? = if case .discard = request { markTime } else { nil }
+            return .request(request, slot, opening: assignment.entry.opening, markTime: time)
+        }
+    }
 
     // MARK: Inputs
 
@@ -221,6 +230,8 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         guard hasWork, isBehindBarrier, nextAttempt <= now, keyspace.leads(slot) else { return }
         if mustListKeys { listKeys() }
         if !areDuplicatesSecured {
+            guard case .marked(let time) = marks.markArrival(at: now) else { return }
+            markTime = time
             step = .securingDuplicates(store.offset)
             return
         }

@@ -15,6 +15,8 @@ import Synchronization
 protocol KeyDisk: KeyPersistence, StoreDisk, KeyDiskPort {
     /// When the write or flush began that clients wait for; nil if there is none.
     var writingSince: Instant? { get }
+    /// Implements ``DriverStream/KeyLogReader``.
+    func readStream(of history: History, from offset: UInt64, byteLimit: Int) async -> [UInt8]?
     /// Returns when the disk has everything that fits.
     ///
     /// - Returns: Bytes of effects that it did not take.
@@ -65,6 +67,10 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
     /// The last estimate of a new base.
     private let knownKeyByteCount = Atomic<Int>(0)
     private let baseTiming = Mutex(RunTiming())
+    /// The archiver reads on a thread of its own, so that no flush waits for it. The first read
+    /// starts that thread.
+    private let reading = Mutex<(thread: NIOThreadPool?, isStopped: Bool)>((nil, false))
+    private let cursor = Mutex(KeyLogCursor())
 
     /// - Parameter time: How long the recovery has taken.
     init(
@@ -98,7 +104,22 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
         let lost = try? await loop.submit { self.device.withLock { _ in self.flushForStop() } }
             .get()
         try? await group.shutdownGracefully()
+        let reader = reading.withLock { exchange(&$0, with: (nil, true)).thread }
+        try? await reader?.shutdownGracefully()
         return lost ?? 0
+    }
+
+    func readStream(of history: History, from offset: UInt64, byteLimit: Int) async -> [UInt8]? {
+        let reader = reading.withLock { reading in
+            if reading.thread == nil, !reading.isStopped {
+                reading.thread = NIOThreadPool(numberOfThreads: 1)
+                reading.thread?.start()
+            }
+            return reading.thread
+        }
+        return try? await reader?.runIfActive { [self] in
+            cursor.withLock { readStream(of: history, from: offset, byteLimit: byteLimit, &$0) }
+        }
     }
 
     // MARK: KeyLogHost

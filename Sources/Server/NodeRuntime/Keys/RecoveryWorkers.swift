@@ -79,7 +79,7 @@ private final class RecoveryWorkers<Partitions: PartitionAccess & Sendable> {
             if let slot = head.slot, unit.count <= RecoveryWorker.batchByteLimit {
                 let worker = workers[keyspace.layout.partition(of: slot) % workers.count]
                 try worker.add(unit, ignoring: failures)
-            } else {
+            } else if head.kind != .mark {
                 // It concerns several workers, or is too large for a batch.
                 try finish()
                 try reader.execute(unit, in: keyspace, ignoring: failures)

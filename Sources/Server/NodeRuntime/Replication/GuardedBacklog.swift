@@ -60,7 +60,8 @@ package final class GuardedBacklog: BacklogAccess {
 
     private func publish(_ backlog: Backlog) {
         witnessed?.set(backlog.end)
-        effects.write(through: backlog.end)
+        // No reply waits for a mark.
+        effects.write(through: backlog.effectsEnd)
         guard let count = backlog.journal?.byteCount else { return }
         journalByteCount.store(count, ordering: .releasing)
     }

@@ -156,7 +156,21 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
         if case .follow(let assignment, _) = task {
             isReplica.store(!assignment.replication.isPrimary, ordering: .relaxed)
         }
-        onLoop { $0?.driver.handle(task, at: NodeClock.now()) }
+        onLoop { dataLoop in
+            if dataLoop == nil, case .archive(let call) = task { call.dismiss() }
+            dataLoop?.driver.handle(task, at: NodeClock.now())
+        }
+    }
+
+    /// The stream for the archive. Read it after ``keep(in:_:_:acceptsLoss:)``, or it has no key
+    /// log.
+    package var primaryStream: DriverStream {
+        let reader: DriverStream.KeyLogReader = { [self] history, offset, byteLimit in
+            await keyDisk.withLock { $0 }?.readStream(
+                of: history, from: offset, byteLimit: byteLimit)
+        }
+        let hasKeyLog = effects.isLoading || keyDisk.withLock { $0 != nil }
+        return DriverStream(keyLog: hasKeyLog ? reader : nil) { [self] in send(.archive($0)) }
     }
 
     /// A thread that reads the key files again is busy, and not stuck.

@@ -1,3 +1,4 @@
+import EmberCluster
 import NodeDriver
 import ShardReplication
 

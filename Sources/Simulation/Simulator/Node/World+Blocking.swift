@@ -4,6 +4,7 @@
 // order in which they blocked. Q3: no client waits for a key that has elements.
 
 import DataPath
+import EmberCluster
 import Keyspace
 import ShardReplication
 

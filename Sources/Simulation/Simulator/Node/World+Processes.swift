@@ -173,6 +173,7 @@ extension World {
         }
         dropLinks(of: node)
         for answer in process.calls.removeAll() { answer.resume(returning: Self.gone) }
+        for task in process.dataThread.archiveCalls.removeAll() { task.dismiss() }
         for reply in process.held.removeAll() { answer(reply.request, .closed) }
         for request in process.blocked.requests { answer(request, .closed) }
         process.published.close()

@@ -30,7 +30,8 @@ final class SimDataThread: DataPorts {
     var commandCounts: [HashSlot: UInt64] = [:]
     private unowned let world: World
     private unowned let node: SimNode
-    private let id: ProcessID
+    let id: ProcessID
+    var archiveCalls = SimArchiveCalls()
     /// Tasks that the thread has not begun.
     fileprivate var queue: [DataWork] = []
     /// Until when the thread is stuck.
@@ -257,7 +258,7 @@ extension World {
             if $1 { hand(.task(.effectsAppended), to: process, of: node) }
         }
         // The keys were loaded before anybody observed the backlog.
-        log.onChange(log.offset, false)
+        log.onChange(log.effectsEnd, false)
     }
 
     /// The data thread asks for a change, and hears what became of it.

@@ -21,6 +21,7 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
     private let signature: JournalWriter
     private var writer: KeyLogWriter<SimDisk>
     private var state = KeyDiskState()
+    private var cursor = KeyLogCursor()
     private var isFlushPlanned = false
     /// With the device now, and since when. The number distinguishes its event from an outdated
     /// one.
@@ -157,6 +158,14 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
         if store.isDamaged { node.acceptsKeyLoss = true }
         world.end(node, .killed)
         world.scheduleStart(of: node)
+    }
+
+    // MARK: The archiver
+
+    func readStream(
+        of history: EmberCluster.History, from offset: UInt64, byteLimit: Int
+    ) -> [UInt8]? {
+        readStream(of: history, from: offset, byteLimit: byteLimit, &cursor)
     }
 
     // MARK: The device

@@ -1,0 +1,213 @@
+// A primary's marks of time (DESIGN D28). Those before a flush are not written here, but by the
+// thread that flushes; see StreamMarks.swift.
+
+package import EmberCluster
+package import Keyspace
+
+/// The archive's demands on a member of a shard, while the cluster archives its streams.
+package struct StreamAssignment: Hashable, Sendable {
+    /// The end of the shard's stream in the archive; nil if the archive has none of it.
+    package let archived: HistoryPosition?
+
+    package init(archived: HistoryPosition?) { self.archived = archived }
+}
+
+/// Decides when the stream gets a mark, and knows which marks can be archived.
+///
+/// Owner: the data thread.
+package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> {
+    /// The mark behind keys that have come from the other side of an open slot.
+    package enum Arrival: Hashable, Sendable {
+        /// With its time; nil while the stream has no marks.
+        case marked(Int64?)
+        /// Ask again at ``deadline(at:)``.
+        case postponed
+    }
+
+    /// The marks of this process in one history.
+    private struct Progress {
+        let first: StreamCut
+        var newest: (cut: StreamCut, at: Instant)
+        var acknowledged: StreamCut?
+        /// The later ones, with the end of the journal behind each. Oldest first.
+        var waiting: [(cut: StreamCut, journaled: UInt64)] = []
+    }
+
+    /// Between two marks while there are writes. A restore is so exact.
+    private static var interval: Duration { .milliseconds(100) }
+    private static var idleInterval: Duration { .seconds(1) }
+    /// Between two marks for arrivals that are ahead of the clock. Each takes one millisecond, so
+    /// the clock catches up.
+    private static var arrivalInterval: Duration { .milliseconds(2) }
+    /// Beyond so many unacknowledged marks, a new one replaces the newest.
+    private static var waitingLimit: Int { 64 }
+
+    /// Returns the published topology, and whether this node holds its lease now.
+    package var routing: () -> (owned: OwnedSlots, holdsLease: Bool)? = { nil }
+    private let store: ReplicatedStore<Partitions, Log>
+    private let wallClock: () -> Int64
+    private var assignment: StreamAssignment?
+    private var progress: Progress?
+    private var pauses: [(token: UInt64, end: Instant)] = []
+    private var nextArrival = Instant.zero
+
+    /// - Parameter wallClock: In Unix milliseconds.
+    package init(_ store: ReplicatedStore<Partitions, Log>, wallClock: @escaping () -> Int64) {
+        self.store = store
+        self.wallClock = wallClock
+    }
+
+    /// Whether the stream gets marks while this node leads. The archiver reads them from the disk.
+    package var isOn: Bool { assignment != nil && store.disk != nil }
+
+    /// Whether writes have to wait for a restore point.
+    package var isPaused: Bool { !pauses.isEmpty }
+
+    // MARK: The log
+
+    /// - Parameter assignment: Nil unless the cluster archives its streams.
+    package func follow(_ assignment: StreamAssignment?) {
+        self.assignment = assignment
+        if !isOn { (progress, pauses) = (nil, []) }
+        publish()
+    }
+
+    /// The archive goes on from a fork, if that is before its end.
+    private func publish() {
+        let keptFrom = assignment.map { assignment -> UInt64 in
+            guard let archived = assignment.archived else { return 0 }
+            return min(archived.offset, store.histories?.commonEnd(with: archived.history) ?? 0)
+        }
+        store.log.withBacklog { [isOn] in
+            $0.marks.isOn = isOn
+            $0.marks.keptFrom = keptFrom ?? .max
+        }
+    }
+
+    // MARK: Time
+
+    /// Ends the pauses that are over, and writes a mark if one is due. Call this with each input.
+    ///
+    /// - Parameter isLeading: Whether this node is a primary, and no failover has paused it.
+    package func advance(isLeading: Bool, at now: Instant) {
+        guard isOn else { return }
+        publish()
+        if progress?.first.history != store.histories?.current { progress = nil }
+        pauses.removeAll { $0.end <= now || !isLeading }
+        guard isLeading, let owned = writableTopology(), isDue(at: now, owned) else { return }
+        write(.periodic, at: now)
+    }
+
+    /// When a primary has to call ``advance(isLeading:at:)`` again. No write wakes its thread.
+    package func deadline(at now: Instant) -> Instant {
+        let nextMark = (progress?.newest.at ?? now).advanced(by: Self.interval)
+        return (pauses.map(\.end) + [nextArrival, nextMark]).filter { $0 > now }
+            .reduce(now.advanced(by: Self.interval), min)
+    }
+
+    /// Nil unless a mark may be written now.
+    private func writableTopology() -> OwnedSlots? {
+        guard isOn, !store.areKeysBusy, store.disk?.admission.isStalled == false,
+            let (owned, holdsLease) = routing(), holdsLease
+        else { return nil }
+        return owned
+    }
+
+    private func isDue(at now: Instant, _ owned: OwnedSlots) -> Bool {
+        guard let (cut, time) = progress?.newest else { return true }
+        let hasWrites = store.offset != cut.offset
+        // A full disk takes deletions, and each of them is worth a mark.
+        guard hasWrites || store.hasRoom else { return false }
+        return owned.revision != cut.mark.revision
+            || time.duration(to: now) >= (hasWrites ? Self.interval : Self.idleInterval)
+    }
+
+    @discardableResult
+    private func write(
+        _ kind: TimeMark.Kind, notBefore floor: Int64 = .min, at now: Instant
+    ) -> StreamCut? {
+        guard let history = store.histories?.current else { return nil }
+        if progress?.first.history != history { progress = nil }
+        var refused: UInt64?
+        // A thread of clients may have followed a later topology meanwhile.
+        while let owned = routing()?.owned, owned.number != refused {
+            refused = owned.number
+            let written = store.keyspace.withMarkLock(
+                following: owned, checksEmptiness: progress == nil, at: now
+            ) { isEmpty in
+                let (kind, time) = (isEmpty ? .empty : kind, max(floor, wallClock()))
+                return store.log.withBacklog { [revision = owned.revision] backlog in
+                    let mark = backlog.mark(kind, at: time, revision: revision)
+                    let cut = StreamCut(at: mark, offset: backlog.end, in: history)
+                    return (cut: cut, journaled: backlog.journal?.byteCount ?? 0)
+                }
+            }
+            guard let written else { continue }
+            var next = progress ?? Progress(first: written.cut, newest: (written.cut, now))
+            next.newest = (written.cut, now)
+            next.waiting = next.waiting.prefix(Self.waitingLimit - 1) + [written]
+            progress = next
+            return written.cut
+        }
+        return nil
+    }
+
+    // MARK: The archiver
+
+    /// This primary's first mark, and its last one that is acknowledged and on its disk.
+    ///
+    /// - Parameter offset: Replies that depend on the stream up to here may leave.
+    package func range(releasedThrough offset: UInt64) -> (first: StreamCut, last: StreamCut)? {
+        guard var next = progress, next.first.history == store.histories?.current else {
+            return nil
+        }
+        let kept = store.kept
+        let done = next.waiting.prefix { $0.cut.offset <= offset && $0.journaled <= kept }
+        next.acknowledged = done.last?.cut ?? next.acknowledged
+        next.waiting.removeFirst(done.count)
+        progress = next
+        return next.acknowledged.map { (next.first, $0) }
+    }
+
+    // MARK: Restore points
+
+    /// - Returns: False, and nothing waits, unless a mark could be written now.
+    package func pause(_ token: UInt64, until end: Instant) -> Bool {
+        guard writableTopology() != nil else { return false }
+        pauses.append((token, end))
+        return true
+    }
+
+    /// Ends the pause with a mark; nil if it has ended before, or no mark can be written now.
+    package func markPoint(_ token: UInt64, at now: Instant) -> StreamCut? {
+        let hasLasted = pauses.contains { $0.token == token && $0.end > now }
+        pauses.removeAll { $0.token == token }
+        return hasLasted && writableTopology() != nil ? write(.point, at: now) : nil
+    }
+
+    // MARK: Open slots
+
+    /// Writes a mark behind keys that have arrived. Their sender passes its time to
+    /// ``markDeparture(after:at:)``.
+    package func markArrival(at now: Instant) -> Arrival {
+        guard isOn else { return .marked(nil) }
+        if let (cut, time) = progress?.newest {
+            if cut.offset == store.offset { return .marked(cut.mark.time) }
+            let next = time.advanced(by: Self.arrivalInterval)
+            if wallClock() <= cut.mark.time, now < next {
+                nextArrival = next
+                return .postponed
+            }
+        }
+        return write(.point, at: now).map { .marked($0.mark.time) } ?? .postponed
+    }
+
+    /// Call this before keys are removed that the other side has from this time on. All marks
+    /// behind the removal are later then, also those of the next primary.
+    package func markDeparture(after time: Int64?, at now: Instant) {
+        guard isOn, let time, store.log.withBacklog({ $0.marks.last?.time }) ?? .min < time else {
+            return
+        }
+        write(.point, notBefore: time, at: now)
+    }
+}

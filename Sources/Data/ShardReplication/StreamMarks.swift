@@ -1,0 +1,64 @@
+package import EmberCluster
+import Keyspace
+
+/// The marks of time in a store's stream (DESIGN D28), whoever has written them.
+///
+/// Owner: the ``Backlog``, under its lock.
+package struct StreamMarks: Sendable {
+    /// Whether a unit that removes all keys gets a mark.
+    var isOn = false
+    /// The key log keeps the stream from this offset on for the archive; `max`: none of it.
+    package internal(set) var keptFrom = UInt64.max
+    /// The stream's last mark. A base and a copy for a replica begin with it, so that each later
+    /// primary has it.
+    package private(set) var last: TimeMark?
+    /// The offsets around the last marks that follow each other directly.
+    private var run: (start: UInt64, end: UInt64) = (0, 0)
+
+    /// The offset before the marks that end at this one. Earlier runs of marks are not known.
+    @inline(__always)
+    package func offsetBeforeMarks(endingAt offset: UInt64) -> UInt64 {
+        offset <= run.end ? min(offset, run.start) : offset
+    }
+
+    /// Takes whole units that begin at this offset of the stream; nil for units of a copy.
+    mutating func note(_ units: UnsafeRawBufferPointer, at start: UInt64?) {
+        var offset = start ?? 0
+        EffectHead.forEachUnit(in: units) { head, body in
+            defer { offset += UInt64(head.unitByteCount) }
+            guard head.kind == .mark, let mark = TimeMark(body: body) else { return }
+            last = mark
+            guard start != nil else { return }
+            run = (run.end == offset ? run.start : offset, offset + TimeMark.byteCount)
+        }
+    }
+
+    /// Another stream begins.
+    mutating func restart() { (last, run) = (nil, (0, 0)) }
+
+    /// The time for the next mark, if the clock shows this one.
+    func time(notBefore time: Int64) -> Int64 {
+        last.map { max(time, min($0.time, .max - 1) + 1) } ?? time
+    }
+}
+
+extension BacklogAccess {
+    /// The end of the stream, without the marks that it ends with. A store that has the stream up
+    /// to here has all writes.
+    package var effectsEnd: UInt64 { withBacklog { $0.effectsEnd } }
+
+    package func flushMarkTime(at now: Int64) -> Int64? {
+        let marks = withBacklog { $0.marks }
+        guard marks.isOn else { return nil }
+        // Each mark takes a millisecond. Flushes in a row share one, or they outrun the clock.
+        if let last = marks.last, last.kind == .flush, last.time >= now { return last.time }
+        return marks.time(notBefore: now)
+    }
+
+    package func markFlush(at time: Int64, revision: Revision) {
+        withBacklog { backlog in
+            guard backlog.marks.last?.time != time else { return }
+            _ = backlog.mark(.flush, at: time, revision: revision)
+        }
+    }
+}
