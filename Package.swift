@@ -21,9 +21,9 @@ let unoptimized = SwiftSetting.unsafeFlags(["-Onone"], .when(configuration: .rel
 /// `emberctl`, and optimizes only the data path and the engine. Packages and benchmarks never do.
 let isQuickBuild = Context.environment["EMBER_QUICK_BUILD"] == "1"
 
-/// The REST API and its use cases.
+/// The REST API and its use cases, and code that only calls C libraries.
 let unoptimizedWhenQuick: Set = [
-    "JSONCoding", "HTTPServer", "APIDocuments", "HTTPAdapter", "ClusterService",
+    "JSONCoding", "HTTPServer", "APIDocuments", "HTTPAdapter", "ClusterService", "ObjectStorage",
 ]
 
 let nioCore = Target.Dependency.product(name: "NIOCore", package: "swift-nio")
@@ -108,10 +108,11 @@ let platform: [Target] = [
     Layer.platform.systemLibrary("CSodium", pkgConfig: "libsodium"),
     Layer.platform.systemLibrary("CIsal", pkgConfig: "libisal"),
     Layer.platform.systemLibrary("CGnuTLS", pkgConfig: "gnutls", package: "libgnutls28-dev"),
-    Layer.platform.systemLibrary("CCurl", pkgConfig: "libcurl", package: "libcurl4-gnutls-dev"),
     Layer.platform.systemLibrary("CZstd", pkgConfig: "libzstd"),
     // The process that reports the death of its node. It cannot run Swift.
     Layer.platform.cTarget("CWitness", ["CSodium", "CIsal"]),
+    // libcurl (libcurl4-gnutls-dev), which is loaded at its first use.
+    Layer.platform.cTarget("CCurl"),
     // The processor's cycle counter, which Swift cannot read.
     Layer.platform.cTarget("CCycles"),
     // Floating-point numbers as the C library reads, writes and computes them.
@@ -317,7 +318,8 @@ let server: [Target] = [
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "Keyspace", "HTTPServer", "HTTPAdapter", "RESPAdapter", "NodeRuntime", "BusSecurity",
-            "HostSystem", logging, "DataPath", "TransportSecurity", "SecretHashing",
+            "HostSystem", logging, "DataPath", "TransportSecurity", "SecretHashing", "KeyArchive",
+            "ArchiveReplay", "ObjectStorage",
         ]),
 
     Layer.server.tests(
@@ -347,11 +349,13 @@ let server: [Target] = [
             "KeyArchive", "ArchiveReplay", "ArchiveKit", "RDBFormat",
         ]),
     Layer.server.tests(
+        "ObjectStorageTests", ["EmberCluster", "KeyArchive", "HostSystem", "ObjectStorage"]),
+    Layer.server.tests(
         "NodeTests",
         [
             "ember-node", "EmberCluster", "ClusterEngine", "GossipProtocol", "BusSecurity",
             "NodeRuntime", "HostSystem", "APIDocuments", "HTTPAdapter", "RESPAdapter", logging,
-            "ClusterService", "TransportSecurity",
+            "ClusterService", "TransportSecurity", "KeyArchive", "ArchiveReplay", "ObjectStorage",
         ]),
 ]
 

@@ -110,6 +110,7 @@ enum ImportRules {
             "Keyspace", "HTTPServer", "HTTPAdapter", "RESPAdapter", "NodeRuntime", "BusSecurity",
             "HostSystem", "NIOCore", "NIOPosix", "Logging", "Dispatch",
             "Glibc", "Synchronization", "DataPath", "TransportSecurity", "SecretHashing",
+            "KeyArchive", "ArchiveReplay", "ObjectStorage",
         ],
 
         // A client of the REST API. It knows the documents, and nothing of a node's insides.

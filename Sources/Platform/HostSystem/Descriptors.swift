@@ -10,10 +10,12 @@ package struct DescriptorBudget: Hashable, Sendable {
     package let bus: Int
 
     /// Divides `limit` descriptors. Even when there are few, each user gets some.
-    package init(limit: Int, clients: Int, http: Int) {
+    ///
+    /// - Parameter archive: Those that the location of the archive may need.
+    package init(limit: Int, clients: Int, http: Int, archive: Int = 0) {
         // For the log, snapshots, event loops, listeners and name look-ups (about forty in an idle
         // node), and for the streams to other nodes.
-        let own = min(128, max(48, limit / 4), limit / 2)
+        let own = min(128, max(48, limit / 4), limit / 2) + min(archive, limit / 8)
         self.http = min(http, max(4, limit / 8))
         bus = max(8, limit / 8)
         // HTTP needs some more than its limit: for probes, and for connections that are still

@@ -30,8 +30,7 @@ final class BlockingCalls: Sendable {
         var threadCount = 0
     }
 
-    /// A restore reads eight objects ahead, beside the archiver and the leader. Each thread needs
-    /// up to three descriptors, and only while it works.
+    /// A restore reads eight objects ahead, beside the archiver and the leader.
     static let threadLimit = 12
     /// No write begins while calls that hang hold so much memory.
     private static let abandonedByteLimit = 16 << 20
@@ -64,7 +63,10 @@ final class BlockingCalls: Sendable {
         }
         try submit(
             Waiting(call: call) {
-                sink.yield(Result { () throws(ArchiveError) in try work(call) })
+                let result = Result { () throws(ArchiveError) in try work(call) }
+                // First, so that the caller's next call does not take this one for one that hangs.
+                self.state.withLock { $0.running.removeAll { $0 === call } }
+                sink.yield(result)
             })
         for await result in results { return try result.get() }
         throw cancelled
@@ -89,10 +91,7 @@ final class BlockingCalls: Sendable {
     }
 
     private func drain() {
-        while let next = takeNext() {
-            next.work()
-            state.withLock { $0.running.removeAll { $0 === next.call } }
-        }
+        while let next = takeNext() { next.work() }
     }
 
     private func takeNext() -> Waiting? {

@@ -52,6 +52,7 @@ extension ArchiveLocation {
     private static func store(
         at url: String, options: LocationOptions
     ) throws(ArchiveError) -> any ObjectStore {
+        if url.hasPrefix("s3://") { return try S3Store(url: url, options: options) }
         let path = url.hasPrefix("file://") ? String(url.dropFirst("file://".count)) : url
         guard path.hasPrefix("/") else {
             // The text is not repeated, because it may have a password.

@@ -47,6 +47,8 @@ enum EmberNode {
         do {
             try await node.run()
             queue.drain()
+            // A request to the bucket may still run, and the exit handler of GnuTLS would crash it.
+            if settings.archive.url.hasPrefix("s3:") { _exit(EX_OK) }
         } catch is CancellationError {
             queue.drain()
         } catch {

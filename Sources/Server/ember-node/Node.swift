@@ -13,6 +13,7 @@ import HostSystem
 import Keyspace
 import Logging
 import NodeRuntime
+import ObjectStorage
 import RESPAdapter
 import TransportSecurity
 
@@ -52,13 +53,7 @@ struct Node {
         var ports = BusyPorts(until: shutdown, log: log)
         let api = ControlAPI(httpSettings(descriptors))
         let httpPort = try await ports.wait { try api.start() }
-        let service = ClusterService(
-            control: runtime, keys: KeyspaceSlotKeys(keyspace, following: runtime.published),
-            replicas: replication,
-            keyFiles: try directory.keyFiles(of: keyspace, following: runtime.published, log: log),
-            persistence: try recoverKeys(for: replication, of: runtime),
-            imports: directory.imports(tls: tls, log: log),
-            exports: KeyExports(YieldingSource(keyspace)), store: keyspace)
+        let service = try makeService(runtime, keyspace, replication)
         service.audit.observe { [log] in log.audit($0) }
         let resp = try await ports.wait {
             try await RESPServer.start(
@@ -101,11 +96,26 @@ struct Node {
         log.info("stopped")
     }
 
+    private func makeService(
+        _ runtime: NodeRuntime, _ keyspace: NodeKeyspace,
+        _ replication: ReplicationService<LockedPartitions>
+    ) throws -> ClusterService {
+        ClusterService(
+            control: runtime, keys: KeyspaceSlotKeys(keyspace, following: runtime.published),
+            replicas: replication,
+            keyFiles: try runtime.directory.keyFiles(
+                of: keyspace, following: runtime.published, log: log),
+            persistence: try recoverKeys(for: replication, of: runtime),
+            imports: runtime.directory.imports(tls: tls, log: log),
+            exports: KeyExports(YieldingSource(keyspace)), store: keyspace,
+            archive: settings.archive.open(stream: replication.primaryStream))
+    }
+
     /// The service's own work, which ends before the node hands over.
     private func startLoops(of service: ClusterService) -> [Task<Void, Never>] {
         [
             Task { await service.resumeImports() }, Task { await service.runAutopilot() },
-            Task { await service.runMaintenances() },
+            Task { await service.runMaintenances() }, Task { await service.runArchive() },
         ]
     }
 
@@ -177,12 +187,18 @@ struct Node {
         let (file, log) = (settings.secretFile, log)
         let hasCertificates = !tls.status.certificates.isEmpty
         let interval = Duration.seconds(settings.tlsReloadSeconds)
+        let archive = ArchiveWatch(keys: settings.archive.keys, log: log)
+        let hasOtherFiles = hasCertificates || settings.archive.keys != nil
         await withTaskGroup(of: Void.self) { group in
             group.addTask {
                 for await _ in AsyncStream(signals: SIGHUP) {
                     if hasCertificates { certificates.reload(isRequested: true) }
-                    if file != nil || !hasCertificates { Self.reload(file, of: runtime, log) }
+                    archive.reloadKeys(isRequested: true)
+                    if file != nil || !hasOtherFiles { Self.reload(file, of: runtime, log) }
                 }
+            }
+            if service.archive != nil {
+                group.addTask { try? await archive.run(following: service) }
             }
             if hasCertificates {
                 group.addTask { try? await certificates.run(reloadingEvery: interval) }
@@ -225,7 +241,8 @@ struct Node {
     private func divideDescriptors() -> DescriptorBudget {
         let limit = DescriptorBudget.raiseLimit()
         let (clients, http) = (settings.resp.connectionLimit, settings.http.connectionLimit)
-        let budget = DescriptorBudget(limit: limit, clients: clients, http: http)
+        let archive = settings.archive.location == nil ? 0 : S3Store.descriptorLimit
+        let budget = DescriptorBudget(limit: limit, clients: clients, http: http, archive: archive)
         if budget.clients < clients || budget.http < http {
             log.warning(
                 "fewer connections than configured; raise the limit of open files (ulimit -n)",

@@ -165,6 +165,7 @@ package struct DirectoryStore: ObjectStore {
             switch error.code {
             case ENOENT: "make the directory, or mount its volume"
             case EACCES, EPERM: "it must belong to the user with the id \(geteuid())"
+            case EROFS: "mount it for writing; a unit of systemd needs it in ReadWritePaths"
             case ENOSPC, EDQUOT: "free some space there"
             case ELOOP, ENOTDIR: "only plain files and folders may be there"
             default: "check its disk or its server"

@@ -7,8 +7,10 @@ import EmberCluster
 import GossipProtocol
 import HTTPServer
 import HostSystem
+import KeyArchive
 import Logging
 import NodeRuntime
+import ObjectStorage
 import RESPAdapter
 import RaftConsensus
 import TransportSecurity
@@ -54,6 +56,7 @@ struct NodeSettings {
     /// is behind: half a second at 60 MB/s. Lower: a broken link costs a full copy. Higher: memory,
     /// but only on a node that has replicas or is one.
     var backlogByteLimit = 32 << 20
+    var archive = ArchiveConfiguration()
     /// Further names for the fields `Host` and `Origin` of HTTP requests.
     var httpHosts: [String] = []
     var requiresFullCoverage = false
@@ -112,6 +115,7 @@ struct SettingsReader {
         completeFounders()
         readSecret()
         checkBootstrapToken()
+        readArchive()
         noteOverrides()
         checkTiming()
     }
@@ -287,6 +291,20 @@ struct SettingsReader {
                     + "outsider can read all keys over the bus")
         }
         do { _ = try BootstrapTokens.read(file) } catch { problems.append("\(origin): \(error)") }
+    }
+
+    private mutating func readArchive() {
+        guard !settings.archive.url.isEmpty else {
+            guard settings.archive.options.keyFile != nil else { return }
+            return warnings.append("\(origin("archive-key-file")): not used without --archive-url")
+        }
+        settings.archive.options.environment = sources.awsVariables
+        do throws(ArchiveError) {
+            settings.archive.location = try ArchiveLocation(
+                url: settings.archive.url, options: settings.archive.options)
+        } catch {
+            problems.append("archive: \(error)")
+        }
     }
 
     /// A timing that is given does not follow the lease, even if it has the default value.

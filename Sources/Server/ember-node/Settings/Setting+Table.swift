@@ -21,7 +21,7 @@ extension Setting {
     static var groups: [(title: String, rows: [Setting])] {
         [
             ("Storage", storage), ("Network", network), ("Forming", forming), ("TLS", tls),
-            ("Clients", clients), ("Scripts", scripts),
+            ("Archive", archive), ("Clients", clients), ("Scripts", scripts),
             ("Failures and elections", failures), ("Slow commands", slowCommands), ("Log", log),
         ]
     }

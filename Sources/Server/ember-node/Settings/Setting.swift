@@ -119,6 +119,16 @@ extension SettingType<Int> {
 
     static func port(from lowest: Int) -> Self { number(lowest...65_535, unit: "PORT") }
 
+    /// Bytes, also with a unit as Redis writes it. The text shows whole mebibytes.
+    static func bytes(_ range: ClosedRange<Int>) -> Self {
+        let limits = "\(range.lowerBound >> 20)mb to \(range.upperBound >> 30)gb"
+        return simple("BYTES", limits: limits, refusal: "is not a size from \(limits)") {
+            "\($0 >> 20)mb"
+        } parse: { text in
+            Int(byteCount: text).flatMap { range.contains($0) ? $0 : nil }
+        }
+    }
+
     /// The field holds bytes.
     static func mebibytes(_ range: ClosedRange<Int>) -> Self {
         scaled("MEBIBYTES", range, value: { $0 << 20 }, number: { $0 >> 20 })

@@ -21,6 +21,8 @@ struct SettingSources {
     private(set) var wantsVersion = false
     private(set) var wantsForcedConfiguration = false
     private(set) var wantsKeyRepair = false
+    /// The variables that the tools of AWS read.
+    private(set) var awsVariables: [String: String] = [:]
     private var configFile: String?
     private let table = Setting.all
 
@@ -30,6 +32,10 @@ struct SettingSources {
     init(arguments: [String], environment: [String]) {
         let commandLine = parse(arguments)
         let fromEnvironment = parse(environment: environment)
+        for entry in environment where entry.hasPrefix("AWS_") || entry.hasPrefix("HOME=") {
+            let name = entry.prefix { $0 != "=" }
+            awsVariables[String(name)] = String(entry.dropFirst(name.count + 1))
+        }
         if let configFile { read(file: configFile) }
         values.merge(fromEnvironment) { $1 }
         values.merge(commandLine) { $1 }

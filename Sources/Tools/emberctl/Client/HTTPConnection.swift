@@ -48,11 +48,15 @@ final class HTTPConnection: @unchecked Sendable {
     private var lookupTime = Duration.zero
 
     init() {
-        guard let handle = curl_easy_init() else { preconditionFailure("libcurl does not start") }
+        guard let handle = ember_curl_open() else {
+            let line = "emberctl: libcurl is missing; install libcurl3-gnutls\n"
+            _ = write(STDERR_FILENO, line, line.utf8.count)
+            exit(EXIT_FAILURE)
+        }
         curl = handle
     }
 
-    deinit { curl_easy_cleanup(curl) }
+    deinit { ember_curl_close(curl) }
 
     /// Makes one attempt, and returns the reply whatever its status.
     ///
@@ -80,8 +84,8 @@ final class HTTPConnection: @unchecked Sendable {
         message.initialize(repeating: 0, count: Int(CURL_ERROR_SIZE))
         let headers = Self.headerList(of: request, token: credentials.token)
         defer {
-            curl_easy_reset(curl)
-            curl_slist_free_all(headers)
+            ember_curl_reset(curl)
+            ember_curl_free_list(headers)
             message.deallocate()
         }
         ember_curl_set_pointer(curl, CURLOPT_ERRORBUFFER, message)
@@ -90,7 +94,7 @@ final class HTTPConnection: @unchecked Sendable {
         setTimeout(request.timeout, isStream: download != nil || request.upload != nil)
         setCallbacks(transfer)
 
-        let code = withExtendedLifetime(transfer) { curl_easy_perform(curl) }
+        let code = withExtendedLifetime(transfer) { ember_curl_perform(curl) }
         try Interrupt.check()
         if let error = transfer.error { throw error }
         guard code == CURLE_OK else { throw failure(code, message: String(cString: message)) }
@@ -112,7 +116,7 @@ final class HTTPConnection: @unchecked Sendable {
         var list: UnsafeMutablePointer<curl_slist>?
         for (name, value) in headers {
             let line = "\(name): \(value)".utf8.map { $0 < 0x20 ? 0x20 : $0 }
-            list = curl_slist_append(list, String(decoding: line, as: UTF8.self))
+            list = ember_curl_append(list, String(decoding: line, as: UTF8.self))
         }
         return list
     }
@@ -177,7 +181,7 @@ final class HTTPConnection: @unchecked Sendable {
             CURLE_SSL_CONNECT_ERROR, CURLE_PEER_FAILED_VERIFICATION, CURLE_SSL_CERTPROBLEM,
             CURLE_SSL_CACERT_BADFILE,
         ]
-        var reason = message.isEmpty ? String(cString: curl_easy_strerror(code)) : message
+        var reason = message.isEmpty ? String(cString: ember_curl_describe(code)) : message
         let systemError = Int32(ember_curl_get_long(curl, CURLINFO_OS_ERRNO))
         let isAboutLookup = message.hasPrefix(Self.lookupTimeoutPrefix)
         if isAboutLookup {

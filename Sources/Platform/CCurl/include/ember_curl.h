@@ -1,0 +1,29 @@
+// libcurl, loaded at its first use. With the twenty libraries that it needs, it would cost each
+// idle node 2 MB. The functions also stand for the variadic ones, which Swift cannot call.
+#ifndef EMBER_CURL_H
+#define EMBER_CURL_H
+
+#include <curl/curl.h>
+
+/// A new handle; NULL if libcurl is not installed. All other functions need one to exist first.
+CURL *ember_curl_open(void);
+void ember_curl_close(CURL *curl);
+/// Forgets the options, and keeps the connections.
+void ember_curl_reset(CURL *curl);
+CURLcode ember_curl_perform(CURL *curl);
+const char *ember_curl_describe(CURLcode code);
+
+struct curl_slist *ember_curl_append(struct curl_slist *list, const char *line);
+void ember_curl_free_list(struct curl_slist *list);
+
+void ember_curl_set_long(CURL *curl, CURLoption option, long value);
+void ember_curl_set_offset(CURL *curl, CURLoption option, long value);
+/// libcurl copies the string.
+void ember_curl_set_string(CURL *curl, CURLoption option, const char *value);
+void ember_curl_set_pointer(CURL *curl, CURLoption option, const void *value);
+/// The callbacks for the body, the header and the upload have the same type.
+void ember_curl_set_callback(CURL *curl, CURLoption option, curl_write_callback callback);
+void ember_curl_set_progress(CURL *curl, curl_xferinfo_callback callback);
+long ember_curl_get_long(CURL *curl, CURLINFO info);
+
+#endif

@@ -1,0 +1,234 @@
+// Finds credentials where the tools of AWS do, and in their order: variables, a web identity, the
+// shared files, the container's agent, the machine's metadata (IMDSv2). See "AWS SDKs and Tools
+// Reference Guide", "Standardized credential providers".
+
+import EmberCluster
+import HostSystem
+import JSONCoding
+import KeyArchive
+import Synchronization
+
+struct AccessKeys: Equatable, Sendable {
+    let id: String
+    let secret: String
+    let token: String?
+    /// Unix milliseconds; nil if that is not known.
+    var expiry: Int64?
+
+    init?(id: String?, secret: String?, token: String?, expiry: String? = nil) {
+        guard let id, let secret else { return nil }
+        (self.id, self.secret) = (id, secret)
+        self.token = token?.isEmpty == true ? nil : token
+        self.expiry = expiry.flatMap(RFC3339.milliseconds)
+    }
+}
+
+/// The credentials of one store. Its functions block.
+final class CredentialChain: Sendable {
+    private struct Cache {
+        var result: Result<AccessKeys, ArchiveError>?
+        /// Unix milliseconds, from which the sources are asked again.
+        var renewal: Int64 = 0
+    }
+
+    /// The reply of a container's agent, and of the metadata service.
+    private struct Document: Decodable {
+        enum CodingKeys: String, CodingKey {
+            case id = "AccessKeyId"
+            case secret = "SecretAccessKey"
+            case token = "Token"
+            case expiry = "Expiration"
+        }
+
+        let id: String
+        let secret: String
+        let token: String?
+        let expiry: String?
+    }
+
+    /// The services of AWS have new credentials at least so long before the old ones expire.
+    private static let marginMilliseconds: Int64 = 300_000
+    /// A source that has failed is left alone for so long.
+    private static let backoffMilliseconds: Int64 = 5_000
+
+    private let environment: AWSEnvironment
+    private let tokenService: (url: ServerURL, caFile: String?)
+    private let now: @Sendable () -> Int64
+    private let http = HTTPClient()
+    /// It is held while a source is asked, so that one thread asks for all.
+    private let cache = Mutex(Cache())
+
+    /// - Parameter now: Unix milliseconds.
+    init(
+        _ environment: AWSEnvironment, tokenService: (url: ServerURL, caFile: String?),
+        now: @escaping @Sendable () -> Int64
+    ) {
+        self.environment = environment
+        self.tokenService = tokenService
+        self.now = now
+    }
+
+    /// - Parameter refused: Keys that the server has just refused. The sources are asked again.
+    func keys(
+        for call: BlockingCalls.Call, replacing refused: AccessKeys? = nil
+    ) throws(ArchiveError) -> AccessKeys {
+        try cache.withLock { cache throws(ArchiveError) in
+            let known = try? cache.result?.get()
+            if let result = cache.result, now() < cache.renewal, refused == nil || refused != known
+            {
+                return try result.get()
+            }
+            do throws(ArchiveError) {
+                let keys = try find(for: call)
+                // Keys without an expiry are those of a file, which is read for each request.
+                let renewal = keys.expiry.map {
+                    $0 - min(Self.marginMilliseconds, ($0 - now()) / 2)
+                }
+                cache = Cache(result: .success(keys), renewal: renewal ?? 0)
+                return keys
+            } catch {
+                // A cancelled call says nothing of the source.
+                guard !call.isAbandoned else { throw error }
+                let renewal = now() + Self.backoffMilliseconds
+                let usable = known.flatMap { $0.expiry ?? .max > now() ? $0 : nil }
+                let result = usable.map(Result<AccessKeys, ArchiveError>.success) ?? .failure(error)
+                cache = Cache(result: result, renewal: renewal)
+                return try result.get()
+            }
+        }
+    }
+
+    private func find(for call: BlockingCalls.Call) throws(ArchiveError) -> AccessKeys {
+        if let id = environment["AWS_ACCESS_KEY_ID"] {
+            let (secret, token) = (
+                environment["AWS_SECRET_ACCESS_KEY"], environment["AWS_SESSION_TOKEN"]
+            )
+            guard let keys = AccessKeys(id: id, secret: secret, token: token) else {
+                throw .unavailable("AWS_ACCESS_KEY_ID needs AWS_SECRET_ACCESS_KEY")
+            }
+            return keys
+        }
+        if let file = environment["AWS_WEB_IDENTITY_TOKEN_FILE"] {
+            return try assume(environment["AWS_ROLE_ARN"], withTokenIn: file, for: call)
+        }
+        if let keys = try fromProfile(for: call) { return keys }
+        if let keys = try fromContainer(for: call) { return keys }
+        return try fromMachine(for: call)
+    }
+
+    private func fromProfile(for call: BlockingCalls.Call) throws(ArchiveError) -> AccessKeys? {
+        let profile = try environment.profile()
+        if let file = profile["web_identity_token_file"] {
+            return try assume(profile["role_arn"], withTokenIn: file, for: call)
+        }
+        // To go on would be to act as somebody else.
+        for name in ["role_arn", "credential_process", "sso_session", "sso_start_url"]
+        where profile[name] != nil {
+            throw .unavailable(
+                "the profile of AWS has \(name), which is not supported; give it aws_access_key_id")
+        }
+        return AccessKeys(
+            id: profile["aws_access_key_id"], secret: profile["aws_secret_access_key"],
+            token: profile["aws_session_token"])
+    }
+
+    /// Calls `AssumeRoleWithWebIdentity` of STS, which needs no signature.
+    private func assume(
+        _ role: String?, withTokenIn file: String, for call: BlockingCalls.Call
+    ) throws(ArchiveError) -> AccessKeys {
+        guard let role else { throw .unavailable("a web identity needs AWS_ROLE_ARN") }
+        let form = canonicalQuery([
+            "Action": "AssumeRoleWithWebIdentity", "Version": "2011-06-15", "RoleArn": role,
+            "RoleSessionName": environment["AWS_ROLE_SESSION_NAME"] ?? "ember-cluster",
+            "WebIdentityToken": try AWSEnvironment.read(file).trimmed,
+        ])
+        let request = HTTPRequest(
+            method: "POST", url: "\(tokenService.url)/", body: Array(form.utf8),
+            caFile: tokenService.caFile)
+        let source = "\(tokenService.url) for the role \(role)"
+        let xml = try fetch(request, from: source, for: call).xml
+        let keys = AccessKeys(
+            id: xml["AccessKeyId"], secret: xml["SecretAccessKey"], token: xml["SessionToken"],
+            expiry: xml["Expiration"])
+        return try temporary(keys, from: source)
+    }
+
+    private func fromContainer(for call: BlockingCalls.Call) throws(ArchiveError) -> AccessKeys? {
+        let relative = environment["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"]
+        guard
+            let url = relative.map({ "http://169.254.170.2\($0)" })
+                ?? environment["AWS_CONTAINER_CREDENTIALS_FULL_URI"]
+        else { return nil }
+        guard Self.isSafeForAgent(url) else {
+            throw .unavailable("AWS_CONTAINER_CREDENTIALS_FULL_URI needs https, or a local address")
+        }
+        var request = HTTPRequest(url: url, stallSeconds: 2)
+        request.headers["Authorization"] =
+            try environment["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"].map(AWSEnvironment.read)?
+            .trimmed ?? environment["AWS_CONTAINER_AUTHORIZATION_TOKEN"]
+        return try fetchDocument(request, from: "the container's agent", for: call)
+    }
+
+    /// Without TLS, the token goes only to this machine, or to the agents of ECS and EKS.
+    private static func isSafeForAgent(_ url: String) -> Bool {
+        guard let server = ServerURL(String(url.prefix { $0 != "?" })) else { return false }
+        let hosts = [
+            "localhost", "127.0.0.1", "[::1]", "169.254.170.2", "169.254.170.23", "[fd00:ec2::23]",
+        ]
+        return server.scheme == "https"
+            || hosts.contains { server.authority == $0 || server.authority.hasPrefix("\($0):") }
+    }
+
+    private func fromMachine(for call: BlockingCalls.Call) throws(ArchiveError) -> AccessKeys {
+        let none = ArchiveError.unavailable(
+            "there are no credentials for S3; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
+                + "AWS_SHARED_CREDENTIALS_FILE, or give the machine a role")
+        guard environment["AWS_EC2_METADATA_DISABLED"]?.lowercased() != "true" else { throw none }
+        let server = try environment.url("AWS_EC2_METADATA_SERVICE_ENDPOINT")
+        let base = (server?.description ?? "http://169.254.169.254") + "/latest"
+        let source = "the machine's metadata service"
+        let opening = HTTPRequest(
+            method: "PUT", url: "\(base)/api/token",
+            headers: ["X-aws-ec2-metadata-token-ttl-seconds": "60"], body: [], stallSeconds: 1)
+        guard let token = try? fetch(opening, from: source, for: call) else { throw none }
+        var request = HTTPRequest(
+            url: "\(base)/meta-data/iam/security-credentials/",
+            headers: ["X-aws-ec2-metadata-token": String(decoding: token.body, as: UTF8.self)],
+            stallSeconds: 2)
+        guard let roles = try? fetch(request, from: source, for: call) else { throw none }
+        request.url += String(decoding: roles.body, as: UTF8.self).prefix { !$0.isWhitespace }
+        return try fetchDocument(request, from: source, for: call)
+    }
+
+    private func fetchDocument(
+        _ request: HTTPRequest, from source: String, for call: BlockingCalls.Call
+    ) throws(ArchiveError) -> AccessKeys {
+        let body = try fetch(request, from: source, for: call).body
+        let found = try? JSONReader.read(Document.self, from: body, unknownFields: .ignored)
+        let keys = AccessKeys(
+            id: found?.id, secret: found?.secret, token: found?.token, expiry: found?.expiry)
+        return try temporary(keys, from: source)
+    }
+
+    /// Keys of a server that names no expiry are renewed as if they had the shortest one of AWS.
+    private func temporary(
+        _ keys: AccessKeys?, from source: String
+    ) throws(ArchiveError) -> AccessKeys {
+        guard var keys else { throw .unavailable("the reply of \(source) has no credentials") }
+        keys.expiry = keys.expiry ?? now() + 900_000
+        return keys
+    }
+
+    private func fetch(
+        _ request: HTTPRequest, from source: String, for call: BlockingCalls.Call
+    ) throws(ArchiveError) -> HTTPReply {
+        let reply: HTTPReply
+        do { reply = try http.perform(request, for: call) } catch {
+            throw .unavailable("no credentials come from \(source): \(error.reason)")
+        }
+        guard reply.isSuccess else {
+            throw .unavailable("no credentials come from \(source): it answers \(reply.summary)")
+        }
+        return reply
+    }
+}

@@ -1,0 +1,151 @@
+// One request to a bucket: its signature, its retries, and the advice for its errors.
+
+import CGnuTLS
+import EmberCluster
+import Glibc
+import KeyArchive
+
+struct S3Request: Sendable {
+    var method: String
+    /// Of the object; nil for the bucket.
+    var name: String?
+    var query: [String: String] = [:]
+    var headers: [String: String] = [:]
+    var body: [UInt8]?
+    /// The bytes of a successful reply that may come on top of a short document.
+    var replyByteCount = 0
+    /// The server may think for so much longer before it answers.
+    var extraTime = Duration.zero
+}
+
+/// Sends requests to one bucket.
+final class S3Client: Sendable {
+    /// A link may be this slow, in bytes a second, and its requests still end in time.
+    private static let slowestRate = 200_000
+    private static let attemptLimit = 4
+    /// With these codes, the source of the credentials may have better ones.
+    private static let staleKeyCodes = [
+        "ExpiredToken", "InvalidToken", "TokenRefreshRequired", "InvalidAccessKeyId",
+    ]
+
+    let address: BucketAddress
+    private let settings: S3Store.Settings
+    private let credentials: CredentialChain
+    private let http = HTTPClient()
+    private let calls: BlockingCalls
+
+    init(_ address: BucketAddress, environment: AWSEnvironment, settings: S3Store.Settings) {
+        self.address = address
+        self.settings = settings
+        credentials = CredentialChain(
+            environment, tokenService: address.tokenService, now: settings.wallClock)
+        calls = BlockingCalls(
+            timeoutText: "\(address.base): no answer in time; check the server and the network")
+    }
+
+    /// Returns a successful reply, or one that the caller expects.
+    @discardableResult
+    func send(
+        _ request: S3Request, expecting isExpected: (HTTPReply) -> Bool = { _ in false }
+    ) async throws(ArchiveError) -> HTTPReply {
+        if let name = request.name { try ObjectName.check(name) }
+        let sent = request.body?.count ?? 0
+        let transfer = Duration.seconds((sent + request.replyByteCount) / Self.slowestRate)
+        let limit = settings.stallTime * 2 + request.extraTime + transfer
+        let reply = try await calls.run(within: limit, holding: sent) { call throws(ArchiveError) in
+            try self.attempt(request, for: call)
+        }
+        guard Self.hasSucceeded(request, reply) || isExpected(reply) else {
+            throw refusal(reply, of: request)
+        }
+        return reply
+    }
+
+    /// `CompleteMultipartUpload` sends its status before it knows the result.
+    private static func hasSucceeded(_ request: S3Request, _ reply: HTTPReply) -> Bool {
+        reply.isSuccess && (request.method != "POST" || reply.errorCode == nil)
+    }
+
+    private func attempt(
+        _ request: S3Request, for call: BlockingCalls.Call
+    ) throws(ArchiveError) -> HTTPReply {
+        let unsigned = prepare(request)
+        var keys = try credentials.keys(for: call)
+        var number = 0
+        while true {
+            number += 1
+            var signed = unsigned
+            signed.signer = (keys, address.region)
+            signed.headers["x-amz-security-token"] = keys.token
+            let result = Result { () throws(HTTPFailure) in try http.perform(signed, for: call) }
+            switch result {
+            case .failure(let failure):
+                guard failure.isTransient, number < Self.attemptLimit else {
+                    throw .unavailable("\(address.base): \(failure.reason)")
+                }
+            case .success(var reply):
+                reply.isRepeat = reply.isRepeat || number > 1
+                if number == Self.attemptLimit || Self.hasSucceeded(request, reply) { return reply }
+                let used = keys
+                if Self.staleKeyCodes.contains(reply.errorCode ?? "") {
+                    keys = try credentials.keys(for: call, replacing: used)
+                }
+                guard keys != used || Self.isTransient(reply) else { return reply }
+            }
+            let pause = Int(settings.backoff.wholeMilliseconds) << (number - 1)
+            usleep(UInt32(Int.random(in: pause / 2...pause) * 1_000))
+            guard !call.isAbandoned else { throw .interrupted("the request was given up") }
+        }
+    }
+
+    /// 409 is the reply to one of two conditional writes at the same time.
+    private static func isTransient(_ reply: HTTPReply) -> Bool {
+        [408, 409, 429, 500, 502, 503, 504].contains(reply.status)
+            || ["InternalError", "SlowDown", "RequestTimeout"].contains(reply.errorCode ?? "")
+    }
+
+    private func prepare(_ request: S3Request) -> HTTPRequest {
+        let body = request.body ?? []
+        var prepared = HTTPRequest(
+            method: request.method, url: address.url(of: request.name, query: request.query),
+            headers: request.headers, body: request.body, caFile: address.caFile)
+        prepared.replyByteLimit += request.replyByteCount
+        // No byte seems to move while the kernel sends what it has taken, up to 4 MB.
+        let draining = Duration.seconds(min(body.count, 4 << 20) / Self.slowestRate)
+        let stallTime = settings.stallTime + request.extraTime + draining
+        prepared.stallSeconds = max(1, Int(stallTime.components.seconds))
+        // libcurl before 8.0 does not add this header. The server checks the body by it.
+        var hash = [UInt8](repeating: 0, count: 32)
+        let status = gnutls_hash_fast(GNUTLS_DIG_SHA256, body, body.count, &hash)
+        precondition(status == 0, "GnuTLS has no SHA-256: \(status)")
+        prepared.headers["x-amz-content-sha256"] =
+            hash.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+        if request.body != nil, request.headers["Content-Type"] == nil {
+            prepared.headers["Content-Type"] = "application/octet-stream"
+        }
+        return prepared
+    }
+
+    private func refusal(_ reply: HTTPReply, of request: S3Request) -> ArchiveError {
+        let region = reply.headers["x-amz-bucket-region"] ?? reply.xml["Region"]
+        let advice: String
+        switch (reply.status, reply.errorCode ?? "") {
+        case _ where region.map { $0 != address.region && ObjectName.isWord($0) } == true:
+            advice = "give --archive-region \(region?.prefix(64) ?? "")"
+        case (_, "NoSuchBucket"): advice = "make the bucket \(address.bucket), or check its name"
+        case (_, "RequestTimeTooSkewed"): advice = "set the clock of this machine"
+        case (_, "SignatureDoesNotMatch"): advice = "check the secret key and the region"
+        case (_, let code) where Self.staleKeyCodes.contains(code):
+            advice = "give the node valid credentials"
+        case (401, _), (403, _):
+            advice =
+                "the credentials must allow s3:ListBucket, GetObject, PutObject, DeleteObject and "
+                + "AbortMultipartUpload"
+        case (501, _): advice = "the server must support conditional writes and uploads in parts"
+        case (429, _), (500..., _): advice = "check the server, its load and its free space"
+        default: advice = "check the endpoint, the region and --archive-addressing"
+        }
+        return .unavailable(
+            "\(address.base) answers \(request.method) with \(reply.summary); \(advice)")
+    }
+}

@@ -1,0 +1,232 @@
+// Objects in a bucket of S3, or of a server like it. It uses only the calls that all of them have.
+// See the "Amazon S3 API Reference".
+
+import EmberCluster
+import HostSystem
+package import KeyArchive
+import Synchronization
+
+/// The objects below one prefix of a bucket.
+package final class S3Store: ObjectStore {
+    /// The limits of the store. Tests change them.
+    package struct Settings: Sendable {
+        /// A request fails when no byte has moved for so long. A small one with its retries ends
+        /// within twice this time.
+        package var stallTime = Duration.seconds(10)
+        /// Before the first retry, at most. It doubles with each further one.
+        package var backoff = Duration.milliseconds(200)
+        /// The names of one listing. S3 returns no more than 1,000.
+        package var pageSize = 1_000
+        /// Unix milliseconds, by which credentials expire.
+        package var wallClock: @Sendable () -> Int64 = { NodeClock.wallMilliseconds() }
+
+        package init() {}
+    }
+
+    /// The descriptors that a store may have open: for each thread a connection, and two pairs
+    /// within libcurl.
+    package static let descriptorLimit = BlockingCalls.threadLimit * 5
+
+    /// So many objects are removed at once. Servers differ in what `DeleteObjects` demands.
+    private static let removalWidth = 4
+    /// A server that ignores conditions is not asked again for so long.
+    private static let conditionBackoff = Duration.seconds(60)
+
+    private let client: S3Client
+    private let pageSize: Int
+    /// Whether the server obeys `If-None-Match`, and when that was found; nil before.
+    private let conditions = Mutex<(areObeyed: Bool, at: Instant)?>(nil)
+
+    /// Checks the URL and the options. It does not reach the server, and does not load libcurl.
+    ///
+    /// - Parameter url: `s3://bucket/prefix`.
+    /// - Throws: ``ArchiveError/refused(_:)``, with what to change.
+    package init(
+        url: String, options: LocationOptions, settings: Settings = Settings()
+    ) throws(ArchiveError) {
+        client = S3Client(
+            try BucketAddress(url, options: options),
+            environment: AWSEnvironment(options.environment), settings: settings)
+        pageSize = settings.pageSize
+    }
+
+    package func read(
+        _ name: String, from offset: Int, count: Int
+    ) async throws(ArchiveError) -> [UInt8] {
+        // A range has at least one byte, and S3 has no object beyond 5 TB.
+        let length = min(max(count, 1), 1 << 43)
+        let request = S3Request(
+            method: "GET", name: name, headers: ["Range": "bytes=\(offset)-\(offset + length - 1)"],
+            replyByteCount: length)
+        var reply = try await client.send(request) {
+            $0.status == 416 || $0.errorCode == "NoSuchKey"
+        }
+        if reply.status == 416 { return [] }
+        guard reply.isSuccess else { throw .missing(name) }
+        // A server may answer with the whole object.
+        if reply.status != 206 { reply.body.removeFirst(min(offset, reply.body.count)) }
+        reply.body.removeLast(max(0, reply.body.count - count))
+        return reply.body
+    }
+
+    package func create(_ name: String, _ bytes: [UInt8]) async throws(ArchiveError) {
+        try ObjectName.check(name)
+        try await requireConditions()
+        let reply = try await put(name, bytes)
+        if reply.isSuccess { return }
+        // The object may be that of an attempt whose reply was lost.
+        guard reply.isRepeat, try await read(name, from: 0, count: bytes.count + 1) == bytes else {
+            throw .exists(name)
+        }
+    }
+
+    private func put(_ name: String, _ bytes: [UInt8]) async throws(ArchiveError) -> HTTPReply {
+        let request = S3Request(
+            method: "PUT", name: name, headers: ["If-None-Match": "*"], body: bytes)
+        return try await client.send(request) { $0.status == 412 }
+    }
+
+    /// Writes one name twice. A server that takes both would let two clusters replace each
+    /// other's manifests.
+    private func requireConditions() async throws(ArchiveError) {
+        var known = conditions.withLock { $0 }
+        let age = known.map { $0.at.duration(to: NodeClock.now()) } ?? Self.conditionBackoff
+        if known?.areObeyed != true, age >= Self.conditionBackoff {
+            let name = "probe-\(ObjectName.randomWord())"
+            _ = try await put(name, [0])
+            known = (try await !put(name, [0]).isSuccess, NodeClock.now())
+            conditions.withLock { [known] in $0 = known }
+            try? await remove([name])
+        }
+        guard known?.areObeyed == true else {
+            throw .unavailable(
+                "\(client.address.base) ignores If-None-Match, so objects could be replaced; use "
+                    + "a server with conditional writes, or a directory")
+        }
+    }
+
+    package func beginUpload(_ name: String) async throws(ArchiveError) -> any ObjectUpload {
+        let request = S3Request(method: "POST", name: name, query: ["uploads": ""], body: [])
+        guard let id = try await client.send(request).xml["UploadId"] else {
+            throw client.foreignReply
+        }
+        return Upload(of: name, id: id, by: client)
+    }
+
+    package func remove(_ names: [String]) async throws(ArchiveError) {
+        let width = Self.removalWidth
+        let failure = await withTaskGroup(of: ArchiveError?.self) { [client] group in
+            for first in 0..<min(width, names.count) {
+                group.addTask {
+                    do throws(ArchiveError) {
+                        for index in stride(from: first, to: names.count, by: width) {
+                            let request = S3Request(method: "DELETE", name: names[index])
+                            try await client.send(request) { $0.errorCode == "NoSuchKey" }
+                        }
+                        return nil
+                    } catch { return error }
+                }
+            }
+            return await group.reduce(nil) { $0 ?? $1 }
+        }
+        if let failure { throw failure }
+    }
+
+    package func list(_ folder: String, after last: String?) async throws(ArchiveError) -> [String]
+    {
+        try ObjectName.check(folder: folder)
+        let prefix = client.address.prefix
+        var query = ["prefix": prefix + folder]
+        query["start-after"] = last.map { prefix + $0 }
+        var names: [String] = []
+        // A page may have nothing but the objects of others, or nothing at all.
+        try await forEachPage(query) { page in
+            names = page.elements("Contents").compactMap { $0["Key"] }
+                .map { String($0.dropFirst(prefix.count)) }
+                .filter { ObjectName.isValid($0) && $0.hasPrefix(folder) && $0 > last ?? "" }
+            return names.isEmpty
+        }
+        return names.sorted()
+    }
+
+    package func folders() async throws(ArchiveError) -> [String] {
+        let prefix = client.address.prefix
+        var names: Set<String> = []
+        try await forEachPage(["prefix": prefix, "delimiter": "/"]) { page in
+            let found = page.elements("CommonPrefixes").compactMap { $0["Prefix"] }
+            names.formUnion(found.map { String($0.dropFirst(prefix.count).dropLast()) })
+            return true
+        }
+        return names.filter(ObjectName.isWord).sorted()
+    }
+
+    /// Calls `ListObjectsV2` while there are more pages, and the body returns true.
+    private func forEachPage(
+        _ query: [String: String], _ body: (XMLText) -> Bool
+    ) async throws(ArchiveError) {
+        // An entry has a key of up to 1,024 bytes, and some fields.
+        var request = S3Request(method: "GET", query: query, replyByteCount: pageSize * 2_000)
+        request.query["list-type"] = "2"
+        request.query["max-keys"] = "\(pageSize)"
+        // A server that repeats its pages must not keep the caller.
+        for _ in 0..<1_000 {
+            let xml = try await client.send(request).xml
+            guard let page = xml.elements("ListBucketResult").first else { break }
+            guard body(page), page["IsTruncated"] == "true" else { return }
+            guard let token = page["NextContinuationToken"] else { break }
+            request.query["continuation-token"] = token
+        }
+        throw client.foreignReply
+    }
+}
+
+extension S3Client {
+    fileprivate var foreignReply: ArchiveError {
+        .unavailable("\(address.base) does not answer as S3 does; check the endpoint")
+    }
+}
+
+/// A multipart upload.
+private final class Upload: ObjectUpload {
+    private let name: String
+    private let id: String
+    private let client: S3Client
+    /// The `ETag` of each part.
+    private var tags: [String] = []
+
+    init(of name: String, id: String, by client: S3Client) {
+        (self.name, self.id, self.client) = (name, id, client)
+    }
+
+    func append(_ part: [UInt8]) async throws(ArchiveError) {
+        let query = ["partNumber": "\(tags.count + 1)", "uploadId": id]
+        let request = S3Request(method: "PUT", name: name, query: query, body: part)
+        guard let tag = try await client.send(request).headers["etag"],
+            !tag.contains(where: "<&".contains)
+        else { throw client.foreignReply }
+        tags.append(tag)
+    }
+
+    func finish() async throws(ArchiveError) {
+        if tags.isEmpty { try await append([]) }
+        let parts = zip(1..., tags).map {
+            "<Part><PartNumber>\($0)</PartNumber><ETag>\($1)</ETag></Part>"
+        }
+        let document = "<CompleteMultipartUpload>\(parts.joined())</CompleteMultipartUpload>"
+        // Some servers copy the parts before they answer.
+        let request = S3Request(
+            method: "POST", name: name, query: ["uploadId": id],
+            headers: ["Content-Type": "application/xml"], body: Array(document.utf8),
+            extraTime: .seconds(tags.count))
+        let xml = try await client.send(request).xml
+        guard !xml.elements("CompleteMultipartUploadResult").isEmpty else {
+            throw client.foreignReply
+        }
+    }
+
+    func abort() async {
+        let request = S3Request(method: "DELETE", name: name, query: ["uploadId": id])
+        // In a task of its own, because the caller's may be cancelled.
+        await Task { [client] in _ = try? await client.send(request) }.value
+    }
+}

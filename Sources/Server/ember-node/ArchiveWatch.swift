@@ -1,0 +1,74 @@
+// Reads the key file of the archive again while the node runs, and logs when the archive's trouble
+// begins and ends.
+
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import HostSystem
+import Logging
+import ObjectStorage
+import Synchronization
+
+/// The archive of a running node: reloads and log lines.
+final class ArchiveWatch: Sendable {
+    private struct State {
+        var keyProblem: String?
+        var trouble: ArchiveTrouble?
+        /// The message of a lasting trouble may change often.
+        var changes = Recurrence()
+    }
+
+    private let keys: ArchiveKeys?
+    private let log: Logger
+    private let logged = Mutex(State())
+
+    init(keys: ArchiveKeys?, log: Logger) { (self.keys, self.log) = (keys, log) }
+
+    /// Runs until the task is cancelled.
+    func run(following service: ClusterService) async throws {
+        log.info(
+            "archive configured",
+            metadata: ["location": "\(service.archive?.url ?? "")", "key_ids": keyIDs])
+        while true {
+            try await Task.sleep(for: .seconds(1))
+            reloadKeys(isRequested: false)
+            report(service.view.state.archive.trouble, at: service.now())
+        }
+    }
+
+    /// - Parameter isRequested: By SIGHUP. Then every result is logged.
+    func reloadKeys(isRequested: Bool) {
+        guard let keys else { return }
+        logged.withLock { logged in
+            let earlier = logged.keyProblem.take()
+            do throws(SecretProblem) {
+                guard try keys.reload() || isRequested || earlier != nil else { return }
+                log.notice(
+                    "archive keys read again",
+                    metadata: ["file": "\(keys.file)", "key_ids": keyIDs])
+            } catch {
+                logged.keyProblem = error.description
+                guard isRequested || error.description != earlier else { return }
+                log.error("archive keys stay as they were", metadata: ["error": "\(error)"])
+            }
+        }
+    }
+
+    /// - Parameter trouble: As the leader has recorded it for the whole cluster.
+    func report(_ trouble: ArchiveTrouble?, at now: Instant) {
+        logged.withLock { logged in
+            guard trouble != logged.trouble else { return }
+            if trouble?.kind != logged.trouble?.kind { logged.changes.reset() }
+            guard logged.changes.happened(at: now) != nil else { return }
+            logged.trouble = trouble
+            guard let trouble else { return log.notice("archive trouble has ended") }
+            log.log(
+                level: trouble.kind == .diverged ? .error : .warning, "archive is \(trouble.kind)",
+                metadata: ["reason": "\(trouble.message)"])
+        }
+    }
+
+    private var keyIDs: Logger.MetadataValue {
+        .array((keys?.ids ?? []).map { "\($0.hexadecimal)" })
+    }
+}

@@ -1,0 +1,66 @@
+// The settings of the archive (DESIGN D28). Credentials are no settings: they come from the
+// variables and files of AWS.
+
+import ArchiveReplay
+import ClusterService
+import KeyArchive
+import ObjectStorage
+
+/// Where this node keeps backups and segments.
+struct ArchiveConfiguration {
+    /// Empty for a node without an archive. A valid one has no credentials, so it may be shown.
+    var url = ""
+    var options = LocationOptions()
+    var settings = ArchiveSettings()
+    /// Made from ``url`` and ``options`` at the start, without a request.
+    var location: ArchiveLocation?
+
+    var keys: ArchiveKeys? { (location?.codec as? ObjectCodec)?.keys }
+
+    /// Nil without a location.
+    func open(stream: any PrimaryStream) -> NodeArchive? {
+        location.map {
+            NodeArchive(
+                at: $0, url: url, stream: stream, settings: settings,
+                executor: BackgroundExecutor(name: "archive", threadCount: 2))
+        }
+    }
+}
+
+extension Setting {
+    static var archive: [Setting] {
+        [
+            Setting(
+                "archive-url", \.archive.url, .path("URL"), default: "none: no archive",
+                help: "where backups and writes are archived, the same for all nodes: "
+                    + "s3://BUCKET/PREFIX, or file:///DIRECTORY, which exists and is shared"),
+            Setting(
+                "archive-endpoint", \.archive.options.endpoint, .optional(.path("URL")),
+                default: "AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or AWS",
+                help: "the server of the bucket, as https://HOST:PORT; no proxy is used"),
+            Setting(
+                "archive-region", \.archive.options.region, .optional(.path("REGION")),
+                default: "AWS_REGION, that of the profile, or us-east-1",
+                help: "the region of the bucket"),
+            Setting(
+                "archive-addressing", \.archive.options.addressing,
+                .optional(.cases(refusal: "is not auto, path or host")), default: "auto",
+                help: "where a request names the bucket; auto: in the host name at AWS, and in "
+                    + "the path elsewhere"),
+            Setting(
+                "archive-ca-file", \.archive.options.caFile, .optional(.path("FILE")),
+                default: "AWS_CA_BUNDLE, or the system's",
+                help: "authorities that certify the server of the bucket, in PEM"),
+            Setting(
+                "archive-key-file", \.archive.options.keyFile, .optional(.path("FILE")),
+                default: "none: objects are not encrypted",
+                help: "keys of 64 hexadecimal digits, one a line: the first encrypts, each "
+                    + "decrypts; a line 'none' accepts objects in clear; changes need no restart"),
+            Setting(
+                "restore-memory", \.archive.settings.reader.scratchByteLimit,
+                .bytes(1 << 20...1 << 40),
+                help: "memory for the keys that a restore replays at a time, beside max-memory; "
+                    + "the largest slot must fit"),
+        ]
+    }
+}

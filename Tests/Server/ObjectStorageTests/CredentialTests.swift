@@ -1,0 +1,137 @@
+import HostSystem
+import KeyArchive
+import ObjectStorage
+import Synchronization
+import TestKit
+import Testing
+
+@Suite struct BucketCredentialTests {
+    enum Source: CaseIterable { case webIdentity, container, machine }
+
+    private final class World: Sendable {
+        let milliseconds = Atomic<Int64>(1_000_000_000_000)
+        let isDown = Atomic(false)
+
+        var now: Int64 { milliseconds.load(ordering: .relaxed) }
+
+        /// Answers as all three sources do. The nth keys are `keyN`, and last for an hour.
+        func answer(_ request: FakeServer.Request, earlier: Int) -> FakeServer.Reply {
+            guard !isDown.load(ordering: .relaxed) else { return .http(500) }
+            let fields = [
+                ("AccessKeyId", "key\(earlier)"), ("SecretAccessKey", "s"), ("Token", "t"),
+                ("SessionToken", "t"),
+                ("Expiration", RFC3339.string(milliseconds: now + 3_600_000)),
+            ]
+            let json = "{" + fields.map { "\"\($0)\":\"\($1)\"" }.joined(separator: ",") + "}"
+            let roles = "/latest/meta-data/iam/security-credentials/"
+            let hasSession = request.headers["x-aws-ec2-metadata-token"] == "session"
+            switch (request.method, request.target) {
+            case ("POST", "/") where request.body.hasSuffix("&WebIdentityToken=proof"):
+                return .http(200, fields.map { "<\($0)>\($1)</\($0)>" }.joined())
+            case ("GET", "/agent") where request.headers["authorization"] == "proof":
+                return .http(200, json)
+            case ("PUT", "/latest/api/token"): return .http(200, "session")
+            case ("GET", roles) where hasSession: return .http(200, "role\n")
+            case ("GET", roles + "role") where hasSession: return .http(200, json)
+            default: return .http(403)
+            }
+        }
+    }
+
+    private let directory: TemporaryDirectory
+
+    init() throws { directory = try TemporaryDirectory() }
+
+    private func environment(of source: Source, at url: String) throws -> [String: String] {
+        let proof = try directory.file("proof", "proof\n", mode: 0o644)
+        return switch source {
+        case .webIdentity:
+            [
+                "AWS_WEB_IDENTITY_TOKEN_FILE": proof, "AWS_ROLE_ARN": "arn:role",
+                "AWS_ENDPOINT_URL_STS": url,
+            ]
+        case .container:
+            [
+                "AWS_CONTAINER_CREDENTIALS_FULL_URI": "\(url)/agent",
+                "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": proof,
+            ]
+        case .machine: ["AWS_EC2_METADATA_SERVICE_ENDPOINT": url]
+        }
+    }
+
+    @Test(arguments: Source.allCases)
+    func `temporary keys are renewed early, and outlast a source that is down`(
+        source: Source
+    ) async throws {
+        let world = World()
+        let agent = try FakeServer { world.answer($0, earlier: $1) }
+        let bucket = try FakeServer { _, _ in .http(206) }
+        let store = try bucket.store(environment(of: source, at: agent.url)) {
+            $0.wallClock = { world.now }
+        }
+        func key(afterMinutes minutes: Int64) async throws -> String? {
+            world.milliseconds.add(minutes * 60_000, ordering: .relaxed)
+            _ = try await store.whole("a")
+            return bucket.requests.last?.keyID
+        }
+        #expect(try await key(afterMinutes: 0) == "key0")
+        #expect(bucket.requests.last?.headers["x-amz-security-token"] == "t")
+        #expect(try await key(afterMinutes: 54) == "key0")
+        #expect(try await key(afterMinutes: 2) == "key1")
+        world.isDown.store(true, ordering: .relaxed)
+        #expect(try await key(afterMinutes: 57) == "key1")
+        let text = try await unavailability { try await key(afterMinutes: 4) as Any }
+        #expect(text.contains("no credentials"))
+        world.isDown.store(false, ordering: .relaxed)
+        #expect(try await key(afterMinutes: 1) != "key1")
+        withExtendedLifetime(agent) {}
+    }
+
+    @Test func `keys that the bucket calls expired are replaced at once`() async throws {
+        let world = World()
+        let agent = try FakeServer { world.answer($0, earlier: $1) }
+        let bucket = try FakeServer { request, _ in
+            request.keyID == "key0" ? .error(400, "ExpiredToken") : .http(206)
+        }
+        let store = try bucket.store(environment(of: .container, at: agent.url)) {
+            $0.wallClock = { world.now }
+        }
+        _ = try await store.whole("a")
+        #expect(bucket.requests.map(\.keyID) == ["key0", "key1"])
+        #expect(agent.requests.count == 2)
+    }
+
+    @Test func `the profile is read from both files, and again when they change`() async throws {
+        let bucket = try FakeServer { _, _ in .http(206) }
+        func write(_ id: String) throws -> String {
+            try directory.file(
+                "credentials",
+                "[default]\naws_access_key_id=other\n[own]\r\naws_access_key_id = \(id)\r\n"
+                    + "# aws_access_key_id = old\naws_secret_access_key = a=b\n")
+        }
+        let store = try bucket.store([
+            "AWS_PROFILE": "own", "AWS_SHARED_CREDENTIALS_FILE": try write("first"),
+            "AWS_CONFIG_FILE": try directory.file("config", "[profile own]\nregion = moon-1"),
+        ])
+        _ = try await store.whole("a")
+        _ = try write("second")
+        _ = try await store.whole("a")
+        #expect(bucket.requests.map(\.keyID) == ["first", "second"])
+        #expect(bucket.requests.last?.headers["authorization"]?.contains("/moon-1/") == true)
+    }
+
+    @Test(arguments: [
+        (["AWS_EC2_METADATA_DISABLED": "true"], "set AWS_ACCESS_KEY_ID"),
+        (["AWS_ACCESS_KEY_ID": "id"], "needs AWS_SECRET_ACCESS_KEY"),
+        (["AWS_PROFILE": "lost"], "no profile 'lost'"),
+        (["AWS_CONTAINER_CREDENTIALS_FULL_URI": "http://127.0.0.1.example/"], "needs https"),
+    ])
+    func `without credentials nothing is sent`(
+        environment: [String: String], advice: String
+    ) async throws {
+        let bucket = try FakeServer { _, _ in .http(206) }
+        let store = try bucket.store(environment)
+        #expect(try await unavailability { try await store.whole("a") }.contains(advice))
+        #expect(bucket.requests.isEmpty)
+    }
+}
