@@ -367,7 +367,7 @@ let simulation: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "RESPCodec", "Keyspace",
             "ShardReplication", "SlotMigration", "WireCodec", "DurableLog", "ClusterEngine",
             "ClusterService", "DataPath", "NodeDriver", "KeyStorage", "LuaSandbox", "RDBFormat",
-            "KeyImport", heap,
+            "KeyImport", "KeyArchive", "ArchiveReplay", heap,
         ]),
     Layer.simulation.executable("ember-sim", ["EmberCluster", "Simulator", argumentParser]),
 

@@ -4,7 +4,7 @@
 // The bytes are in blocks. A reader takes a reference to a block under the lock and copies the
 // bytes without it: what is written once never changes. A block that nobody reads is used again.
 
-import EmberCluster
+package import EmberCluster
 package import Keyspace
 
 /// Memory of a part of the stream.
@@ -254,6 +254,10 @@ package final class UnguardedBacklog: BacklogAccess, @unchecked Sendable {
     private var feeds = ReplicaFeeds()
     /// Gets ``effectsEnd`` whenever the stream has moved, and whether a reader waits for that.
     package var onChange: (_ end: UInt64, _ isAwaited: Bool) -> Void = { _, _ in }
+    /// Gets each unit of a primary's store, with the offset behind it.
+    package var onAppend: (EffectUnit, _ end: UInt64) -> Void = { _, _ in }
+    /// Gets each mark that is appended alone, with the offset behind it.
+    package var onMark: (TimeMark, _ end: UInt64) -> Void = { _, _ in }
 
     package init(byteLimit: Int) { backlog = Backlog(byteLimit: byteLimit) }
 
@@ -261,6 +265,7 @@ package final class UnguardedBacklog: BacklogAccess, @unchecked Sendable {
 
     package func append(_ unit: EffectUnit) {
         let isAwaited = backlog.append(unit)
+        onAppend(unit, backlog.end)
         onChange(backlog.effectsEnd, isAwaited)
     }
 
@@ -269,8 +274,15 @@ package final class UnguardedBacklog: BacklogAccess, @unchecked Sendable {
     package func withBacklog<Result>(
         _ body: (inout Backlog) -> sending Result
     ) -> sending Result {
-        let end = backlog.end
-        defer { if backlog.end != end { onChange(backlog.effectsEnd, false) } }
+        let (end, former) = (backlog.end, backlog.marks.last)
+        defer {
+            if let mark = backlog.marks.last, mark != former,
+                backlog.end == end + TimeMark.byteCount
+            {
+                onMark(mark, backlog.end)
+            }
+            if backlog.end != end { onChange(backlog.effectsEnd, false) }
+        }
         return body(&backlog)
     }
 

@@ -332,6 +332,12 @@ package struct Scenario: Sendable {
         Scenario("maintenance-faults", "maintenances race while nodes fail and the spec changes") {
             .maintainingAmongFaults(&$0)
         },
+        Scenario("archive", "backups and streams go to a bucket that fails, as nodes do") {
+            .archiving(&$0)
+        },
+        Scenario("restores", "a restore undoes a mistake while nodes and the bucket fail") {
+            .restoring(&$0)
+        },
         Scenario("swarm", "everything drawn anew for each seed") { random in
             var plan = Plan.varied(
                 nodeCount: [1, 2, 3, 3, 4, 5, 5, 7][random.below(8)], spareCount: random.below(3),

@@ -36,6 +36,13 @@ import Testing
         #expect(report.counters.maintainedNodes > 0)
     }
 
+    @Test(arguments: ["archive", "restores"])
+    func `the archive restores what the stores have held`(name: String) throws {
+        let report = Simulation.run(try #require(Scenario.named(name)), seed: 11)
+        #expect(report.violation == nil, "\(name) seed 11: \(String(describing: report.violation))")
+        #expect(report.counters.restoredMoments > 10)
+    }
+
     @Test func `moved keys survive a power cut of all machines`() throws {
         let report = Simulation.run(try #require(Scenario.named("blackouts")), seed: 1)
         #expect(report.violation == nil, "\(String(describing: report.violation))")

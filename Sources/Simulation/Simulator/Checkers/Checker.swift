@@ -4,7 +4,7 @@ package import DurableLog
 package import EmberCluster
 package import GossipProtocol
 import RaftConsensus
-package import ShardReplication
+import ShardReplication
 package import WireCodec
 
 /// Watches a run from outside the engines. It sees everything and changes nothing. It reports a
@@ -128,7 +128,8 @@ package func standardCheckers() -> [any Checker] {
         DataPauseChecker(), WatchdogChecker(), MoveChecker(), DataDriverChecker(),
         KeyFileChecker(), WatchChecker(), MemoryChecker(), OpenSlotChecker(), FormingChecker(),
         KeyJobChecker(), MessageChecker(), ScanChecker(), AccessChecker(), FeedChecker(),
-        SurveyChecker(), PlannerChecker(), MaintenanceChecker(),
+        SurveyChecker(), PlannerChecker(), MaintenanceChecker(), ArchiveChecker(),
+        RestoreChecker(),
     ]
 }
 

@@ -10,6 +10,8 @@ struct StorageModel {
     let hasPromises: Bool
     /// How the nodes keep their keys; nil if they do not.
     let persistence: PersistenceStatus.Flushing?
+    /// Nil in a run without an archive.
+    let archive: ArchiveRun?
     private let latencyMean: Int64
     private var diskRandom: SplitMix64
     private var releaseRandom: SplitMix64
@@ -18,6 +20,7 @@ struct StorageModel {
 
     init(_ plan: Plan, _ streams: RandomStreams) {
         latencyMean = plan.diskLatencyMean
+        archive = plan.archive.map { ArchiveRun($0, streams) }
         diskRandom = streams.stream("disk")
         releaseRandom = streams.stream("release")
         promiseRandom = streams.stream("promises")

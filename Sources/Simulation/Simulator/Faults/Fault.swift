@@ -105,6 +105,10 @@ package struct Fault: Hashable, Sendable {
         case order(OperatorOrder, Int)
         /// A script asks for a maintenance. The nodes that it kills are down for the duration.
         case maintain(Int, ScriptScope, ScriptEnding)
+        /// The location of the archive does not work well for the duration.
+        case bucket(BucketFailure)
+        /// An operator asks something of the archive.
+        case archive(ArchiveAction, Int)
     }
 
     /// Nanoseconds after the warm-up.
@@ -153,6 +157,8 @@ extension Fault.Action: CustomStringConvertible {
         case .destroy(let node): "destroy n\(node)"
         case .order(let order, let value): "order \(order.rawValue) \(value)"
         case .maintain(let node, let scope, let ending): "maintain n\(node) \(scope) \(ending)"
+        case .bucket(let failure): "bucket \(failure.rawValue)"
+        case .archive(let action, let number): "archive \(action.rawValue) \(number)"
         case .restart(let node): "restart n\(node)"
         case .pause(let node): "pause n\(node)"
         case .stall(let node): "stall n\(node)"
@@ -224,6 +230,12 @@ extension Fault.Action: CustomStringConvertible {
         case ("order", 2, 0, 1):
             guard let order = OperatorOrder(rawValue: arguments[0]) else { return nil }
             self = .order(order, numbers[0])
+        case ("bucket", 1, 0, 0):
+            guard let failure = BucketFailure(rawValue: arguments[0]) else { return nil }
+            self = .bucket(failure)
+        case ("archive", 2, 0, 1) where numbers[0] >= 0:
+            guard let action = ArchiveAction(rawValue: arguments[0]) else { return nil }
+            self = .archive(action, numbers[0])
         case ("maintain", 3, 1, 0):
             guard let scope = ScriptScope(rawValue: arguments[1]),
                 let ending = ScriptEnding(rawValue: arguments[2])

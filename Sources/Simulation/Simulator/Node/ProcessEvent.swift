@@ -45,6 +45,8 @@ enum ProcessEvent {
     /// The engine has new inputs, and takes its next turn.
     case turn
     case stop
+    /// A task of the process goes on.
+    case wake(UnsafeContinuation<Void, Never>)
 }
 
 extension World {
@@ -76,6 +78,7 @@ extension World {
         case .messageStep(let due): node.process?.messageThread?.step(plannedFor: due)
         case .turn: takeTurn(of: node)
         case .stop: stop(node)
+        case .wake(let continuation): continuation.resume()
         }
     }
 
@@ -85,6 +88,7 @@ extension World {
         case .call(_, _, let answer): answer.resume(returning: Self.gone)
         case .command(let request): answer(request, .notServed)
         case .flush(let written): answer(written.request, .closed)
+        case .wake(let continuation): continuation.resume()
         default: break
         }
     }

@@ -10,11 +10,13 @@ package final class SimControl: ControlPlane, @unchecked Sendable {
     private unowned let world: World
     private let node: SimNode
     private let process: SimProcess
+    private let id: ProcessID
 
     init(world: World, node: SimNode, process: SimProcess) {
         self.world = world
         self.node = node
         self.process = process
+        id = node.processID
     }
 
     package var published: PublishedState { process.published }
@@ -31,7 +33,11 @@ package final class SimControl: ControlPlane, @unchecked Sendable {
     package func now() -> Instant { node.clock.now(at: world.time) }
 
     package func sleep(for duration: Duration) async {
-        await world.sleep(duration.wholeNanoseconds)
+        // Only the archive's tasks reach anything but the engine, which a pause stops anyway.
+        guard world.storage.archive != nil else {
+            return await world.sleep(duration.wholeNanoseconds)
+        }
+        await world.sleep(duration.wholeNanoseconds, in: id)
     }
 
     package func wallMilliseconds() -> Int64 { node.clock.wallMilliseconds(at: world.time) }

@@ -57,6 +57,7 @@ extension World {
                 process.messageThread = SimMessageThread(of: node, process, in: self)
             }
             node.process = process
+            openArchive(at: node, process)
             openQuestions(at: node)
             startAutopilot(at: node)
             startMaintenances(at: node)

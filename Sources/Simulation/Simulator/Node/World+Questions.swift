@@ -85,12 +85,12 @@ struct SimReports: ShardReplicas, KeyImports, @unchecked Sendable {
 }
 
 extension World {
-    /// Lets a new process ask and answer, if the run has clients for that, or a planner. In place
-    /// of its memory, a node reports its index; in place of its commands, the true time.
+    /// Lets a new process ask and answer, if the run has clients for that, a planner or an
+    /// archive. In place of its memory, a node reports its index; in place of its commands, the
+    /// true time.
     func openQuestions(at node: SimNode) {
-        guard plan.clients.scans > 0 || plan.clients.hasSurveys || plan.autopilot != nil else {
-            return
-        }
+        let hasClients = plan.clients.scans > 0 || plan.clients.hasSurveys
+        guard hasClients || plan.autopilot != nil || plan.archive != nil else { return }
         let usage: NodeUsage.Source = { [unowned self, index = node.index] in
             var usage = NodeUsage()
             usage.memory.byteCount = index

@@ -32,7 +32,7 @@ extension World {
     func primaryStream(of process: SimProcess, on node: SimNode) -> DriverStream {
         let (id, index) = (process.dataThread.id, node.index)
         let reader: DriverStream.KeyLogReader = { [unowned self] history, offset, byteLimit in
-            await sleep(Self.streamReadTime)
+            await sleep(Self.streamReadTime, in: id)
             return self.process(id)?.keyDisk?
                 .readStream(of: history, from: offset, byteLimit: byteLimit)
         }

@@ -73,14 +73,15 @@ extension World {
         guard let process = node.process else { return }
         refresh(node, process)
         for name in names where process.gate.mayServe && process.gate.serves(keySlot(name)) {
-            _ = execute("SET", name, "1", at: node)
+            _ = execute("SET", name, ["1"], at: node)
         }
         for checker in checkers { checker.moved(node, in: self) }
         process.keyDisk?.commit()
     }
 
     /// Executes a command on one key in the node's store, without asking its gate.
-    func execute(_ name: String, _ key: [UInt8], _ rest: String..., at node: SimNode) -> String {
+    func execute(_ name: String, _ key: [UInt8], _ rest: [String] = [], at node: SimNode) -> String
+    {
         var reply = ReplyWriter(capacity: 64)
         withCommandFrame([Array(name.utf8), key] + rest.map { Array($0.utf8) }) { frame in
             guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return }

@@ -25,7 +25,8 @@ extension World {
         let reports = SimReports(world: self, node: node, process: process)
         let service = ClusterService(
             control: control, keys: keys, replicas: reports, imports: reports,
-            exports: KeyExports(keys), store: keys)
+            exports: KeyExports(keys), store: keys,
+            archive: storage.archive?.archives[node.index])
         return ServiceAPI(service: service, control: control)
     }
 

@@ -52,6 +52,8 @@ package struct Plan: Sendable {
     package var workload = Workload()
     /// Nil for a cluster without a spec. Its nodes do not run the planner.
     var autopilot: AutopilotPlan?
+    /// Nil if the nodes have no location for an archive.
+    var archive: ArchivePlan?
     package var schedule = Schedule()
     /// Nanoseconds for which faults and workload go on after the warm-up.
     package var faultDuration: Int64 = 12_000_000_000

@@ -29,6 +29,8 @@ extension World {
         case .order(let order, let value): give(order, value)
         case .maintain(let index, let scope, let ending):
             startScript(at: nodes[index], scope, ending, absence: fault.duration, number: number)
+        case .bucket(let failure): storage.archive?.bucket.failures.append(failure)
+        case .archive(let action, let number): request(action, number)
         case .restart(let index): leave(nodes[index], for: fault.duration)
         case .pause(let index): nodes[index].isPaused = nodes[index].isUp
         case .stall(let index): stall(.io, of: nodes[index], for: fault.duration)
@@ -100,6 +102,7 @@ extension World {
             nodes[index].extraDiskLatency -= Int64(microseconds) * 1_000
         case .full(let index): nodes[index].volume.byteCountLimit = nil
         case .fillKeys(let index, _): nodes[index].volume.keys.foreignByteCount = 0
+        case .bucket(let failure): storage.archive?.bucket.end(failure)
         case .move(let index):
             // Something else may have started it in the meantime.
             end(nodes[index], .killed)
@@ -112,7 +115,7 @@ extension World {
             start(nodes[index])
         case .restart, .drift, .jump, .failFlush, .reset, .copy, .join, .remove, .voting, .transfer,
             .meet, .gather, .handOver, .takeOver, .migrate, .cancel, .steer, .ambush, .stall,
-            .stallData, .hangKeys, .interrupt, .setLease, .destroy, .order, .maintain:
+            .stallData, .hangKeys, .interrupt, .setLease, .destroy, .order, .maintain, .archive:
             break
         }
     }

@@ -22,6 +22,7 @@ extension World {
         promiseWrites()
         declareSpec()
         prepareMaintenances()
+        prepareArchive()
         if violation == nil { goWrong() }
         finishMaintenances()
         balanceLoad()
@@ -219,6 +220,7 @@ extension World {
         isWorkloadOver = true
         ambushes.ofCopies = []
         repairKeys()
+        finishArchive()
         reachSpec()
         let isDone = run(for: 40_000_000_000) { [self] in
             followLastMember()

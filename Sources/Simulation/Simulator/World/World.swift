@@ -29,6 +29,8 @@ package struct RunCounters: Hashable, Sendable {
     package var plannerSteps = 0
     /// Nodes that scripts have killed under a maintenance.
     package var maintainedNodes = 0
+    /// Backups, times and points that were read from the archive and compared.
+    package var restoredMoments = 0
     /// Operations of clients.
     package var operations = 0
     /// Those of which nobody knows whether they were executed.
@@ -197,6 +199,7 @@ package final class World: @unchecked Sendable {
             time = when
             counters.events += 1
             dispatch(event)
+            storage.archive?.recorder.capture(in: self)
             if !executor.isIdle { executor.drain() }
         }
         return false
@@ -277,6 +280,14 @@ package final class World: @unchecked Sendable {
         }
     }
 
+    /// A pause of a task within a process. It lasts while the process is paused.
+    func sleep(_ duration: Int64, in process: ProcessID) async {
+        if isOver { return }
+        await withUnsafeContinuation { continuation in
+            schedule(.process(process, .wake(continuation)), at: time + duration)
+        }
+    }
+
     /// Ends every process and every client, so that nothing is left waiting.
     func close() {
         isOver = true
@@ -285,7 +296,8 @@ package final class World: @unchecked Sendable {
         executor.drain()
         while let (_, event) = queue.next() {
             switch event {
-            case .wake(let continuation): continuation.resume()
+            case .wake(let continuation), .process(_, .wake(let continuation)):
+                continuation.resume()
             case .process(_, .call(_, _, let answer)): answer.resume(returning: Self.gone)
             default: break
             }

@@ -111,6 +111,11 @@ enum MutantPlan {
         case .scriptSplitsUnit, .keylessScriptNotRouted, .stoppedScriptPropagated,
             .stoppedScriptNotUndone:
             ["scripts"]
+        case .archivedPastFork, .lostTailReplayed, .baseOffsetIgnored, .newestOwnerTaken,
+            .gapIgnored, .windowAhead, .expiredKeysLeaveBase, .importedHalfIgnored,
+            .retentionBreaksWindow, .unlistedSegmentsSwept, .flushNotReplayed:
+            ["archive"]
+        case .restoreReportedEarly: ["restores"]
         case .commitBeforeFlush: ["blackouts"]
         default: preconditionFailure("\(mutant) has no scenario")
         }

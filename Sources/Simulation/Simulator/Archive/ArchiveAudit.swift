@@ -1,0 +1,213 @@
+// Reads an archive as after the loss of all nodes, and compares it with the recorded streams.
+
+import ArchiveReplay
+import EmberCluster
+import KeyArchive
+import Keyspace
+import RDBFormat
+
+/// Who has a watched slot from one revision on.
+struct SlotHolders: Equatable {
+    let revision: Revision
+    /// The owner, and then the target if the slot is open.
+    let shards: [ShardID]
+}
+
+/// The rules of ``ArchiveChecker`` for one manifest.
+///
+/// Confined to the thread that runs the world.
+struct ArchiveAudit {
+    let catalog: Catalog
+    let location: ArchiveLocation
+    let recorder: StreamRecorder
+    /// For each watched slot, oldest first.
+    let holders: [[SlotHolders]]
+    /// Two wall clocks differ by so many milliseconds at most.
+    let skew: Int64
+    let comparison: KeyComparison
+    unowned let world: World
+
+    private static let watched = SlotSet(History.watchedSlots.map { SlotRange($0) })
+
+    // MARK: Moments
+
+    /// B1, B2 and B3 for a time of the window.
+    func check(at time: Int64, _ random: inout SplitMix64) async throws(ArchiveError) {
+        guard let reading = try await location.reading(at: time, in: catalog) else {
+            return world.fail("B1", "\(time) is in the window \(catalog.window), and is not found")
+        }
+        let shards = History.watchedSlots.indices.flatMap { halves(of: $0, at: reading.cuts) }
+            .map(\.cut.shard)
+        for cut in reading.cuts where shards.contains(cut.shard) { check(cut, isLastAt: time) }
+        try await check(reading, &random)
+    }
+
+    /// B1 and B3.
+    func check(_ reading: ArchiveReading, _ random: inout SplitMix64) async throws(ArchiveError) {
+        let found = try await read(reading, &random)
+        for (index, slot) in History.watchedSlots.enumerated() {
+            let halves = halves(of: index, at: reading.cuts)
+            let contents = halves.map {
+                recorder.keys(of: index, at: $0.cut.position, leaving: $0.leaving)
+            }
+            guard let difference = comparison.difference(of: found[index], from: contents) else {
+                continue
+            }
+            let cuts = halves.map { "\($0.cut.text)" + ($0.leaving < .max ? " (has left)" : "") }
+            world.fail("B1", "\(describe(reading)), slot \(slot) from \(cuts): \(difference)")
+        }
+        checkSavedKeys(found, of: reading)
+    }
+
+    /// The shards whose keys of the slot count: the last ones that had got it at their cuts.
+    private func halves(
+        of index: Int, at cuts: [StreamCut]
+    ) -> [(cut: StreamCut, leaving: Revision)] {
+        let all = holders[index]
+        for position in all.indices.reversed() {
+            let shards = all[position].shards
+            let halves = shards.compactMap { shard -> (cut: StreamCut, leaving: Revision)? in
+                let stay = all[...position].reversed().prefix { $0.shards.first == shard }
+                let since = shard == shards.last ? all[position].revision : stay.last?.revision
+                guard let cut = cuts.first(where: { $0.shard == shard }),
+                    cut.mark.revision >= since ?? 0
+                else { return nil }
+                return (
+                    cut, all[position...].first { !$0.shards.contains(shard) }?.revision ?? .max
+                )
+            }
+            if halves.count == shards.count { return halves }
+        }
+        return []
+    }
+
+    /// B2. Marks that follow no effects may be left out.
+    private func check(_ cut: StreamCut, isLastAt time: Int64) {
+        guard cut.mark.time <= time,
+            recorder.stream(of: cut.history)?.marks.contains(where: { $0.cut == cut }) == true
+        else { return world.fail("B2", "\(time) is cut at \(cut.text), which is no earlier mark") }
+        let path = recorder.survivingPath(of: cut.shard)
+        let isLost = !path.contains { $0.history == cut.history && $0.offset >= cut.offset }
+        for step in path where step.history.since >= cut.history.since {
+            // A successor's clock may be behind the marks of a lost tail.
+            let end = step.history == cut.history ? time : time - skew - 1
+            let later = recorder.stream(of: step.history)?.marks.last {
+                $0.cut.offset <= step.offset && $0.cut.mark.time <= end
+                    && ($0.effectEnd > cut.offset || isLost && step.history != cut.history)
+            }
+            guard let later else { continue }
+            world.fail("B2", "\(time) is cut at \(cut.text), not at \(later.cut.text)")
+        }
+    }
+
+    /// B3.
+    private func checkSavedKeys(_ found: [[DumpedKey]], of reading: ArchiveReading) {
+        guard let savedAt = world.storage.archive?.savedAt, reading.time >= savedAt + skew,
+            world.plan.keepsSavedKeys
+        else { return }
+        for (keys, name) in zip(found, SavedKeys.other.names)
+        where !keys.contains(where: { $0.key == name }) {
+            let cuts = reading.cuts.map(\.text)
+            world.fail("B3", "\(describe(reading)) lacks \(KeyComparison.text(name)); \(cuts)")
+        }
+    }
+
+    // MARK: Backups
+
+    /// B4 and B3.
+    func check(_ backup: ListedBackup, _ random: inout SplitMix64) async throws(ArchiveError) {
+        let parts = try await location.index(of: backup, in: catalog).parts
+        func slots(_ halves: BackupPart.Half...) -> (count: Int, union: SlotSet) {
+            let sets = parts.filter { halves.contains($0.half) }.map(\.slots)
+            return (sets.reduce(0) { $0 + $1.count }, sets.reduce(SlotSet()) { $0.union($1) })
+        }
+        guard slots(.whole, .source) == (HashSlot.count, .all), slots(.source) == slots(.target)
+        else { return world.fail("B4", "backup \(backup.id) has not each slot once: \(parts)") }
+
+        let reading = ArchiveReading(backup.id, of: catalog.cluster, at: backup.startedAt)
+        let found = try await read(reading, &random)
+        for (index, slot) in History.watchedSlots.enumerated() {
+            var contents: [[DumpedKey]?] = []
+            for part in parts.sorted(by: { $0.half.rawValue < $1.half.rawValue })
+            where part.slots.contains(slot) {
+                let reader = try await PartReader(
+                    part, of: catalog.folder(of: backup), in: location)
+                let at = HistoryPosition(history: part.history, offset: reader.offset(of: slot))
+                contents.append(recorder.keys(of: index, at: at))
+            }
+            if let difference = comparison.difference(of: found[index], from: contents) {
+                world.fail("B4", "backup \(backup.id), slot \(slot): \(difference)")
+            }
+        }
+        checkSavedKeys(found, of: reading)
+    }
+
+    // MARK: Reading
+
+    /// The keys of each watched slot. Now and then all slots are read, or the room is too small.
+    private func read(
+        _ reading: ArchiveReading, _ random: inout SplitMix64
+    ) async throws(ArchiveError) -> [[DumpedKey]] {
+        world.counters.restoredMoments += 1
+        var settings = ArchiveReader.Settings()
+        let slots = random.chance(30) ? SlotSet.all : Self.watched
+        if slots != .all, random.chance(300) {
+            settings.scratchByteLimit = 5_000 + random.below(40_000)
+        }
+        do {
+            return try await read(slots, of: reading, settings, seed: random.next())
+        } catch {
+            guard error.description.contains("--restore-memory") else { throw error }
+            return try await read(slots, of: reading, .init(), seed: random.next())
+        }
+    }
+
+    private func read(
+        _ slots: SlotSet, of reading: ArchiveReading, _ settings: ArchiveReader.Settings,
+        seed: UInt64
+    ) async throws(ArchiveError) -> [[DumpedKey]] {
+        let reader = try await ArchiveReader(
+            reading, in: catalog, at: location, settings, seed: seed)
+        var found = History.watchedSlots.map { _ in [DumpedKey]() }
+        var finished = SlotSet()
+        try await reader.read(slots, matching: nil) { batch in
+            for key in batch.keys {
+                let slot = keySlot(key.name)
+                guard let index = History.watchedSlots.firstIndex(of: slot),
+                    !finished.contains(slot)
+                else {
+                    world.fail("B1", "\(KeyComparison.text(key.name)) comes out of turn")
+                    continue
+                }
+                found[index].append(
+                    DumpedKey(key.name, payload: key.payload ?? [], expiry: key.expiry))
+            }
+            finished = finished.union(batch.finished)
+            return true
+        }
+        if finished != slots { world.fail("B1", "\(describe(reading)) ends with \(finished)") }
+        return found
+    }
+
+    private func describe(_ reading: ArchiveReading) -> String {
+        "\(reading.time) over backup \(reading.backup) in manifest \(catalog.number)"
+    }
+}
+
+extension StreamCut {
+    var position: HistoryPosition { HistoryPosition(history: history, offset: offset) }
+
+    /// For messages.
+    var text: String {
+        "\(mark.kind) mark \(mark.time) of \(shard.short) since \(history.since) at \(offset), "
+            + "revision \(mark.revision)"
+    }
+}
+
+extension Plan {
+    /// Whether nothing removes the ``SavedKeys`` that the mistake leaves.
+    fileprivate var keepsSavedKeys: Bool {
+        workload.flushShare == 0
+            && !schedule.faults.contains { if case .loseKeys = $0.action { true } else { false } }
+    }
+}

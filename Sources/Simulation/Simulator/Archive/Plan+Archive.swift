@@ -1,0 +1,143 @@
+// The plans of runs in which the nodes have a location (DESIGN D28).
+
+import ArchiveReplay
+import ClusterService
+import EmberCluster
+import KeyArchive
+
+/// The pace and the limits of a run's archive. They are small, so that a short run meets them all.
+struct ArchivePlan: Sendable {
+    var settings = ArchiveSettings()
+    var sizes = ObjectSizes()
+    var window: Duration
+    /// Whether operators change the ``SavedKeys`` by mistake before the faults.
+    var hasMistake = false
+    /// Whether one of them is so large that a restore writes it in pieces.
+    var hasLargeValue = false
+
+    /// No wall clock is wrong by more milliseconds.
+    static let skewLimit = 1_000
+
+    fileprivate init(_ random: inout SplitMix64) {
+        settings.interval = .milliseconds(random.pick([150, 400]))
+        settings.idleInterval = .seconds(1)
+        settings.baseInterval = .seconds(random.pick([4, 3_600]))
+        settings.baseBackoff = .seconds(1)
+        settings.partByteLimit = random.pick([1, 256 << 20])
+        settings.archiver.segmentByteLimit = random.pick([500, 64 << 20])
+        settings.archiver.idleByteLimit = TimeMark.byteCount * random.pick([2, 600])
+        settings.reader.batchByteCount = random.pick([1, 256 << 10])
+        sizes.frameByteCount = random.pick([2_000, 30_000])
+        sizes.partByteCount = random.pick([20_000, 100_000])
+        sizes.readByteCount = random.pick([15_000, 300_000])
+        window = .seconds(random.pick([3, 6, 3_600]))
+    }
+}
+
+extension Plan {
+    /// Backups and streams go to a location that fails, while everything else fails too.
+    static func archiving(_ random: inout SplitMix64) -> Plan {
+        var plan = withArchive(&random)
+        for _ in 0..<2 + random.below(6) {
+            let request = random.pick([
+                ArchiveAction.backup, .backup, .point, .point, .point, .verify, .schedule, .delete,
+                .suspend,
+            ])
+            let action = Fault.Action.archive(request, random.below(1_000))
+            plan.schedule.add(Fault(at: plan.drawMoment(&random), action))
+        }
+        if plan.clients.openSlots == 0, random.chance(150) {
+            plan.add(.loseKeys(random.below(plan.nodeCount)), lasting: 1_000, &random)
+        }
+        return plan
+    }
+
+    /// Operators undo a mistake in the live cluster.
+    static func restoring(_ random: inout SplitMix64) -> Plan {
+        var plan = withArchive(&random)
+        plan.archive?.hasMistake = true
+        plan.archive?.window = .seconds(3_600)
+        plan.workload.flushShare = 0
+        let isLarge = plan.connectionRoom >= 20_000 && random.chance(500)
+        plan.archive?.hasLargeValue = isLarge
+        // Without clients, a restore needs no pattern.
+        if random.chance(200) { plan.clients.data = 0 }
+        // A restore takes less than a second. It begins just before or after some fault.
+        let moments = plan.schedule.faults.map(\.at) + [plan.drawMoment(&random)]
+        let at = max(0, (plan.splitTime ?? random.pick(moments)) + time(random.below(900) - 600))
+        plan.schedule.add(Fault(at: at, .archive(.restore, random.below(1_000))))
+        return plan
+    }
+
+    private static func time(_ milliseconds: Int) -> Int64 { Int64(milliseconds) * 1_000_000 }
+
+    /// When the first primary loses its replica; see ``addLostTail(_:)``.
+    private var splitTime: Int64? {
+        schedule.faults.first { $0.action == .split(1, 1 << nodeCount) }?.at
+    }
+
+    private static func withArchive(_ random: inout SplitMix64) -> Plan {
+        var plan: Plan
+        switch random.below(10) {
+        case 0, 1:
+            plan = .openingSlots(&random)
+            plan.clients.thinkTime = 30_000_000
+        case 2:
+            plan = .reshaping(&random)
+            // The archive must catch up before the spec is reached.
+            plan.schedule.faults.removeAll { if case .destroy = $0.action { true } else { false } }
+        default:
+            plan = .keepingKeys(&random)
+            plan.faultDuration = 8_000_000_000
+            plan.workload = Workload(drawnBy: &random)
+            plan.addTroubleOfShards(&random)
+        }
+        plan.keepingShare = 1_000
+        plan.archive = ArchivePlan(&random)
+        plan.schedule.faults.removeAll { if case .jump = $0.action { true } else { false } }
+        for node in 0..<random.pick([0, 0, plan.nodeCount + plan.spareCount]) {
+            let limit = random.pick([30, ArchivePlan.skewLimit])
+            let jump = Fault.Action.jump(node, random.below(2 * limit + 1) - limit)
+            plan.schedule.add(Fault(at: plan.drawMoment(&random) / 2, jump))
+        }
+        for _ in 0..<random.below(4) {
+            let failure = random.pick(BucketFailure.allCases)
+            plan.add(.bucket(failure), lasting: 4_000, &random)
+        }
+        return plan
+    }
+
+    private mutating func addTroubleOfShards(_ random: inout SplitMix64) {
+        switch random.below(8) {
+        case 0:
+            // Only the location fails.
+            schedule.add(Fault(at: 0, .bucket(.dead), for: faultDuration))
+            return
+        case 1, 2, 3: addLostTail(&random)
+        case 4:
+            keyDiskByteCount = (3 + random.below(4)) << 20
+            for _ in 0..<3 {
+                let node = random.below(nodeCount + spareCount)
+                add(.fillKeys(node, leaving: random.pick([0, 170, 300])), lasting: 4_000, &random)
+            }
+        default: addHandovers(&random)
+        }
+        addMigrations(count: random.pick([0, 4, 15]), &random)
+        addFaults([.crash, .crash, .pause, .partition, .network], count: random.below(6), &random)
+    }
+
+    /// The first primary goes on without its only replica, and dies. The archive may have more of
+    /// its stream than the successor then.
+    private mutating func addLostTail(_ random: inout SplitMix64) {
+        (spareCount, replicaCount, promisingShare) = (1, 1, 100)
+        let (at, length) = (drawMoment(&random) / 2, Self.time(500 + random.below(2_500)))
+        schedule.add(Fault(at: at, .split(1, 1 << nodeCount), for: length + Self.time(100)))
+        schedule.add(Fault(at: at + length, .kill(0), for: Self.time(3_000)))
+    }
+
+    /// - Parameter lasting: At most so many milliseconds.
+    private mutating func add(_ action: Fault.Action, lasting: Int, _ random: inout SplitMix64) {
+        let at = drawMoment(&random)
+        schedule.add(Fault(at: at, action, for: Self.time(50 + random.below(lasting))))
+    }
+}

@@ -1,0 +1,97 @@
+// The location of a simulated archive: its objects, and what goes wrong with requests for them.
+
+import EmberCluster
+import KeyArchive
+
+/// A spell in which the location does not work well. Schedules use the raw values.
+package enum BucketFailure: String, Hashable, Sendable, CaseIterable {
+    /// Each request takes up to some tenths of a second.
+    case slow
+    /// No request arrives.
+    case dead
+    /// No object is written.
+    case full
+    /// Every third request fails, loses its reply, or arrives after its timeout.
+    case flaky
+}
+
+/// The objects of a location at one moment.
+struct SimObjects {
+    /// Ascending.
+    private(set) var names: [String] = []
+    private var contents: [String: [UInt8]] = [:]
+
+    subscript(name: String) -> [UInt8]? {
+        get { contents[name] }
+        set {
+            let position = names.partitioningIndex { $0 >= name }
+            if contents[name] != nil { names.remove(at: position) }
+            if newValue != nil { names.insert(name, at: position) }
+            contents[name] = newValue
+        }
+    }
+
+    func page(of folder: String, after last: String?, limit: Int) -> [String] {
+        let start = names.partitioningIndex { $0 > max(last ?? "", folder) }
+        return Array(names[start...].prefix(limit).prefix { $0.hasPrefix(folder) })
+    }
+}
+
+/// A location that all nodes of a run share. Times are in nanoseconds.
+///
+/// Confined to the thread that runs the world.
+final class SimBucket: @unchecked Sendable {
+    /// What becomes of one request.
+    enum Outcome: CaseIterable {
+        case served, refused, replyLost
+        /// The client gets an error, and the request is carried out some time later.
+        case late
+    }
+
+    var objects = SimObjects()
+    /// The present spells. One kind may be here several times.
+    var failures: [BucketFailure] = []
+    /// The share of requests that fail outside of spells, in permille.
+    var failureShare: Int
+    let pageSize: Int
+    private let latencyMean: Int64
+    private var random: SplitMix64
+
+    init(random: SplitMix64) {
+        self.random = random
+        failureShare = self.random.pick([0, 5, 30])
+        pageSize = self.random.pick([5, 40, 1_000])
+        latencyMean = self.random.pick([100_000, 1_000_000, 4_000_000])
+    }
+
+    func end(_ failure: BucketFailure) {
+        if let index = failures.firstIndex(of: failure) { failures.remove(at: index) }
+    }
+
+    /// For one way of a request.
+    func drawLatency() -> Int64 {
+        10_000 + random.exponential(mean: failures.contains(.slow) ? 150_000_000 : latencyMean)
+    }
+
+    /// From the error that a client gets until its request is carried out.
+    func drawDelay() -> Int64 { random.exponential(mean: random.pick([5_000_000, 700_000_000])) }
+
+    func drawOutcome(needsRoom: Bool) -> Outcome {
+        if failures.contains(.dead) || needsRoom && failures.contains(.full) { return .refused }
+        let fails = random.chance(failures.contains(.flaky) ? 333 : failureShare)
+        return fails ? random.pick([.refused, .replyLost, .late]) : .served
+    }
+}
+
+/// Stores frames as they are.
+struct PlainCodec: FrameCodec {
+    func encode(_ plain: [UInt8], context _: [UInt8]) -> (bytes: [UInt8], key: UInt64) {
+        (plain, 0)
+    }
+
+    func accepts(key: UInt64) -> Bool { key == 0 }
+
+    func decode(_ stored: [UInt8], key _: UInt64, context _: [UInt8], byteCount: Int) -> [UInt8]? {
+        stored.count == byteCount ? stored : nil
+    }
+}

@@ -1,0 +1,113 @@
+import EmberCluster
+import KeyArchive
+
+/// The way from one process to a ``SimBucket``.
+///
+/// Confined to the thread that runs the world.
+struct SimObjectStore: ObjectStore, @unchecked Sendable {
+    unowned let world: World
+    let bucket: SimBucket
+    /// Nil for a checker. Its requests take no time, and never fail.
+    var process: ProcessID?
+
+    func read(_ name: String, from offset: Int, count: Int) async throws(ArchiveError) -> [UInt8] {
+        try await request { () throws(ArchiveError) in
+            guard let bytes = bucket.objects[name] else { throw .missing(name) }
+            return Array(bytes.dropFirst(offset).prefix(count))
+        }
+    }
+
+    func create(_ name: String, _ bytes: [UInt8]) async throws(ArchiveError) {
+        try await request(needsRoom: true) { () throws(ArchiveError) in
+            guard bucket.objects[name] == nil else { throw .exists(name) }
+            put(bytes, as: name)
+        }
+    }
+
+    func beginUpload(_ name: String) async throws(ArchiveError) -> any ObjectUpload {
+        try await request(needsRoom: true) {}
+        return Upload(of: name, to: self)
+    }
+
+    func remove(_ names: [String]) async throws(ArchiveError) {
+        try await request {
+            for name in names {
+                trace("removed", name)
+                bucket.objects[name] = nil
+            }
+            world.checker(ArchiveChecker.self)?.removedObjects(in: world)
+        }
+    }
+
+    func list(_ folder: String, after last: String?) async throws(ArchiveError) -> [String] {
+        try await request { bucket.objects.page(of: folder, after: last, limit: bucket.pageSize) }
+    }
+
+    func folders() async throws(ArchiveError) -> [String] {
+        try await request {
+            Set(bucket.objects.names.map { String($0.prefix { $0 != "/" }) }).sorted()
+        }
+    }
+
+    private func put(_ bytes: [UInt8], as name: String) {
+        if let former = bucket.objects[name], former != bytes {
+            world.fail("B5", "the object \(name) is replaced by other bytes")
+        }
+        trace("stored \(bytes.count) bytes as", name)
+        bucket.objects[name] = bytes
+    }
+
+    private func trace(_ verb: String, _ name: String) {
+        world.log.add(.disk, node: process?.node ?? 0, at: world.time, UInt64(name.utf8.count)) {
+            "bucket: \(verb) \(name.drop { $0 != "/" })"
+        }
+    }
+
+    /// A request that is on its way arrives, also if its process is paused or ends meanwhile.
+    private func request<Value>(
+        needsRoom: Bool = false, _ body: @escaping @Sendable () throws(ArchiveError) -> Value
+    ) async throws(ArchiveError) -> Value {
+        guard let process else { return try body() }
+        let failure = ArchiveError.unavailable("the bucket does not answer")
+        guard world.process(process) != nil else { throw failure }
+        await world.sleep(bucket.drawLatency())
+        var result = Result<Value, ArchiveError>.failure(failure)
+        switch bucket.drawOutcome(needsRoom: needsRoom) {
+        case .served: result = Result(catching: body)
+        case .refused: break
+        case .replyLost: _ = try? body()
+        case .late:
+            world.spawn { [world, delay = bucket.drawDelay()] in
+                await world.sleep(delay)
+                _ = try? body()
+            }
+        }
+        await world.sleep(bucket.drawLatency(), in: process)
+        guard world.process(process) != nil else { throw failure }
+        return try result.get()
+    }
+
+    private final class Upload: ObjectUpload {
+        private let name: String
+        private let store: SimObjectStore
+        private var bytes: [UInt8] = []
+
+        init(of name: String, to store: SimObjectStore) {
+            self.name = name
+            self.store = store
+        }
+
+        func append(_ part: [UInt8]) async throws(ArchiveError) {
+            try await store.request(needsRoom: true) {}
+            bytes += part
+        }
+
+        func finish() async throws(ArchiveError) {
+            try await store.request(needsRoom: true) { [store, name, bytes] in
+                store.put(bytes, as: name)
+            }
+        }
+
+        func abort() async { try? await store.request {} }
+    }
+}

@@ -1,0 +1,169 @@
+// The archive's part of processes, and the phases of a run that are about it (DESIGN D28).
+
+import ClusterEngine
+import ClusterService
+import DataPath
+import EmberCluster
+import KeyArchive
+import Keyspace
+import NodeDriver
+
+/// The state of a run with an ``ArchivePlan``.
+final class ArchiveRun {
+    let plan: ArchivePlan
+    let bucket: SimBucket
+    let recorder = StreamRecorder()
+    /// Of the last process of each node, by the number of the node.
+    var archives: [Int: NodeArchive] = [:]
+    /// A time at which all ``SavedKeys`` were as they were created, in Unix milliseconds.
+    var savedAt: Int64?
+    /// The moments that a restore can undo the mistake with.
+    var moments: [RestoreMoment] = []
+
+    init(_ plan: ArchivePlan, _ streams: RandomStreams) {
+        self.plan = plan
+        bucket = SimBucket(random: streams.stream("bucket"))
+    }
+}
+
+extension World {
+    /// In nanoseconds. A shard may wait ten seconds for its members, and a copy much longer.
+    private static let archiveLimit: Int64 = 60_000_000_000
+
+    /// The true time in Unix milliseconds.
+    var wallMilliseconds: Int64 { SimClock(offset: 0).wallMilliseconds(at: time) }
+
+    // MARK: Processes
+
+    /// Gives a new process its location. The services that are made later have it.
+    func openArchive(at node: SimNode, _ process: SimProcess) {
+        guard let run = storage.archive else { return }
+        let store = SimObjectStore(world: self, bucket: run.bucket, process: node.processID)
+        run.archives[node.index] = NodeArchive(
+            at: ArchiveLocation(store, codec: PlainCodec(), sizes: run.plan.sizes),
+            url: "sim://bucket", stream: primaryStream(of: process, on: node),
+            settings: run.plan.settings)
+        run.recorder.observe(process, of: node)
+        spawn(on: node) { api in await api.service.runArchive() }
+    }
+
+    // MARK: Before the faults
+
+    /// Writes the ``SavedKeys``, and waits until the window has them.
+    func prepareArchive() {
+        guard let archive = storage.archive, violation == nil else { return }
+        enter("archive")
+        propose(.configure(SettingsChange(\.archiveWindow, archive.plan.window)), at: nodes[0])
+        changeSavedKeys { $0.creation(isLarge: archive.plan.hasLargeValue && $1 == 1) }
+        // Each primary writes a mark meanwhile.
+        run(for: 300_000_000)
+        let savedAt = wallMilliseconds
+        archive.savedAt = savedAt
+        awaitWindow(through: savedAt)
+        guard archive.plan.hasMistake, violation == nil else { return }
+        archive.moments = [.time(reference?.state.archive.summary.window?.upperBound ?? savedAt)]
+        addMoments(to: archive)
+        checker(RestoreChecker.self)?.noteSavedKeys(in: self)
+        changeSavedKeys { kind, _ in kind.mistake }
+        checker(RestoreChecker.self)?.noteSavedKeys(in: self)
+        // No failure may undo the mistake, so all disks and replicas get it.
+        run(for: 2_200_000_000)
+    }
+
+    private func changeSavedKeys(by command: (SavedKeys, _ keyIndex: Int) -> [String]) {
+        var rest = SavedKeys.allCases.flatMap { kind in
+            kind.names.enumerated().map { ($1, command(kind, $0)) }
+        }
+        let isDone = run(for: Self.archiveLimit) { [self] in
+            // Only a slot that nobody moves can be written without a client.
+            guard reference?.state.jobs.allSatisfy(\.isAtRest) == true, isConverged else {
+                return false
+            }
+            for node in nodes {
+                guard let process = node.process else { continue }
+                refresh(node, process)
+                rest.removeAll { name, words in
+                    guard process.gate.mayServe, process.gate.serves(keySlot(name)) else {
+                        return false
+                    }
+                    _ = execute(words[0], name, Array(words[1...]), at: node)
+                    return true
+                }
+                process.keyDisk?.commit()
+            }
+            storage.archive?.recorder.capture(in: self)
+            return rest.isEmpty
+        }
+        if !isDone { fail("L0", "nobody takes the saved keys: \(differences)") }
+    }
+
+    private func addMoments(to archive: ArchiveRun) {
+        spawn(on: nodes[0]) { [self] api in
+            for _ in 0..<20 where await addPoint(named: "before", through: api) {
+                storage.archive?.moments.append(.point("before"))
+                break
+            }
+            let job = await start(.backup(BackupOrder()), through: api, waiting: .seconds(30))
+            if let job, job.status == .succeeded {
+                storage.archive?.moments.append(.backup(job.id))
+            }
+        }
+        let isDone = run(for: Self.archiveLimit) { archive.moments.count == 3 }
+        if !isDone { fail("B6", "a healthy cluster has made only \(archive.moments)") }
+    }
+
+    private func awaitWindow(through end: Int64) {
+        let isDone = run(for: Self.archiveLimit) { [self] in
+            guard let state = reference?.state, state.archiveJobs.isEmpty else { return false }
+            return state.archive.summary.window?.upperBound ?? 0 >= end
+                && state.archive.trouble == nil
+        }
+        guard !isDone, let state = reference?.state else { return }
+        let jobs = state.archiveJobs.map { "\($0.id) \($0.job.phase) \($0.job.obstacles)" }
+        fail("B6", "the window does not reach \(end): \(state.archive), jobs \(jobs)")
+    }
+
+    // MARK: After the faults
+
+    /// B6: once all is healed, the window reaches the present, the jobs end, and garbage goes.
+    /// Then the continuous archive is turned off, so that the cluster can come to rest.
+    func finishArchive() {
+        guard let archive = storage.archive, violation == nil else { return }
+        enter("archive heals")
+        archive.bucket.failureShare = 0
+        let healedAt = wallMilliseconds
+        configure(\.archivesContinuously, to: true)
+        awaitWindow(through: healedAt)
+        guard let checker = checker(ArchiveChecker.self), violation == nil else { return }
+        checker.audit(count: 12, in: self)
+        executor.drain()
+
+        let former = archive.bucket.objects.names
+        configure(\.archiveWindow, to: .seconds(1))
+        var garbage = former
+        for _ in 0..<40 where !garbage.isEmpty && violation == nil {
+            run(for: 500_000_000)
+            garbage = checker.garbage(among: former, in: self)
+        }
+        if let name = garbage.first { fail("B6", "no manifest lists \(name), and it stays") }
+        configure(\.archivesContinuously, to: false)
+    }
+
+    private func configure<Value: Equatable>(
+        _ field: WritableKeyPath<ClusterSettings, Value>, to value: Value
+    ) {
+        func isSet() -> Bool { reference?.state.settings[keyPath: field] == value }
+        for node in members + members where !isSet() && violation == nil {
+            propose(.configure(SettingsChange(field, value)), at: node)
+            run(for: 5_000_000_000, until: isSet)
+        }
+        if !isSet() { fail("L2", "a setting of the archive is not changed: \(differences)") }
+    }
+}
+
+extension Job {
+    /// Whether it has ended, or moves no slots.
+    fileprivate var isAtRest: Bool {
+        if case .migration = kind { status.isEnded } else { true }
+    }
+}

@@ -1,0 +1,338 @@
+import ArchiveReplay
+import ClusterEngine
+import ClusterService
+import DataPath
+import EmberCluster
+import KeyArchive
+import Keyspace
+import ShardReplication
+
+/// Compares the archive with what the stores really held (DESIGN D28). It reads the location every
+/// second, and at the end of the faults.
+///
+/// - B1: a time of the window restores each slot as its owner had it at its mark. A slot that has
+///   left is as it was last, and an open slot has both halves.
+/// - B2: that mark is the last one not after the time, in the history that served. Marks have the
+///   time of their clock, follow each write soon, and stand before each flush.
+/// - B3: a key that was there all the time is in every backup and at every time.
+/// - B4: a backup has each slot once, as it was at its offset. No write before a restore point has
+///   begun after a write behind it.
+/// - B5: the location has all that the last manifest lists, and no object changes.
+/// - B6: see ``World/finishArchive()``.
+/// - B7: no gap is without a cause, and the archive never diverges.
+/// - B8: the archive holds up no write.
+///
+/// Confined to the thread that runs the world.
+final class ArchiveChecker: Checker, @unchecked Sendable {
+    private struct Write {
+        let position: HistoryPosition
+        let begin: Int64
+        let end: Int64
+    }
+
+    /// Marks follow writes within 100 ms, if the data thread runs. In nanoseconds.
+    private static let markDelayLimit: Int64 = 500_000_000
+    /// A key log that has no room gets some by a rewrite within this time.
+    private static let rewriteLimit: Int64 = 4_000_000_000
+
+    private var log = LogReplay()
+    private var holders = History.watchedSlots.map { _ in [SlotHolders]() }
+    private var writes: [Write] = []
+    /// By the number of the node: when its first write without a mark could have got one.
+    private var unmarkedSince: [Int: Int64] = [:]
+    /// By the number of the node: when its key disk last took writes, or had a fault.
+    private var admittedAt: [Int: Int64] = [:]
+    private var nextAudit: Int64 = 0
+    private var random: SplitMix64?
+    private let comparison = KeyComparison()
+    private var checkedBackups: Set<JobID> = []
+    private var checkedPoints: Set<RestorePoint> = []
+    /// The names that the last manifest lists, as of the last ``checkObjects(of:at:in:)``.
+    private var listed: (names: Set<String>, catalog: Catalog)?
+    /// The first manifest with a window, after the warm-up.
+    private var first: Catalog?
+    /// Whether something has happened since then that may cost the archive a part of a stream.
+    private var hasCauseForGap = false
+
+    // MARK: The log
+
+    func stepped(_ node: SimNode, in world: World) {
+        guard world.storage.archive != nil, let process = node.process,
+            process.summary.identity.cluster == world.cluster
+        else { return }
+        if let entries = log.advance(to: process), let state = log.state {
+            for entry in entries { note(entry, in: world) }
+            noteHolders(in: state)
+        }
+        checkAdmission(at: node, process, in: world)
+        for other in world.nodes where unmarkedSince[other.index] != nil {
+            checkMarkDelay(at: other, in: world)
+        }
+        guard world.time >= nextAudit, !world.isWorkloadOver else { return }
+        nextAudit = world.time + 1_000_000_000
+        audit(count: 2, in: world)
+    }
+
+    private func note(_ entry: LogReplay.Entry, in world: World) {
+        noteHolders(in: entry.after)
+        if let trouble = entry.after.archive.trouble, trouble.kind == .diverged {
+            world.fail("B7", "the archive has diverged: \(trouble.message)")
+        }
+        let isRemoval = entry.after.archive.pending.contains {
+            if case .removeBackup = $0.request { true } else { false }
+        }
+        let hasLostShard = entry.before.shards.contains { entry.after.shards[$0.id] == nil }
+        if isRemoval || hasLostShard || !entry.after.archivesStreams {
+            hasCauseForGap = hasCauseForGap || first != nil
+        }
+    }
+
+    private func noteHolders(in state: ClusterState) {
+        for (index, slot) in History.watchedSlots.enumerated() {
+            let shards = [state.slots.owner(of: slot), state.openSlots[slot]?.target]
+                .compactMap(\.self)
+            guard !shards.isEmpty, shards != holders[index].last?.shards else { continue }
+            holders[index].append(SlotHolders(revision: state.revision, shards: shards))
+        }
+    }
+
+    // MARK: Primaries
+
+    func executed(
+        _ commands: [[[UInt8]]], _ reply: [UInt8], since begin: Int64, by node: SimNode,
+        in world: World
+    ) {
+        guard world.storage.archive?.recorder.hasAppended(node) == true,
+            let position = node.process?.replicator.store.position
+        else { return }
+        writes.append(Write(position: position, begin: begin, end: world.time))
+        unmarkedSince[node.index] = unmarkedSince[node.index] ?? world.time
+    }
+
+    func ended(_ node: SimNode, in world: World) {
+        (unmarkedSince[node.index], admittedAt[node.index]) = (nil, nil)
+    }
+
+    /// The node has written a mark in this event.
+    func marked(_ cut: StreamCut, by node: SimNode, in world: World) {
+        world.trace(.replication, node, cut.offset) { cut.text }
+        unmarkedSince[node.index] = nil
+        // Marks of one millisecond are spread over the next ones.
+        let error = abs(cut.mark.time - world.wallMilliseconds)
+        guard error > world.plan.wallErrorLimit + 50 else { return }
+        world.fail("B2", "the \(cut.text) is written at \(world.wallMilliseconds)")
+    }
+
+    /// The node has removed all keys in this event. The stream is recorded up to that unit.
+    func flushed(_ stream: RecordedStream, at node: SimNode, in world: World) {
+        guard let last = stream.marks.last, !hasSuspension(world.plan), !world.isWorkloadOver else {
+            return
+        }
+        // Flushes share a mark until the clock has passed it.
+        let isShared = last.cut.mark.time >= node.clock.wallMilliseconds(at: world.time)
+        if last.cut.mark.kind == .flush, isShared || last.effectEnd == stream.effectEnd { return }
+        world.fail("B2", "n\(node.index) removes all keys without a mark")
+    }
+
+    private func checkMarkDelay(at node: SimNode, in world: World) {
+        guard var since = unmarkedSince[node.index], let process = node.process else { return }
+        let mayMark =
+            !node.isPaused && process.published.view.state.archivesStreams
+            && process.replicator.assignment?.isPrimary == true && !process.replicator.isPaused
+            && process.published.leaseDeadline > node.clock.now(at: world.time)
+            && !process.published.effects.refusesWrites
+        since = max(mayMark ? since : world.time, process.busyUntil, process.dataThread.lastTask)
+        unmarkedSince[node.index] = process.replicator.assignment?.isPrimary == true ? since : nil
+        guard world.time > since + Self.markDelayLimit else { return }
+        world.fail("B2", "n\(node.index) has written no mark since \(seconds(since)) s")
+    }
+
+    private func checkAdmission(at node: SimNode, _ process: SimProcess, in world: World) {
+        guard let admission = process.keyDisk?.admission else { return }
+        let isHeldUp = admission.refusesWrites || admission.delaysWrites
+        let hasFault =
+            node.volume.keys.foreignByteCount > 0 || process.lockedUntil > world.time
+            || world.nodes.contains(where: \.isPaused)
+        if !isHeldUp || hasFault { admittedAt[node.index] = world.time }
+        guard let since = admittedAt[node.index], world.time > since + Self.rewriteLimit else {
+            return
+        }
+        world.fail("B8", "the key log of n\(node.index) takes no write since \(seconds(since)) s")
+    }
+
+    /// A run whose only fault is a dead location must have writes in that time.
+    func finished(in world: World) {
+        let faults = world.plan.schedule.faults
+        guard world.storage.archive != nil, world.plan.clients.data > 0, writes.isEmpty,
+            faults.allSatisfy({ if case .bucket = $0.action { true } else { false } })
+        else { return }
+        world.fail("B8", "no client has written anything")
+    }
+
+    private func hasSuspension(_ plan: Plan) -> Bool {
+        plan.schedule.faults.contains {
+            if case .archive(.suspend, _) = $0.action { true } else { false }
+        }
+    }
+
+    // MARK: The location
+
+    /// Calls `body` with the last manifest, in a copy of the location. The task takes no time.
+    private func inspect(
+        in world: World,
+        _ body: @escaping @Sendable (Catalog, ArchiveLocation) async throws(ArchiveError) -> Void
+    ) {
+        guard let run = world.storage.archive, let cluster = world.cluster, !world.isOver else {
+            return
+        }
+        let copy = SimBucket(random: SplitMix64(seed: 0))
+        copy.objects = run.bucket.objects
+        let store = SimObjectStore(world: world, bucket: copy)
+        let location = ArchiveLocation(store, codec: PlainCodec(), sizes: run.plan.sizes)
+        world.spawn { [self] in
+            do throws(ArchiveError) {
+                guard let catalog = try await location.catalog(of: cluster) else { return }
+                try await checkObjects(of: catalog, at: location, copy.objects)
+                try await body(catalog, location)
+            } catch {
+                if case .missing = error { world.fail("B5", "\(error)") }
+                world.fail("B1", "the archive cannot be read: \(error)")
+            }
+        }
+    }
+
+    func removedObjects(in world: World) { inspect(in: world) { _, _ in } }
+
+    private func checkObjects(
+        of catalog: Catalog, at location: ArchiveLocation, _ objects: SimObjects
+    ) async throws(ArchiveError) {
+        var names = catalog.states.map(catalog.names.state)
+        for listed in catalog.streams.flatMap(\.runs) {
+            names += listed.segments.map { catalog.names.segment($0, of: listed.run) }
+        }
+        for backup in catalog.backups {
+            let folder = catalog.folder(of: backup)
+            let parts = try await location.index(of: backup, in: catalog).parts
+            names += [folder.index] + parts.map { folder.part($0.id) }
+        }
+        if let name = names.first(where: { objects[$0] == nil }) { throw .missing(name) }
+        listed = (Set(names), catalog)
+    }
+
+    /// Those of the objects that are still there, and are of no use. Call it between two events.
+    func garbage(among names: [String], in world: World) -> [String] {
+        inspect(in: world) { _, _ in }
+        world.executor.drain()
+        guard let (listed, catalog) = listed else { return names }
+        // A part that was written in vain goes with its backup. Some manifests stay for readers.
+        let kept = catalog.backups.map { catalog.folder(of: $0).index.dropLast("backup".count) }
+        let oldest = catalog.number - min(catalog.number, 3 * Catalog.keptManifestCount)
+        return names.filter { name in
+            world.storage.archive?.bucket.objects[name] != nil && !listed.contains(name)
+                && !kept.contains(where: name.hasPrefix)
+                && !(name.hasPrefix(catalog.names.manifests)
+                    && name >= catalog.names.manifest(oldest))
+        }
+    }
+
+    /// Restores so many times of the window, and the backups and points that are new.
+    func audit(count: Int, in world: World) {
+        inspect(in: world) { [self] catalog, location throws(ArchiveError) in
+            guard let recorder = world.storage.archive?.recorder else { return }
+            var random = SplitMix64(seed: drawSeed(in: world))
+            let audit = ArchiveAudit(
+                catalog: catalog, location: location, recorder: recorder, holders: holders,
+                skew: 2 * world.plan.wallErrorLimit, comparison: comparison, world: world)
+            checkWindow(of: catalog, recorder, in: world)
+            for backup in catalog.backups where checkedBackups.insert(backup.id).inserted {
+                try await audit.check(backup, &random)
+            }
+            for point in catalog.points {
+                guard let reading = catalog.reading(of: point), checkedPoints.insert(point).inserted
+                else { continue }
+                checkOrder(at: point, in: world)
+                try await audit.check(reading, &random)
+            }
+            for _ in 0..<count where !catalog.window.isEmpty {
+                try await audit.check(at: drawTime(in: catalog, recorder, &random), &random)
+            }
+        }
+    }
+
+    private func drawSeed(in world: World) -> UInt64 {
+        var next = random ?? world.streams.stream("audits")
+        defer { random = next }
+        return next.next()
+    }
+
+    /// Most mistakes show at the ends of the window, and where owners or primaries change.
+    private func drawTime(
+        in catalog: Catalog, _ recorder: StreamRecorder, _ random: inout SplitMix64
+    ) -> Int64 {
+        let span = random.pick(catalog.window)
+        let changes = recorder.streams.flatMap { stream in
+            let marks = stream.marks.map(\.cut.mark)
+            return marks.indices.filter {
+                $0 == 0 || marks[$0].kind != .periodic
+                    || marks[$0].revision != marks[$0 - 1].revision
+            }.map { marks[$0].time }
+        }.filter { span.start < $0 && $0 <= span.end }
+        switch random.below(8) {
+        case 0: return span.start
+        case 1, 2: return span.end
+        case 3..<6 where !changes.isEmpty: return random.pick(changes) - random.pick([0, 0, 1])
+        default: return span.start + Int64(random.below(Int(span.end - span.start) + 1))
+        }
+    }
+
+    private func checkWindow(of catalog: Catalog, _ recorder: StreamRecorder, in world: World) {
+        let now = world.wallMilliseconds + world.plan.wallErrorLimit + 50
+        if let end = catalog.window.last?.end, end > now {
+            world.fail("B2", "the window ends at \(end), which is in the future")
+        }
+        guard let first else {
+            if !catalog.window.isEmpty, world.storage.archive?.savedAt != nil { first = catalog }
+            return
+        }
+        // A successor that lacks a part of the stream may have no key log from the archive's end.
+        let hasOthers = recorder.streams.contains { stream in
+            first.streams[stream.history.shard]?.head?.history.since ?? .max < stream.history.since
+        }
+        guard catalog.epoch != first.epoch, !hasCauseForGap, !hasOthers,
+            world.plan.keyDiskByteCount == nil
+        else { return }
+        world.fail("B7", "manifest \(catalog.epoch) has a gap without a cause")
+    }
+
+    private func checkOrder(at point: RestorePoint, in world: World) {
+        var (lastBegin, firstEnd) = (Int64.min, Int64.max)
+        for write in writes {
+            guard let cut = point.cuts.first(where: { $0.history == write.position.history }) else {
+                continue
+            }
+            if write.position.offset <= cut.offset {
+                lastBegin = max(lastBegin, write.begin)
+            } else {
+                firstEnd = min(firstEnd, write.end)
+            }
+        }
+        guard lastBegin > firstEnd else { return }
+        world.fail(
+            "B4",
+            "\(point.id) has a write of \(seconds(lastBegin)) s, and lacks one of "
+                + "\(seconds(firstEnd)) s")
+    }
+}
+
+extension Plan {
+    /// No wall clock is wrong by more milliseconds.
+    fileprivate var wallErrorLimit: Int64 {
+        schedule.faults.reduce(0) { limit, fault in
+            if case .jump(_, let error) = fault.action {
+                max(limit, Int64(abs(error)))
+            } else {
+                limit
+            }
+        }
+    }
+}

@@ -1,0 +1,97 @@
+import ClusterEngine
+import ClusterService
+import DataPath
+import EmberCluster
+import Keyspace
+import ShardReplication
+
+/// Watches the jobs of the archive, and restores of the ``SavedKeys`` into the live cluster.
+///
+/// B9: when a restore has succeeded, each primary has the keys of its moment that match the
+/// pattern. Keys that were to be kept, and those that do not match, are untouched, and nothing else
+/// is left behind. That holds until a replica takes over that was not in sync. B10: no job fails,
+/// unless retention has dropped what it reads.
+final class RestoreChecker: Checker {
+    private struct Check: Hashable {
+        let history: EmberCluster.History
+        let slot: HashSlot
+    }
+
+    private var log = LogReplay()
+    /// The restore that has succeeded; nil before, and when its keys may have been lost.
+    private var restored: (order: RestoreOrder, revision: Revision)?
+    private var checked: Set<Check> = []
+    private let comparison = KeyComparison()
+    /// The saved keys of each watched slot, before and after the mistake.
+    private var versions: [(saved: [DumpedKey], mistaken: [DumpedKey])] = []
+
+    /// The operator is about to make the mistake, or has made it.
+    func noteSavedKeys(in world: World) {
+        let keys = History.watchedSlots.map { slot in
+            let owner = world.nodes.compactMap(\.process).first { $0.gate.serves(slot) }
+            return Self.savedKeys(among: owner?.keyspace.dump(slot) ?? [])
+        }
+        versions = keys.indices.map { (versions.isEmpty ? keys[$0] : versions[$0].saved, keys[$0]) }
+    }
+
+    private static func savedKeys(among keys: [DumpedKey]) -> [DumpedKey] {
+        let names = SavedKeys.allCases.flatMap(\.names)
+        return keys.filter { names.contains($0.key) }
+    }
+
+    func stepped(_ node: SimNode, in world: World) {
+        guard world.storage.archive != nil, let process = node.process,
+            process.summary.identity.cluster == world.cluster
+        else { return }
+        for entry in log.advance(to: process) ?? [] { note(entry, in: world) }
+        let state = process.published.view.state
+        guard let (order, revision) = restored, state.revision >= revision,
+            process.replicator.assignment?.isPrimary == true,
+            let history = process.replicator.store.histories?.current,
+            state.shards[history.shard]?.primarySince == history.since,
+            log.state?.shards[history.shard]?.primarySince == history.since
+        else { return }
+        for (index, slot) in History.watchedSlots.enumerated()
+        where state.slots.owner(of: slot) == history.shard && state.openSlots[slot] == nil
+            && log.state?.revision == state.revision
+            && checked.insert(Check(history: history, slot: slot)).inserted
+        {
+            check(process.keyspace.dump(slot), of: index, after: order, at: node, in: world)
+        }
+    }
+
+    private func note(_ entry: LogReplay.Entry, in world: World) {
+        if case .failOver(let failover) = entry.command.action, entry.outcome == .changed,
+            entry.before.shards[failover.shard]?.isInSync(anyOf: [failover.successor.id]) != true
+        {
+            restored = nil
+        }
+        for former in entry.before.archiveJobs {
+            switch entry.after.jobs[former.id]?.status {
+            case .succeeded?:
+                if let order = former.order.restore { restored = (order, entry.after.revision) }
+            case .failed(let error)?:
+                let isVerification = former.order.reading != nil && former.order.restore == nil
+                if isVerification, "\(error)".contains("any more") { continue }
+                world.fail("B10", "job \(former.id) has failed: \(error)")
+            default: continue
+            }
+        }
+    }
+
+    private func check(
+        _ keys: [DumpedKey], of index: Int, after order: RestoreOrder, at node: SimNode,
+        in world: World
+    ) {
+        let (saved, mistaken) = versions[index]
+        let other = SavedKeys.other.names[index]
+        let matching = saved.filter { order.pattern == nil || $0.key != other }
+        let halves = order.onConflict == .replace ? [matching, mistaken] : [mistaken, matching]
+        // Clients write only keys with their own tags.
+        let tag = DataClient.key("", at: index)
+        let names = SavedKeys.allCases.map { $0.names[index] }
+        let found = keys.filter { names.contains($0.key) || !$0.key.starts(with: tag) }
+        guard let difference = comparison.difference(of: found, from: halves) else { return }
+        world.fail("B9", "a restore has succeeded, and at n\(node.index) \(difference)")
+    }
+}
