@@ -227,6 +227,7 @@ let data: [Target] = [
         [
             "EmberCluster", "RESPCodec", "Keyspace", "ShardReplication", "WireCodec",
             "ClusterEngine", "ClusterService", "NodeDriver", "DataPath", "ArchiveReplay",
+            "KeyArchive", "RDBFormat", "RaftConsensus", "GossipProtocol",
         ]),
     Layer.data.tests(
         "SlotMigrationTests",

@@ -20,6 +20,8 @@ public struct KeyspaceCall {
     public var waiter: Unmanaged<Waiter>?
     /// Set if the client uses `CLIENT TRACKING`.
     public var tracker: Tracker
+    /// Set if the caller wants to hear what a flush has removed. The caller keeps it alive.
+    public var flushReport: Unmanaged<FlushReport>?
     /// Whether a script has sent the command.
     public var isScripted: Bool
     /// The disk has room for fewer bytes than this. It concerns commands that store more than their
@@ -40,12 +42,25 @@ public struct KeyspaceCall {
         time = now
         waiter = nil
         tracker = Tracker()
+        flushReport = nil
         isScripted = false
         self.diskByteLimit = diskByteLimit
     }
 
     /// Whether the command comes from another store or from the disk. Such a call has no time.
     var isEffect: Bool { time == .min }
+}
+
+/// Tells the sender of `FLUSHALL` or `FLUSHDB` what the command has done. The reply does not.
+///
+/// Owner: the thread that executes the command.
+public final class FlushReport {
+    /// The keys that the last flush has removed, served or not.
+    package internal(set) var keyCount = 0
+    /// The time of the ``TimeMark`` before it; nil if the stream has no marks.
+    package internal(set) var markTime: Int64?
+
+    package init() {}
 }
 
 /// Where keys and values live.

@@ -6,13 +6,24 @@ import Synchronization
 /// These are refusals, and changes that are no entry of the log. Like refusals are counted in one
 /// record, so a flood of them takes no more room than a few.
 package final class AuditBuffer: Sendable {
+    /// Lets ``reportLimit`` records a second through to the observer.
+    private struct ReportQuota {
+        /// The second of the latest record, and how many came in that second.
+        private var (second, count) = (Int64(0), 0)
+
+        mutating func admits(_ record: AuditRecord) -> Bool {
+            if record.time / 1_000 != second { (second, count) = (record.time / 1_000, 0) }
+            count += 1
+            return count <= AuditBuffer.reportLimit
+        }
+    }
+
     /// Refusals that share their limits.
     private struct Refusals {
         private var records: [AuditRecord] = []
         /// Counts those that have found no room.
         private var others: AuditRecord?
-        /// The second of the latest refusal, and how many came in that second.
-        private var reported: (second: Int64, count: Int) = (0, 0)
+        private var quota = ReportQuota()
 
         var isEmpty: Bool { records.isEmpty }
         var all: [AuditRecord] { others.map { [$0] + records } ?? records }
@@ -20,10 +31,7 @@ package final class AuditBuffer: Sendable {
         /// - Returns: Whether the observer gets the refusal.
         mutating func add(_ refusal: AuditRecord) -> Bool {
             count(refusal)
-            let second = refusal.time / 1_000
-            let earlier = reported.second == second ? reported.count : 0
-            reported = (second, earlier + 1)
-            return earlier < AuditBuffer.reportLimit
+            return quota.admits(refusal)
         }
 
         mutating func removeAll() {
@@ -54,13 +62,15 @@ package final class AuditBuffer: Sendable {
         /// passwords.
         var ofUsers = Refusals()
         var ofAnonymous = Refusals()
+        var flushQuota = ReportQuota()
         var observer: (@Sendable (AuditRecord) -> Void)?
     }
 
     /// Different refusals of users in one batch, and as many of anonymous clients. For each of the
     /// two, one more record counts all others.
     package static let refusalLimit = 32
-    /// Refusals of users that the observer gets in a second, and as many of anonymous clients.
+    /// Refusals of users that the observer gets in a second, as many of anonymous clients, and as
+    /// many flushes of keys.
     package static let reportLimit = 10
     /// Stands for a name that no user has.
     package static let unknownUser = "(unknown)"
@@ -80,7 +90,7 @@ package final class AuditBuffer: Sendable {
         }
     }
 
-    func add(_ record: AuditRecord) {
+    func add(_ record: AuditRecord, isFlush: Bool = false) {
         let observer = state.withLock { state -> (@Sendable (AuditRecord) -> Void)? in
             switch record.kind {
             case .change:
@@ -88,7 +98,7 @@ package final class AuditBuffer: Sendable {
                 if let position = state.changes.surplus(over: AuditRecord.batchLimit).first {
                     state.changes.remove(at: position)
                 }
-                return state.observer
+                return !isFlush || state.flushQuota.admits(record) ? state.observer : nil
             case .refusal:
                 let isAnonymous = record.user.isEmpty || record.user == Self.unknownUser
                 let isReported =

@@ -23,11 +23,26 @@ extension ClusterService {
         if !caller.isNode { audit.add(record(.change, of: caller, summary)) }
     }
 
+    /// Records that the caller has removed all keys of this node's shard. It does not wait. A flush
+    /// of no keys has no record, so repeats do not displace the one that mattered.
+    ///
+    /// - Parameter markTime: Of the stream's mark before the flush. The record has this time, so a
+    ///   restore to it gives the keys that the flush has removed.
+    package func recordFlush(of keyCount: Int, at markTime: Int64?) {
+        let view = view
+        guard keyCount > 0, !caller.isNode, let shard = view.state.nodes[view.selfID]?.shard else {
+            return
+        }
+        let summary = ChangeSummary(
+            "flush_keys", of: "shard:\(shard)", "shard=\(shard.short) keys=\(keyCount)")
+        audit.add(record(.change, of: caller, summary, at: markTime), isFlush: true)
+    }
+
     func record(
-        _ kind: AuditRecord.Kind, of caller: Caller, _ summary: ChangeSummary
+        _ kind: AuditRecord.Kind, of caller: Caller, _ summary: ChangeSummary, at time: Int64? = nil
     ) -> AuditRecord {
         AuditRecord(
-            kind, at: wallMilliseconds(), on: view.selfID, user: caller.principal.name,
+            kind, at: time ?? wallMilliseconds(), on: view.selfID, user: caller.principal.name,
             address: caller.address, action: caller.action, reason: caller.reason ?? "",
             subject: summary.subject,
             detail: [summary.name, summary.detail].filter { !$0.isEmpty }.joined(separator: " "))

@@ -317,6 +317,8 @@ package protocol CommandThread {
     var asking: Asking? { get }
     /// The client's part in client-side caching, for its present command.
     var tracker: Tracker { get }
+    /// See ``KeyspaceCall/flushReport``.
+    var flushReport: Unmanaged<FlushReport>? { get }
     /// This thread, if its table has the commands that run scripts.
     var scriptThread: (any ScriptThread)? { get }
 
@@ -352,6 +354,8 @@ extension CommandThread {
     package var commands: CommandTable { .standard }
 
     package var tracker: Tracker { Tracker() }
+
+    package var flushReport: Unmanaged<FlushReport>? { nil }
 
     package var scriptThread: (any ScriptThread)? { nil }
 

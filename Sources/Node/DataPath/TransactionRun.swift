@@ -116,6 +116,7 @@ struct TransactionRun {
             var call = KeyspaceCall(
                 id, frame, slot: slot, now: now, diskByteLimit: gate.diskByteLimit(for: id))
             call.tracker = thread.tracker
+            if !id.isKeyed { call.flushReport = thread.flushReport }
             if let savepoint {
                 savepoint.execute(call, in: unit, into: &reply)
             } else {

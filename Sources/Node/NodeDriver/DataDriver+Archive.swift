@@ -17,7 +17,9 @@ extension DataDriver {
             reply(pauseWrites(token, until: now.advanced(by: duration), at: now))
         case .markPoint(let token, let reply): reply(markPoint(token, at: now))
 
-        case .secure, .write: task.dismiss()
+        case .secure(let history, let reply): secure(history, at: now, reply: reply)
+        case .write(let keys, let replacing, let history, let reply):
+            write(.init(keys: keys, isReplacing: replacing, history: history, reply: reply))
         }
     }
 }

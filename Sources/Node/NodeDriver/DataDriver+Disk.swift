@@ -72,6 +72,11 @@ extension DataDriver {
         replicator.noteFlushed(disk.flushed)
     }
 
+    /// The disk, and every replica that may be promoted, have the stream up to here.
+    var safeOffset: UInt64 {
+        min(member.offsetOfAllInSync, ports.disk == nil ? .max : flush.offset)
+    }
+
     func advanceFlush(to offset: UInt64, on disk: any KeyDiskPort) {
         while flush.offset < offset {
             // The journal is read second, so it has all effects up to that offset.

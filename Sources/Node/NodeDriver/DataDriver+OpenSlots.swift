@@ -63,7 +63,7 @@ extension DataDriver {
         // Each step of the mover may await a later offset.
         while let offset = keyMover.awaitedOffset {
             if let disk = ports.disk { advanceFlush(to: offset, on: disk) }
-            let next = min(member.offsetOfAllInSync, ports.disk == nil ? .max : flush.offset)
+            let next = safeOffset
             guard next != secured else { return }
             secured = next
             keyMover.secured(through: next, at: now)

@@ -42,6 +42,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     var resumeCount = 0
     var keyCallers = KeyCallers()
     var keyJobs = KeyJobWork()
+    var restores = RestoreWork()
     var postponed = PostponedInputs()
     var isTakingInput = false
     var flush = FlushProgress()
@@ -178,6 +179,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         answerWaiters { _ in true }
         answerComparisons(with: nil)
         dismissTransfers()
+        dismissRestores(unlessOf: nil)
     }
 
     private func follow(
@@ -258,6 +260,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         isStepping = true
         writeMark(at: now)
         runKeyJobs(at: now)
+        runRestores(at: now)
         while isStepDue {
             isStepDue = false
             member.noteAcknowledged()
@@ -268,6 +271,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
             }
             flushForWaiters()
             reportKeyJobs()
+            answerSecured(at: now)
             if movesKeys { writeToMigrations(at: now) }
             writeToReplicas(at: now)
             limitWriters(at: now)

@@ -14,6 +14,8 @@ struct DataTimers {
         case keyJobs
         /// A mark of time may be due, or the pause for a restore point is over.
         case mark
+        /// A restore has its next turn, or has waited long enough for the disk and the replicas.
+        case restores
         /// A slow script may have released the keys.
         case keys
         /// The last bytes of a dead primary have had time to arrive.

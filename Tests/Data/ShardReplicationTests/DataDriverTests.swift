@@ -10,7 +10,7 @@ import WireCodec
 @testable import ShardReplication
 
 /// Key files that flush when the test says so.
-private final class ManualDisk: KeyDiskPort {
+final class ManualDisk: KeyDiskPort {
     var flushed: UInt64 = 0
     private(set) var requested: UInt64 = 0
     let mayRewrite = false
@@ -51,9 +51,9 @@ final class DrivenNode: DataPorts {
 
     init(
         _ number: Int, _ role: ReplicationAssignment.Role, _ settings: ClusterSettings,
-        at now: Instant
+        backlog: Int = 1_000, at now: Instant
     ) {
-        node = TestNode(number, boot: 1, backlog: 1_000)
+        node = TestNode(number, boot: 1, backlog: backlog)
         driver = DataDriver(node.replicator, effects: effects, ports: self)
         node.replicator.store.log.onChange = { [unowned self] end, wakes in
             effects.write(through: end)
@@ -75,7 +75,8 @@ final class DrivenNode: DataPorts {
     var disk: (any KeyDiskPort)?
     func setTimer(to deadline: Instant) { deadlines.append(deadline) }
     var wallMilliseconds: Int64 = 0
-    func refreshedGate() -> ServingGate? { nil }
+    var serving: ServingState?
+    func refreshedGate() -> ServingGate? { serving.map { ServingGate($0, at: .zero) } }
     func beginKeyWork(at now: Instant) -> Bool { !hasSlowScript }
     func endKeyWork() {}
     func giveWay() {}

@@ -60,6 +60,21 @@ import Testing
         }
     }
 
+    @Test func `a flush has the time of its mark, and a storm of them is bounded`() throws {
+        let lines = Mutex<Int>(0)
+        service.audit.observe { _ in lines.withLock { $0 += 1 } }
+        let alice = service.acting(for: .alice)
+        alice.recordFlush(of: 0, at: 4_000)
+        alice.recordFlush(of: 60, at: 5_000)
+        let shard = try #require(state.nodes[service.view.selfID]).shard
+        #expect(
+            service.audit.take(.change).map { "\($0.time) \($0.user) \($0.subject) \($0.detail)" }
+                == ["5000 alice shard:\(shard) flush_keys shard=\(shard.short) keys=60"])
+        for time in 5_001..<Int64(5_300) { alice.recordFlush(of: 1, at: time) }
+        #expect(lines.withLock { $0 } == AuditBuffer.reportLimit)
+        #expect(service.audit.take(.change).count == AuditRecord.batchLimit)
+    }
+
     @Test func `a flood of anonymous clients does not hide the refusal of a user`() {
         let lines = Mutex<[String]>([])
         service.audit.observe { record in lines.withLock { $0.append(record.user) } }

@@ -230,6 +230,7 @@ import Testing
             #expect(try await ids("kind=refusal") == [2])
             #expect(try await ids("user=alice&after_id=1") == [3])
             #expect(try await ids("subject=node:") == [1])
+            #expect(try await [ids("action=put"), ids("action=x")] == [[3, 2, 1], []])
             let page = try await api.send(.get("/v1/audit?page_size=2")).json()
             #expect(try await ids("page_token=\(page["next_page_token"]?.string ?? "")") == [1])
         }

@@ -253,14 +253,22 @@ import Testing
                 records.withLock { $0.append("\(record.user): \(record.action): \(record.detail)") }
             }
             for line in [
-                "FLUSHALL", "FLUSHALL NOW", "SCRIPT FLUSH", "MULTI", "FLUSHALL", "DISCARD", "MULTI",
-                "FLUSHDB", "SCRIPT FLUSH", "EXEC", "EVAL \"redis.call('FLUSHALL', 'ASYNC')\" 0",
+                "MSET {a}1 1 {a}2 2", "FLUSHALL", "FLUSHALL", "SET a 1", "FLUSHALL NOW",
+                "SCRIPT FLUSH", "MULTI", "FLUSHALL", "DISCARD", "MULTI", "FLUSHDB", "SCRIPT FLUSH",
+                "EXEC", "SET b 1", "EVAL \"redis.call('FLUSHALL', 'ASYNC')\" 0",
             ] {
                 _ = try await user.askInline(line)
             }
-            let (keys, scripts) = ("u: FLUSHALL: flush_keys", "u: SCRIPT FLUSH: flush_scripts")
+            let shard = try #require(SecuredCluster.lone.state.shards.first).id.short
+            let (keys, scripts) = (
+                "flush_keys shard=\(shard) keys=", "u: SCRIPT FLUSH: flush_scripts"
+            )
             let recorded = records.withLock { $0 }
-            #expect(recorded == [keys, scripts, "u: FLUSHDB: flush_keys", scripts, keys])
+            #expect(
+                recorded == [
+                    "u: FLUSHALL: \(keys)2", scripts, "u: FLUSHDB: \(keys)1", scripts,
+                    "u: FLUSHALL: \(keys)1",
+                ])
         }
     }
 

@@ -10,8 +10,6 @@ import RESPCodec
 /// has failed. The time is also a mark: a cache may evict the key between two pieces, and the later
 /// ones would make a part of the value, without that time.
 struct LargeWrites {
-    /// `RESTORE` of a larger value would hold its partition for more than a few milliseconds.
-    private static let wholeByteLimit = 128 << 10
     /// Bytes of pieces that are not answered. Lower: the primary waits for this node.
     private static let pendingByteLimit = 1 << 20
     /// No value takes so many seconds.
@@ -46,10 +44,7 @@ struct LargeWrites {
     static func stagingKey(in slot: HashSlot) -> [UInt8] { StagingKey.name(in: slot, of: "import") }
 
     /// Whether the next key to send goes in pieces.
-    func takes(_ key: ImportedKey) -> Bool {
-        key.payload?.count ?? 0 > Self.wholeByteLimit
-            || key.valueByteCount(ifAbove: Self.wholeByteLimit) != nil
-    }
+    func takes(_ key: ImportedKey) -> Bool { ValuePieces.areNeeded(for: key) }
 
     /// Returns the next commands for the key, and the size of each. Once ``isSent`` holds, they are
     /// the one command that answers 0 if the mark is gone.

@@ -328,7 +328,13 @@ extension EmbeddedKeyspace {
                         || equalsIgnoringCase(arguments[1], "sync"))
         else { return reply.error("ERR syntax error") }
         // The keys are freed here, when the partitions serve others again.
-        let removed = withUnit(.allSlots) { $0.takesWrites ? $0.detachAll(at: call.time) : nil }
+        let removed = withUnit(.allSlots) { unit -> DetachedContents? in
+            guard unit.takesWrites else { return nil }
+            let report = call.flushReport?.takeUnretainedValue()
+            report?.keyCount = unit.keyspace.storedKeyCount()
+            defer { report?.markTime = unit.keyspace.lastFlushMarkTime }
+            return unit.detachAll(at: call.time)
+        }
         guard removed != nil else {
             return partitions.withPartition(0) { $0.authority.refuseWrite(into: &reply) }
         }

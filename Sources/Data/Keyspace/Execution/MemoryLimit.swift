@@ -202,6 +202,14 @@ extension EmbeddedKeyspace {
         }
     }
 
+    /// Whether so many bytes fit without an eviction, now or later. Divides the free memory.
+    func hasRoom(for byteCount: Int) -> Bool {
+        guard let limit = memoryLimit else { return true }
+        let usage = usage()
+        divide(limit, usage)
+        return byteCount <= limit - usage.used
+    }
+
     /// Evicts for at most one step, so that so many bytes fit. Then divides the free memory.
     ///
     /// A write that needs more than one step passes the limit, as long as eviction keeps up.

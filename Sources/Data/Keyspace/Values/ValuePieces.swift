@@ -14,6 +14,15 @@ package struct ValuePieces {
     /// A partition is held for about a millisecond by so many bytes of short elements.
     private static let byteLimit = 32 << 10
 
+    /// `RESTORE` of a larger value would hold its partition for more than a few milliseconds.
+    static let wholeByteLimit = 128 << 10
+
+    /// Whether the value of the key is too large for one `RESTORE`.
+    package static func areNeeded(for key: ImportedKey) -> Bool {
+        key.payload?.count ?? 0 > wholeByteLimit
+            || key.valueByteCount(ifAbove: wholeByteLimit) != nil
+    }
+
     /// Whether the value is a hash with fields that expire.
     package let hasExpiringFields: Bool
     private let payload: [UInt8]

@@ -228,6 +228,7 @@ final class ScriptRun: ScriptHost {
         (call.tracker, call.isScripted) = (tracker, true)
         if !id.isWrite { hasRead = true }
         if routing == .anywhere {
+            call.flushReport = thread.flushReport
             unit.executeWithoutKeys(call, into: &reply)
         } else {
             unit.execute(call, into: &reply)

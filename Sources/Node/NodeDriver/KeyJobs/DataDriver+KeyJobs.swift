@@ -81,7 +81,7 @@ extension DataDriver {
             if let disk = ports.disk, let offset = keyJobs.workers[index].awaitedOffset {
                 advanceFlush(to: offset, on: disk)
             }
-            let safeOffset = min(member.offsetOfAllInSync, ports.disk == nil ? .max : flush.offset)
+            let safeOffset = safeOffset
             let proposal = keyJobs.workers[index].takeProposal(
                 safeOffset: safeOffset, wallTime: ports.wallMilliseconds)
             if let proposal { ports.propose(proposal) }

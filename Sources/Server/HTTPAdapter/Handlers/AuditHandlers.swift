@@ -10,13 +10,15 @@ extension ControlHandlers {
         -> HTTPResponse
     {
         let query = try request.listQuery(
-            "consistency", "kind", "user", "subject", "after_id")
+            "consistency", "kind", "user", "action", "subject", "after_id")
         let kind = try query.choice("kind", of: AuditRecordDocument.Kind.self)
         let (user, subject) = (try query.text("user"), try query.text("subject"))
+        let action = try query.text("action")?.uppercased() ?? ""
         let last = try query.integer("after_id", in: 0...UInt64(Int64.max)) ?? 0
         let records = service.auditRecords(in: reading.view).filter { record in
             record.id > last && kind.admits(record.kind.name) && user.admits(name: record.user)
                 && record.subject.hasPrefix(subject ?? "")
+                && record.action.uppercased().hasPrefix(action)
         }
         let page = try request.page(of: records, descending: true) { PageKey($0.id) }
         return try reply(

@@ -181,6 +181,7 @@ extension Client: CommandThread {
     var asking: Asking? { options.asking }
     var readsCopies: Bool { options.readsCopies }
     var tracker: Tracker { options.tracker }
+    var flushReport: Unmanaged<FlushReport>? { .passUnretained(thread.flushReport) }
 
     func wait(for reason: RequestWait) { connection.wait(for: reason) }
 

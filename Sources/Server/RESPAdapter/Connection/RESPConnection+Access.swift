@@ -280,8 +280,11 @@ extension RESPConnection {
             reply.first == UInt8(ascii: "+")
         else { return }
         let service = server.service.acting(for: caller(of: id))
-        let name = id == .flushScripts ? "flush_scripts" : "flush_keys"
-        service.recordChange(ChangeSummary(name, of: "node:\(service.view.selfID)"))
+        if id == .flushScripts {
+            service.recordChange(ChangeSummary("flush_scripts", of: "node:\(service.view.selfID)"))
+        } else {
+            service.recordFlush(of: thread.flushReport.keyCount, at: thread.flushReport.markTime)
+        }
     }
 
     /// The service has refused the present command for the role of its user.

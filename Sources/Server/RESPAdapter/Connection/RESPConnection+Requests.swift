@@ -235,8 +235,9 @@ extension RESPConnection {
         let routing = known ?? thread.commands.routing(of: frame, for: id)
         let verdict = thread.gate.admit(
             ServingGate.Request(id, frame, at: routing, readsCopies: options.readsCopies))
-        let call = makeCall(
+        var call = makeCall(
             id, frame, routing.slot ?? HashSlot(0)!, thread.gate.diskByteLimit(for: id))
+        call.flushReport = .passUnretained(thread.flushReport)
         if id.mayTakeLong || !id.isKeyed { thread.gate.nextRefresh = 0 }
         // This way is compiled for the locks of the node.
         if case .serve = verdict { return executeInKeyspace(call, into: &reply) }

@@ -82,6 +82,8 @@ final class IOThread: @unchecked Sendable {
     let scripts: ScriptRunner
     let busy: BusyResponder
     let counters: ThreadCounters
+    /// Of the last `FLUSHALL` or `FLUSHDB` on this thread, for the audit.
+    let flushReport = FlushReport()
     /// Kept here, because each use of a global constant checks whether it is initialised.
     let commands = ServerCommand.table
     private let server: ServerContext

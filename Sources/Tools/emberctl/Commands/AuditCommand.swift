@@ -14,6 +14,12 @@ struct AuditCommand: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
+            "Only the actions that begin with this, such as flush or 'DELETE /v1/nodes'.",
+            valueName: "text"))
+    var action: String?
+
+    @Option(
+        help: ArgumentHelp(
             "Only the objects that begin with this, such as node: or user:app.", valueName: "text"))
     var subject: String?
 
@@ -33,7 +39,8 @@ struct AuditCommand: ParsableCommand {
 
     func run() throws {
         let filters = [
-            "kind": kind, "user": user, "subject": subject, "after_id": after.map { "\($0)" },
+            "kind": kind, "user": user, "action": action, "subject": subject,
+            "after_id": after.map { "\($0)" },
         ]
         let records = Array(
             try options.client().list(

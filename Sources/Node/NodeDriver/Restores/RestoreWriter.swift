@@ -1,0 +1,156 @@
+import ClusterService
+import DataPath
+import EmberCluster
+import KeyArchive
+import Keyspace
+import RDBFormat
+
+/// One primary's work on the calls of ``PrimaryStream/write(_:replacing:in:)`` (DESIGN D28). It
+/// takes them in their order, and their keys as far as the gate allows.
+///
+/// It writes only to slots that this node serves alone. It waits for a paused slot, and passes over
+/// the keys of any other.
+struct RestoreWriter {
+    typealias Outcome = Result<WrittenKeys, ArchiveError>
+
+    struct Call {
+        let keys: [ImportedKey]
+        let isReplacing: Bool
+        let history: History
+        let reply: ArchiveTask.Reply<Outcome>
+        /// The number of keys that are done.
+        var position = 0
+        var written = WrittenKeys()
+    }
+
+    /// A turn ends at either limit, which takes about a millisecond. The links of the data thread
+    /// wait meanwhile.
+    private static let turnLimit = (keys: 1_024, bytes: 128 << 10)
+    /// Bytes between two gates, as for the requests of a client.
+    private static let refreshInterval = 16 << 10
+    /// The pause between two turns. The thread serves its links in it.
+    private static let yieldTime = Duration.microseconds(200)
+    /// The pause after a turn that had to wait. Flow control makes a fast restore wait often.
+    private static let retryDelay = Duration.milliseconds(4)
+    /// A call fails when it has got nowhere for so long. The job then shows the reason.
+    static let stallLimit = Duration.seconds(5)
+
+    private var calls: [Call] = []
+    private let restorer = KeyRestorer()
+    private var due = Instant.zero
+    /// Since when the first call has waited.
+    private var stalledSince: Instant?
+
+    var isIdle: Bool { calls.isEmpty }
+
+    /// The time of the next turn; nil without a call.
+    var deadline: Instant? { isIdle ? nil : due }
+
+    mutating func add(_ call: Call) { calls.append(call) }
+
+    /// Takes a turn of the first call if one is due.
+    ///
+    /// - Returns: The call and its answer, if it has ended.
+    mutating func run(
+        in keyspace: EmbeddedKeyspace<some PartitionAccess>, ports: any DataPorts, at now: Instant
+    ) -> (call: Call, outcome: Outcome)? {
+        guard !isIdle, due <= now else { return nil }
+        due = now.advanced(by: Self.yieldTime)
+        var error: ArchiveError?
+        switch takeTurn(in: keyspace, ports: ports) {
+        case .blocked(let reason):
+            let since = stalledSince ?? now
+            stalledSince = since
+            guard since.duration(to: now) >= Self.stallLimit else {
+                due = now.advanced(by: Self.retryDelay)
+                return nil
+            }
+            error = .unavailable("it takes no keys, because \(reason)")
+        case .disturbed(let reason):
+            error = .unavailable("it cannot finish a large value, because \(reason)")
+        case .refused(let line):
+            let slot = keySlot(calls[0].keys[calls[0].position].name)
+            error = .refused("a value of slot \(slot) is refused: \(line)")
+        case .created, .replaced, .kept, .expired, .unfinished, nil:
+            guard calls[0].position == calls[0].keys.count else { return nil }
+        }
+        abandonKey(in: keyspace, ports: ports)
+        stalledSince = nil
+        let call = calls.removeFirst()
+        return (call, error.map { .failure($0) } ?? .success(call.written))
+    }
+
+    /// Removes and returns all calls that are not of this history. The store is not touched, so a
+    /// staging key is left to expire.
+    mutating func takeCalls(unlessOf history: History?) -> [Call] {
+        guard calls.contains(where: { $0.history != history }) else { return [] }
+        // A node has one history at a time, and takes no call of another.
+        return exchange(&self, with: RestoreWriter()).calls
+    }
+
+    /// - Returns: The step that has ended the turn early.
+    private mutating func takeTurn(
+        in keyspace: EmbeddedKeyspace<some PartitionAccess>, ports: any DataPorts
+    ) -> KeyRestorer.Step? {
+        var call = calls[0]
+        defer { calls[0] = call }
+        let end = min(call.keys.count, call.position + Self.turnLimit.keys)
+        let wallTime = ports.wallMilliseconds
+        var (gate, byteCount, nextRefresh) = (ServingGate?.none, 0, 0)
+        while call.position < end, byteCount < Self.turnLimit.bytes {
+            if nextRefresh <= byteCount {
+                gate = ports.refreshedGate()
+                nextRefresh = byteCount + Self.refreshInterval
+            }
+            guard let gate, gate.mayRead else { return .blocked("it may not serve its slots") }
+            let key = call.keys[call.position]
+            let (slot, size) = (keySlot(key.name), restorer.neededByteCount(for: key))
+            var request = ServingGate.Request(.slot(slot), isWrite: true)
+            request.write = WriteSize(byteCount: size, .grows)
+            switch gate.admit(request) {
+            case .serve:
+                let step = restorer.step(
+                    key, in: slot, of: keyspace, replacing: call.isReplacing, now: wallTime,
+                    diskByteLimit: gate.writeByteLimit)
+                if step == .unfinished { stalledSince = nil }
+                guard call.written.counts.count(step) else { return step }
+            case .wait(.links): return .blocked("its replicas or its disk are behind")
+            case .wait: return .blocked("a slot is paused, or its disk needs a rewrite")
+            case .refuse(.diskFull): return .blocked("its disk is full")
+            case .openSlot, .readCopy, .serveWithoutLease, .refuse:
+                restorer.abandon(in: keyspace, removing: false, now: wallTime)
+                call.written.unserved.insert(slot)
+            }
+            stalledSince = nil
+            call.position += 1
+            byteCount += size
+        }
+        return nil
+    }
+
+    private func abandonKey(
+        in keyspace: EmbeddedKeyspace<some PartitionAccess>, ports: any DataPorts
+    ) {
+        var mayRemove = false
+        if let slot = restorer.stagingSlot {
+            var request = ServingGate.Request(.slot(slot), isWrite: true)
+            request.write = WriteSize(byteCount: 0, .deletes)
+            if case .serve? = ports.refreshedGate()?.admit(request) { mayRemove = true }
+        }
+        restorer.abandon(in: keyspace, removing: mayRemove, now: ports.wallMilliseconds)
+    }
+}
+
+extension ArchiveCounts {
+    /// - Returns: False unless the step has ended its key.
+    fileprivate mutating func count(_ step: KeyRestorer.Step) -> Bool {
+        switch step {
+        case .created: createdCount += 1
+        case .replaced: replacedCount += 1
+        case .kept: keptCount += 1
+        case .expired: expiredCount += 1
+        case .unfinished, .blocked, .disturbed, .refused: return false
+        }
+        return true
+    }
+}

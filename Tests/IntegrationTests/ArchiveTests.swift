@@ -1,0 +1,185 @@
+import Foundation
+import TestKit
+import Testing
+
+/// Nodes with a directory as their location.
+private struct ArchivedCluster {
+    let clients: [NodeClient]
+
+    /// Runs the body with a new cluster of so many shards, which is gone afterwards.
+    static func run<Result>(
+        shards: Int, at location: String, key: Character,
+        _ body: (ArchivedCluster) async throws -> Result
+    ) async throws -> Result {
+        let keyFile = "\(location).\(key)"
+        try String(repeating: key, count: 64).write(
+            toFile: keyFile, atomically: false, encoding: .utf8)
+        chmod(keyFile, 0o600)
+        let options = ["--archive-url", location, "--archive-key-file", keyFile]
+        return try await withNodes(shards, options: options) { nodes in
+            try await Cluster.bootstrap(nodes.map(\.client))
+            return try await body(ArchivedCluster(clients: nodes.map(\.client)))
+        }
+    }
+
+    func get(_ target: String) async throws -> JSON { try await clients[0].get(target).json }
+
+    /// Starts an operation, and returns it when it has ended. A refusal is returned as it is.
+    func operate(_ path: String, _ body: String? = nil) async throws -> JSON {
+        try await clients[clients.count - 1].send("POST", path + "?wait=30s", body).json
+    }
+
+    /// The counts of created, replaced and kept keys.
+    func restore(_ members: String) async throws -> [Int?] {
+        let operation = try await operate("/v1/restores", "{\(members)}")
+        try #require(operation["state"].string == "succeeded", "\(operation)")
+        return ["keys_created", "keys_replaced", "keys_kept"].map { operation["archive"][$0].int }
+    }
+
+    /// The replies to these commands, which go to the first node unless it redirects them.
+    @discardableResult
+    func send(_ lines: [String]) async throws -> [String] {
+        try await IntegrationTests.run(
+            ["redis-cli", "-c", "-p", "\(clients[0].port)"], input: lines.joined(separator: "\n")
+        ).line.split(separator: "\n").filter { !$0.hasPrefix("->") }.map(String.init)
+    }
+
+    func keyCount() async throws -> Int {
+        var count = 0
+        for client in clients { count += try #require(Int(await client.redis("DBSIZE"))) }
+        return count
+    }
+}
+
+extension RealProcesses {
+    @Suite struct Archives {
+        /// `bar` is a key of the first of two shards, and `foo` one of the second.
+        private static let reads = [
+            "GET bar", "GET foo", "GET user:7", "HGET hash f", "XLEN stream", "STRLEN large",
+            "PEXPIRETIME session",
+        ]
+
+        /// The replies to ``reads`` when the two keys have these values.
+        private static func replies(bar: String, foo: String) -> [String] {
+            [bar, foo, "7", "v", "1", "600001", "4000000000000"]
+        }
+
+        @Test func `mistakes are undone, and a cluster that is gone comes back`() async throws {
+            try await withFolder { folder in
+                let location = folder + "/archive"
+                try FileManager.default.createDirectory(
+                    atPath: location, withIntermediateDirectories: false)
+                let (source, backup) = try await ArchivedCluster.run(
+                    shards: 2, at: location, key: "a"
+                ) { cluster in
+                    let backup = try await backUp(cluster)
+                    try await undoFlush(in: cluster)
+                    let source = try #require(await cluster.get("/v1/archive")["cluster_id"].string)
+                    try await lose(location, of: cluster)
+                    return (#""cluster_id":"\#(source)""#, backup)
+                }
+                try FileManager.default.removeItem(atPath: location)
+                try FileManager.default.moveItem(atPath: location + ".away", toPath: location)
+                try await ArchivedCluster.run(shards: 1, at: location, key: "b") { cluster in
+                    let refusal = try await cluster.operate(
+                        "/v1/restores", #"{\#(source),"point":"before"}"#)
+                    #expect("\(refusal)".contains("/manifests/"), "\(refusal)")
+                    #expect("\(refusal)".contains("is encrypted with another key"))
+                    #expect(try await cluster.keyCount() == 0)
+                }
+                try await ArchivedCluster.run(shards: 3, at: location, key: "a") { cluster in
+                    try await refuseDamage(to: backup, of: source, at: location, in: cluster)
+                    #expect(
+                        try await cluster.restore(source + #","point":"before""#) == [106, 0, 0])
+                    #expect(try await cluster.send(Self.reads) == Self.replies(bar: "2", foo: "2"))
+                }
+            }
+        }
+
+        /// Writes 106 keys, and returns their verified backup.
+        private func backUp(_ cluster: ArchivedCluster) async throws -> JSON {
+            try await cluster.send(
+                (0..<100).map { "SET user:\($0) \($0)" } + [
+                    "SET bar 1", "SET foo 1", "HSET hash f v", "XADD stream * f v",
+                    "SETRANGE large 600000 x", "SET session s PXAT 4000000000000",
+                ])
+            // The first base is a backup, too, and there is one at a time.
+            try await eventually("the archive has a window") {
+                try await !cluster.get("/v1/archive")["windows"].list.isEmpty
+            }
+            let operation = try await eventually("a backup succeeds") { () -> JSON? in
+                let operation = try await cluster.operate("/v1/backups")
+                guard operation["state"].string == "succeeded" else {
+                    throw TestFailure("\(operation)")
+                }
+                return operation
+            }
+            let id = try #require(operation["id"].string)
+            let verification = try await cluster.operate("/v1/backups/\(id)/verify")
+            #expect(verification["state"].string == "succeeded", "\(verification)")
+            let backups = try await cluster.get("/v1/backups")["backups"].list
+            let backup = try #require(backups.first { $0["id"].string == id })
+            #expect(backup["key_count"].int == 106 && backup["verified_at"].string != nil)
+            return backup
+        }
+
+        private func undoFlush(in cluster: ArchivedCluster) async throws {
+            try await cluster.send(["INCR bar", "INCR foo"])
+            let point = try await cluster.clients[0].send(
+                "POST", "/v1/restore_points", #"{"name":"before"}"#)
+            try #require(point.status == 201, "\(point.text)")
+            // Only the mark of the flush stands between these two commands.
+            try await cluster.send(["INCR bar", "FLUSHALL"])
+            #expect(try await cluster.clients[1].redis("FLUSHALL") == "OK")
+            try await cluster.send(["SET foo newer"])
+            let records = try await eventually("the audit has both flushes") { () -> [JSON]? in
+                let records = try await cluster.get("/v1/audit?action=flush")["records"].list
+                return records.count == 2 ? records : nil
+            }
+            let counts = records.compactMap { $0["detail"].string?.split(separator: "=").last }
+            #expect(counts.compactMap { Int($0) }.reduce(0, +) == 106)
+            let time = try #require(records.compactMap(\.["occurred_at"].string).min())
+            #expect(
+                try await cluster.restore(#""at":"\#(time)","on_conflict":"keep""#) == [105, 0, 1])
+            #expect(try await cluster.send(Self.reads) == Self.replies(bar: "3", foo: "newer"))
+
+            let pattern = #""point":"before","pattern":"f*","on_conflict":"replace""#
+            #expect(try await cluster.restore(pattern) == [0, 1, 0])
+            #expect(try await cluster.send(Self.reads) == Self.replies(bar: "3", foo: "2"))
+            #expect(try await cluster.keyCount() == 106)
+        }
+
+        /// Puts a file in the place of the directory.
+        private func lose(_ location: String, of cluster: ArchivedCluster) async throws {
+            try FileManager.default.moveItem(atPath: location, toPath: location + ".away")
+            try "".write(toFile: location, atomically: false, encoding: .utf8)
+            try await eventually("the dead location is a finding") {
+                #expect(try await cluster.send(["SET bar 4", "SET foo 4"]) == ["OK", "OK"])
+                return try await cluster.clients[0].get("/v1/cluster/problems").text
+                    .contains("archive_unavailable")
+            }
+        }
+
+        /// Changes one bit of the backup for the time of a restore.
+        private func refuseDamage(
+            to backup: JSON, of source: String, at location: String, in cluster: ArchivedCluster
+        ) async throws {
+            let folder = try URL(filePath: location).appending(
+                path: #require(backup["path"].string))
+            let names = try FileManager.default.contentsOfDirectory(atPath: folder.path)
+            let name = try #require(names.first { $0.hasPrefix("part-") })
+            let file = folder.appending(path: name)
+            let intact = try Data(contentsOf: file)
+            var changed = intact
+            changed[changed.count / 4] ^= 1
+            try changed.write(to: file, options: .atomic)
+            let operation = try await cluster.operate(
+                "/v1/restores", #"{\#(source),"backup_id":"\#(backup["id"])"}"#)
+            #expect(
+                operation["state"].string == "failed" && "\(operation)".contains(name),
+                "\(operation)")
+            #expect(try await cluster.keyCount() == 0)
+            try intact.write(to: file, options: .atomic)
+        }
+    }
+}
