@@ -54,7 +54,8 @@ package final class KeyRestorer {
     private var assembly: Assembly?
     private var restartCount = 0
     /// The arguments of the present step.
-    private var (now, diskByteLimit) = (Int64(0), 0)
+    private var present = (time: Int64(0), diskByteLimit: 0)
+    private var now: Int64 { present.time }
 
     package init() {}
 
@@ -74,7 +75,7 @@ package final class KeyRestorer {
         _ key: ImportedKey, in slot: HashSlot, of keyspace: EmbeddedKeyspace<some PartitionAccess>,
         replacing: Bool, now: Int64, diskByteLimit: Int
     ) -> Step {
-        (self.now, self.diskByteLimit) = (now, diskByteLimit)
+        present = (now, diskByteLimit)
         guard let payload = key.payload, !payload.isEmpty else {
             return .refused("ERR the value has more than 512 MiB; leave its key out by a pattern")
         }
@@ -107,7 +108,7 @@ package final class KeyRestorer {
     package func abandon(
         in keyspace: EmbeddedKeyspace<some PartitionAccess>, removing: Bool, now: Int64
     ) {
-        (restartCount, self.now) = (0, now)
+        (restartCount, present.time) = (0, now)
         guard let ended = assembly.take(), let watch = ended.last?.watch else { return }
         keyspace.withPartition(of: ended.slot) { partition in
             partition.watches.remove(watch)
@@ -342,7 +343,8 @@ package final class KeyRestorer {
             parser = RequestParser(limits: EffectReader.limits)
             return nil
         }
-        let call = KeyspaceCall(id, frame, slot: slot, now: now, diskByteLimit: diskByteLimit)
+        let call = KeyspaceCall(
+            id, frame, slot: slot, now: now, diskByteLimit: present.diskByteLimit)
         return (call, byteCount)
     }
 
