@@ -13,8 +13,8 @@ from Tests.Benchmarks.benchmark import Options, load
 from Tests.Benchmarks.table import Table
 from Tests.Harness.tools import Failure, on_termination
 
-NAMES = """backups cache control datatypes endurance failovers imports instructions large-values
-    memory messages moves ports readme reads replication scripts simulated""".split()
+NAMES = """archive backups cache control datatypes endurance failovers imports instructions
+    large-values memory messages moves ports readme reads replication scripts simulated""".split()
 
 
 def positive(text):

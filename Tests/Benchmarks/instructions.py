@@ -21,8 +21,8 @@ PIPELINES = 1, 16
 SHIM = "int pause(void); int sigsuspend(const void *mask) { return pause(); }"
 
 
-def under_callgrind(program):
-    node = Node("./ember-node", io_threads=1, lease_ms=30_000, thread_timeout_ms=60_000)
+def under_callgrind(program, **settings):
+    node = Node("./ember-node", io_threads=1, lease_ms=30_000, thread_timeout_ms=60_000, **settings)
     node.prefix = ("valgrind", "--tool=callgrind", "--separate-threads=yes", "--fair-sched=yes",
                    "--callgrind-out-file=callgrind.out")
     node.environment["LD_PRELOAD"] = "./shim.so"
@@ -56,12 +56,13 @@ def busiest_thread(node):
     return max(counts)
 
 
-def count(program):
+def count(program, prepare=lambda node: None, **settings):
     """Instructions of the I/O thread per request, by command and pipeline."""
     counts = {}
-    with under_callgrind(program) as node:
+    with under_callgrind(program, **settings) as node:
         node.take_all_slots()
         wait_until(lambda: node.ask("SET", "a", "b"), "the first write", 120, node)
+        prepare(node)
         send(node, "SET", 16)
         for command in ("GET", "SET"):
             for pipeline in PIPELINES:
