@@ -16,6 +16,7 @@ import secrets
 import shutil
 import signal
 
+from Tests.Harness.cluster import Cluster
 from Tests.Harness.processes import BUS_OFFSET, HOST, Process, free_ports, wait_until
 from Tests.Harness.servers import credentials
 from Tests.Harness.tools import REPOSITORY, attempt, prepared, run
@@ -104,3 +105,21 @@ class Bucket(Process):
         for port in self.ports:
             for path in pathlib.Path("/tmp").glob(f"seaweedfs-*-grpc-{port + BUS_OFFSET}.sock"):
                 path.unlink(missing_ok=True)
+
+
+class BucketCluster(Cluster):
+    """A cluster whose nodes archive to the bucket."""
+
+    def __init__(self, bucket, *shape, **settings):
+        super().__init__(*shape, **bucket.settings(), **settings)
+        self.bucket = bucket
+
+    def make_node(self, port, host):
+        node = super().make_node(port, host)
+        node.environment |= self.bucket.credentials
+        return node
+
+    def await_window(self):
+        """Returns the archive's document when its first moment can be restored."""
+        wait_until(lambda: self.get("/v1/archive")["windows"], "a restorable window", 60, self, 0.2)
+        return self.get("/v1/archive")

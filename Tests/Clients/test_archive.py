@@ -1,0 +1,162 @@
+"""A bank runs through kills and reshardings, and loses all its nodes. A new cluster of another
+shape then restores many moments from a real S3 server, and each equals the clients' ledger."""
+
+import bisect
+import collections
+import datetime
+import random
+import secrets
+import time
+
+import redis
+
+from Tests.Harness.buckets import Bucket, BucketCluster
+from Tests.Harness.processes import Repeater, entered, wait_until
+from Tests.Harness.resp import SLOTS, Client, Router, tags
+from Tests.Harness.tools import report
+
+BANKS, ACCOUNTS = 9, 5
+# In seconds: what the loss of all nodes may cost.
+MISSING_BAR = 5
+# Marks are 0.1 s apart. The last writes of a killed primary have none until its successor serves.
+MARK_BAR = 2
+
+# Makes the transfer with the next number, and puts it into a stream. A group reads each entry, and
+# acknowledges every second one. So a bank's keys follow from its number alone.
+TRANSFER = f"""
+local number = redis.call('INCR', KEYS[1])
+redis.call('HINCRBY', KEYS[2], number % {ACCOUNTS}, -number)
+redis.call('HINCRBY', KEYS[2], number * 3 % {ACCOUNTS + 2}, number)
+if number == 1 then redis.call('XGROUP', 'CREATE', KEYS[3], 'clerks', 0, 'MKSTREAM') end
+redis.call('XADD', KEYS[3], number .. '-1', 'amount', number)
+redis.call('XREADGROUP', 'GROUP', 'clerks', 'ann', 'STREAMS', KEYS[3], '>')
+if number % 2 == 0 then redis.call('XACK', KEYS[3], 'clerks', number .. '-1') end
+return number
+"""
+
+
+def balances(count):
+    accounts = collections.Counter()
+    for number in range(1, count + 1):
+        accounts[b"%d" % (number % ACCOUNTS)] -= number
+        accounts[b"%d" % (number * 3 % (ACCOUNTS + 2))] += number
+    return dict(accounts)
+
+
+class Bank(Repeater):
+    """Makes transfers in one slot, and notes when each acknowledged one was sent and answered."""
+
+    def __init__(self, tag, nodes):
+        super().__init__(pause=0.02)
+        self.keys = [tag + name for name in ("count", "accounts", "transfers")]
+        self.client = Client(nodes)
+        self.numbers, self.sent, self.answered = [0], [0], [0]
+
+    def step(self):
+        sent = time.time()
+        try:
+            number = self.client("EVAL", TRANSFER, len(self.keys), *self.keys)
+        except redis.RedisError:
+            return
+        assert number > self.numbers[-1], "an acknowledged transfer is lost"
+        self.numbers.append(number)
+        self.sent.append(sent)
+        self.answered.append(time.time())
+
+    def check(self, router, moment):
+        """The bank must be whole, and as it was then. Returns by how many seconds it is older."""
+        count, accounts, entries = router(
+            [("GET", self.keys[0]), ("HGETALL", self.keys[1]), ("XRANGE", self.keys[2], "-", "+")])
+        count = int(count or 0)
+        assert dict(zip(accounts[::2], map(int, accounts[1::2]))) == balances(count)
+        assert entries == [[b"%d-1" % n, [b"amount", b"%d" % n]] for n in range(1, count + 1)]
+        if count:
+            [pending] = router([("XPENDING", self.keys[2], "clerks", "-", "+", count)])
+            assert [entry[0] for entry in pending] == [b"%d-1" % n for n in range(1, count + 1, 2)]
+        # A mark's time is cut to milliseconds.
+        later = bisect.bisect(self.sent, moment + 0.001)
+        assert later == len(self.sent) or count < self.numbers[later], "it has a later transfer"
+        missing = bisect.bisect(self.numbers, count)
+        return max(0, moment - self.answered[missing]) if missing < len(self.numbers) else 0
+
+
+def seconds(text):
+    return datetime.datetime.fromisoformat(text).timestamp()
+
+
+def text(moment):
+    return datetime.datetime.fromtimestamp(moment, datetime.UTC).isoformat(timespec="milliseconds")
+
+
+def kill_one(cluster, turn):
+    """Mostly a primary, and sometimes the leader or any node."""
+    victims = {0: [wait_until(cluster.leader, "a leader")], 1: cluster.nodes}
+    with random.choice(victims.get(turn % 5) or cluster.primaries()).killed():
+        time.sleep(random.uniform(0.2, 2))
+    cluster.await_health()
+    cluster.acknowledge_failovers()
+
+
+def reshard(cluster):
+    """Gives a shard the slots that it lacks of a third of all."""
+    first, target = random.randrange(SLOTS * 2 // 3), random.choice(cluster.primaries())
+    owners = cluster.owners()
+    slots = [slot for slot in range(first, first + SLOTS // 3) if owners[slot] is not target]
+    starts = [slot for slot in slots if slot == first or owners[slot - 1] is target]
+    ends = [slot for slot in slots if slot == slots[-1] or owners[slot + 1] is target]
+    if not slots:
+        return reshard(cluster)
+    ranges = [f"{start}-{end}" for start, end in zip(starts, ends)]
+    return cluster.post("/v1/migrations", {"slots": ranges, "target_shard_id": target.shard_id})
+
+
+def run_bank(cluster, kills, reshardings):
+    """Returns the banks, the moments of the faults, and that of the disaster."""
+    banks = [Bank(tag, cluster.nodes) for tag in tags(SLOTS)[100::SLOTS // BANKS]]
+    faults = []
+    with entered(banks):
+        for turn in range(kills):
+            move = reshard(cluster) if turn % (kills // reshardings) == 0 else None
+            faults.append(time.time())
+            kill_one(cluster, turn)
+            if move:
+                cluster.finish(move, 120)
+            if turn == kills // 2:
+                cluster.operate("/v1/backups")
+        time.sleep(2)
+        disaster = time.time()
+        for node in cluster.nodes:
+            node.kill()
+    return banks, faults, disaster
+
+
+def test_a_bank_comes_back_at_any_moment_after_the_loss_of_all_nodes(pytestconfig, tmp_path):
+    key = tmp_path / "key"
+    key.touch(0o600)
+    key.write_text(secrets.token_hex(32))
+    kills, reshardings, restores = (4, 2, 6) if pytestconfig.option.small else (20, 5, 20)
+    with Bucket() as bucket:
+        with BucketCluster(bucket, replicas=1, durability="sync", archive_key_file=key) as cluster:
+            old = cluster.await_window()["cluster_id"]
+            banks, faults, disaster = run_bank(cluster, kills, reshardings)
+
+        with BucketCluster(bucket, 2, archive_key_file=key) as cluster:
+            cluster.await_window()
+            windows = cluster.get(f"/v1/archive?cluster_id={old}")["windows"]
+            assert len(windows) == 1, "kills and moves leave no gap"
+            start, end = seconds(windows[0]["start_at"]), seconds(windows[0]["end_at"])
+            report(f"the window ends {disaster - end:.2f} s before the disaster")
+            assert disaster - end <= MISSING_BAR
+            moments = [end] + [fault + random.uniform(0, 0.5)
+                               for fault in random.sample(faults, restores // 2)]
+            moments += [random.uniform(start, end) for _ in range(restores - len(moments))]
+            ages = []
+            for moment in (round(max(moment, start), 3) for moment in moments):
+                for node in cluster.nodes:
+                    node.ask("FLUSHALL")
+                cluster.operate("/v1/restores", {"cluster_id": old, "at": text(moment + 1e-5)}, 300)
+                router = Router(cluster)
+                ages += [bank.check(router, moment) for bank in banks]
+            report(f"{restores} restores of {sum(bank.numbers[-1] for bank in banks):,} transfers; "
+                   f"a bank was at most {max(ages):.2f} s older than its moment")
+            assert max(ages) <= MARK_BAR
