@@ -146,7 +146,7 @@ extension SpecStepDocument {
             let targets = Set(plan.moves.map(\.target))
             self = document(.moveSlots, nil, targets.count == 1 ? targets.first : nil)
             slot_count = plan.slots.count
-        case .bootstrap, .join, .keyImport, .keyJob, .plan, .maintenance:
+        case .bootstrap, .join, .keyImport, .keyJob, .plan, .maintenance, .archive:
             preconditionFailure("\(step.job) is no step of the planner")
         }
     }
