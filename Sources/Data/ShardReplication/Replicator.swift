@@ -281,9 +281,9 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     private func noteSynchronisation(on new: PrimaryLink) {
         guard let replica = new.replica else { return }
         if new.isFull { totals.fullCount += 1 } else { totals.partialCount += 1 }
-        // A replica has one link. The old one does not know yet that it is lost.
-        for link in replicas
-        where link.replica?.node == replica.node && link.id < new.id {
+        // A replica has one link. The old one does not know yet that it is lost, and its request
+        // may even be the later one.
+        for link in replicas.filter({ $0.replica?.node == replica.node }).dropLast() {
             end(link.id, .disconnected("the replica has opened another link"), at: link.heard)
         }
     }

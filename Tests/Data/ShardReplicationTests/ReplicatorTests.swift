@@ -37,6 +37,16 @@ import Testing
         #expect(world.nodes[1].send("SET", "key", "v").hasPrefix("-CLUSTERDOWN "))
     }
 
+    @Test func `a late request on an older link does not give a replica two links`() throws {
+        let world = shard()
+        let primary = world.nodes[0].replicator
+        var request: [UInt8] = []
+        request.add(.request(try #require(primary.replicas.first?.replica)))
+        let (older, newer) = (primary.accept(at: world.now), primary.accept(at: world.now))
+        for link in [newer, older] { primary.receive(request[...], on: link, at: world.now) }
+        #expect(primary.replicas.map(\.id) == [newer])
+    }
+
     @Test func `a quiesced primary takes no write behind the end it reports`() {
         let world = shard()
         let primary = world.nodes[0]

@@ -99,8 +99,11 @@ final class GossipRuleChecker: Checker {
     /// 1.5: a node that was stopped notices it before anything runs out.
     private func checkAwakening(of node: SimNode, in world: World) {
         // While a new process checks for a clone, gossip does not run.
+        // Nor does it on a node outside the cluster. The manual: "A removed member that comes back
+        // joins as a spare".
         guard let process = node.process, !process.engine.isSilent,
-            case let summary = process.summary, summary.nodeCount > 1
+            case let summary = process.summary, summary.nodeCount > 1,
+            process.published.view.state.tombstones[summary.identity.node] == nil
         else {
             lastSteps[node.index] = nil
             return
