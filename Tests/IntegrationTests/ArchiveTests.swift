@@ -24,7 +24,7 @@ private struct ArchivedCluster {
 
     func get(_ target: String) async throws -> JSON { try await clients[0].get(target).json }
 
-    /// Starts an operation, and returns it when it has ended. A refusal is returned as it is.
+    /// Starts an operation, and returns it when it has ended. A failure is a problem.
     func operate(_ path: String, _ body: String? = nil) async throws -> JSON {
         try await clients[clients.count - 1].send("POST", path + "?wait=30s", body).json
     }
@@ -173,11 +173,10 @@ extension RealProcesses {
             var changed = intact
             changed[changed.count / 4] ^= 1
             try changed.write(to: file, options: .atomic)
-            let operation = try await cluster.operate(
+            let problem = try await cluster.operate(
                 "/v1/restores", #"{\#(source),"backup_id":"\#(backup["id"])"}"#)
-            #expect(
-                operation["state"].string == "failed" && "\(operation)".contains(name),
-                "\(operation)")
+            #expect(problem["operation"]["state"].string == "failed", "\(problem)")
+            #expect(problem["operation"]["error"]["detail"].string?.contains(name) == true)
             #expect(try await cluster.keyCount() == 0)
             try intact.write(to: file, options: .atomic)
         }
