@@ -20,8 +20,8 @@ private final class MemoryBackup: SavedBackup {
             var (file, record) = (RDBFile(now: 1), [RDBType.string.rawValue])
             Array("k\(number)".utf8).withUnsafeBytes { RDBString.append($0, to: &record) }
             RDBString.appendLength(size, to: &record)
-            let pattern = Array(
-                repeatElement(Array(UInt8(number)..<251), count: size / 100).joined())
+            var pattern = Array(UInt8(number)..<251)
+            while pattern.count < size { pattern += pattern }
             file.append(record + pattern.prefix(size))
             contents.append(file.finish())
             files.append(
@@ -96,7 +96,8 @@ struct BackupUploadTests {
         let read = try ClusterState(wireBytes: state.portable.wireBytes)
         #expect(read.featureLevel == .oldest && read.contentLevel == .oldest)
         #expect(read.nodes == state.nodes && read.slots == state.slots)
-        state.settings.archivesContinuously = true
+        // These two are new in 0.7.0.
+        (state.settings.archivesContinuously, state.settings.leaseLength) = (true, nil)
         #expect(read.settings == state.settings)
     }
 }
