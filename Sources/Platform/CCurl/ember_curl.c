@@ -75,6 +75,10 @@ void ember_curl_set_progress(CURL *curl, curl_xferinfo_callback callback) {
     library.easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, callback);
 }
 
+void ember_curl_set_sending(CURL *curl, curl_prereq_callback callback) {
+    library.easy_setopt(curl, CURLOPT_PREREQFUNCTION, callback);
+}
+
 long ember_curl_get_long(CURL *curl, CURLINFO info) {
     long value = 0;
     library.easy_getinfo(curl, info, &value);

@@ -24,6 +24,8 @@ void ember_curl_set_pointer(CURL *curl, CURLoption option, const void *value);
 /// The callbacks for the body, the header and the upload have the same type.
 void ember_curl_set_callback(CURL *curl, CURLoption option, curl_write_callback callback);
 void ember_curl_set_progress(CURL *curl, curl_xferinfo_callback callback);
+/// libcurl calls it before each time that it sends the request.
+void ember_curl_set_sending(CURL *curl, curl_prereq_callback callback);
 long ember_curl_get_long(CURL *curl, CURLINFO info);
 
 #endif

@@ -96,8 +96,7 @@ final class HTTPClient: Sendable {
         }
         transfer.reply.status = ember_curl_get_long(curl, CURLINFO_RESPONSE_CODE)
         // libcurl itself repeats a request on a new connection, if a kept one closes.
-        transfer.reply.isRepeat =
-            handle.lastUse != .zero && ember_curl_get_long(curl, CURLINFO_NUM_CONNECTS) > 0
+        transfer.reply.isRepeat = transfer.sendCount > 1
         guard code == CURLE_OK else { throw Self.failure(code, of: curl) }
         return transfer.reply
     }
@@ -159,6 +158,7 @@ private final class Transfer {
     private static let headerByteLimit = 64 << 10
 
     var reply = HTTPReply()
+    private(set) var sendCount = 0
     private let byteLimit: Int
     private let call: BlockingCalls.Call
     private var headerByteCount = 0
@@ -170,7 +170,10 @@ private final class Transfer {
 
     /// The caller keeps this object until the request has ended.
     func attach(to curl: UnsafeMutableRawPointer) {
-        for option in [CURLOPT_HEADERDATA, CURLOPT_WRITEDATA, CURLOPT_XFERINFODATA] {
+        let options = [
+            CURLOPT_HEADERDATA, CURLOPT_WRITEDATA, CURLOPT_XFERINFODATA, CURLOPT_PREREQDATA,
+        ]
+        for option in options {
             ember_curl_set_pointer(curl, option, Unmanaged.passUnretained(self).toOpaque())
         }
         ember_curl_set_callback(curl, CURLOPT_HEADERFUNCTION) { bytes, _, count, pointer in
@@ -178,6 +181,10 @@ private final class Transfer {
         }
         ember_curl_set_callback(curl, CURLOPT_WRITEFUNCTION) { bytes, _, count, pointer in
             Transfer.at(pointer).receive(UnsafeRawBufferPointer(start: bytes, count: count))
+        }
+        ember_curl_set_sending(curl) { pointer, _, _, _, _ in
+            Transfer.at(pointer).sendCount += 1
+            return CURL_PREREQFUNC_OK
         }
         ember_curl_set_long(curl, CURLOPT_NOPROGRESS, 0)
         ember_curl_set_progress(curl) { pointer, _, _, _, _ in
