@@ -407,6 +407,7 @@ extension RunningAPI {
             ] {
                 _ = try await api.send(.post("/v1/backups", ""))
                 let job = try #require(api.state.archiveJobs.first)
+                StubArchive.saveParts(of: job.id, in: api.cluster)
                 api.cluster.apply(.endJob(job.id, status, at: StubCluster.created))
                 let found = try await api.json("/v1/cluster/problems?code=backup_failed")
                 #expect(found["problems"]?.array?.count == count, "\(status)")

@@ -128,17 +128,25 @@ final class StubArchive: Sendable {
         let saved = SavedState(bytes: ClusterBackup(known).bytes, wasClosed: false)
         var index = BackupIndex(id, of: known.id, state: saved)
         (index.startedAt, index.finishedAt) = (state.time, state.time)
-        index.parts = StubCluster.shardIDs[1...2].map { shard in
-            var part = BackupPart(1, in: Self.cut(of: shard, in: known, at: 0).history)
-            (part.slots, part.offset) = (known.slots.slots(of: shard), 100)
-            (part.keyCount, part.byteCount) = (10, 400)
-            return part
-        }
+        index.parts = Self.saveParts(of: id, in: cluster)
         let folder = state.catalog.names.backup(id, after: job.record.manifest)
         state.writes.append { [index] in try await $0.write(index, to: folder) }
         state.catalog.add(index, of: job)
         cluster.apply(.endJob(id, .succeeded, at: state.time))
         record(cluster, &state)
+    }
+
+    /// The primaries report all slots of a backup, so that it can succeed.
+    @discardableResult
+    static func saveParts(of id: JobID, in cluster: StubCluster) -> [BackupPart] {
+        let known = cluster.published.view.state
+        return StubCluster.shardIDs[1...2].map { shard in
+            var part = BackupPart(1, in: cut(of: shard, in: known, at: 0).history)
+            (part.slots, part.offset) = (known.slots.slots(of: shard), 100)
+            (part.keyCount, part.byteCount) = (10, 400)
+            cluster.apply(.steerArchiveJob(id, .saved(part)))
+            return part
+        }
     }
 
     private func record(_ cluster: StubCluster, _ state: inout State) {
