@@ -110,14 +110,14 @@ final class StreamRecorder {
 
     private func capture(_ batch: Batch, in world: World) {
         let (stream, units) = (batch.stream, batch.units)
-        func changes(_ units: ArraySlice<Unit>, _ index: Int) -> Bool {
-            let slot = History.watchedSlots[index]
-            return units.contains { $0.mark == nil && $0.slot ?? slot == slot }
+        // For each slot, the units that may have changed it.
+        let changes = History.watchedSlots.map { slot in
+            units.indices.filter { units[$0].mark == nil && units[$0].slot ?? slot == slot }
         }
         let before = stream.snapshots.last?.slots
         let after = History.watchedSlots.enumerated().map { index, slot in
             // A mark reads all slots again, so a change without a unit shows.
-            let isKnown = units.last?.mark == nil && !changes(units[...], index)
+            let isKnown = units.last?.mark == nil && changes[index].isEmpty
             return (isKnown ? before?[index] : nil) ?? batch.process.keyspace.dump(slot)
         }
         let revision = batch.process.published.routing.owned.revision
@@ -131,11 +131,11 @@ final class StreamRecorder {
             } else {
                 stream.effectEnd = unit.end
             }
-            let slots = after.indices.map { index -> [DumpedKey]? in
-                if !changes(units[(position + 1)...], index) { return after[index] }
-                return changes(units[...position], index) ? nil : before?[index]
-            }
             guard unit.mark != nil || position == units.count - 1 else { continue }
+            let slots = after.indices.map { index -> [DumpedKey]? in
+                if changes[index].allSatisfy({ $0 <= position }) { return after[index] }
+                return changes[index].allSatisfy { $0 > position } ? before?[index] : nil
+            }
             stream.snapshots.append(.init(offset: unit.end, revision: revision, slots: slots))
         }
     }
