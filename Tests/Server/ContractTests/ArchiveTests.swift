@@ -261,6 +261,9 @@ extension RunningAPI {
             _ = try await api.send(.post("/v1/archive/reset", ""))
             let reply = try await api.sendInVain(.post("/v1/restore_points", #"{"name":"now"}"#))
             #expect(reply.text.contains("in no restorable window"), "\(reply.text)")
+            Exchanges.start(.migration(MigrationPlan([])), api.cluster)
+            try await api.expectRefusal(
+                "archive_unavailable", of: #"{"name":"now"}"#, to: "/v1/restore_points")
         }
     }
 

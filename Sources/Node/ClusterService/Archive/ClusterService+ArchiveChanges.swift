@@ -52,6 +52,12 @@ extension ClusterService {
             plan.blockers.append(.blocked(by: .nameTaken, of: "point:\(name)", message: message))
         }
         if let refusal = view.state.refusalOfPoints { plan.blockers.append(refusal) }
+        if let move = view.state.runningMigration, try await catalog(of: nil)?.isSpanOpen != true {
+            let message =
+                "the present moment is in no restorable window, and none can begin while operation "
+                + "\(move.id) moves slots; wait for it, or cancel it"
+            plan.blockers.append(.archiveUnavailable(message, at: "operation:\(move.id)"))
+        }
         if points.count >= Catalog.pointLimit, let oldest = points.first {
             plan.warnings.append(.harm("the oldest restore point, '\(oldest.id)', is removed"))
         }
@@ -221,6 +227,10 @@ extension ArchiveState {
 }
 
 extension ClusterState {
+    var runningMigration: Job? {
+        jobs.first { if case .migration = $0.kind { $0.status == .running } else { false } }
+    }
+
     fileprivate var refusalOfPoints: ClusterError? {
         guard settings.archivesContinuously else {
             return .archiveUnavailable(

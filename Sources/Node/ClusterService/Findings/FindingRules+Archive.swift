@@ -79,10 +79,7 @@ extension FindingRules {
         if let backup = state.archiveJobs.first(where: { $0.order.backup != nil }) {
             return ("backup \(backup.id) has not ended", "wait for that operation")
         }
-        let migration = state.jobs.first {
-            if case .migration = $0.kind { $0.status == .running } else { false }
-        }
-        return migration.map {
+        return state.runningMigration.map {
             (
                 "operation \($0.id) moves slots, and a window cannot begin within a move",
                 "wait for that operation, or cancel it"
