@@ -151,7 +151,8 @@ import Testing
         let value = String(repeating: "x", count: 50_000)
         var largest = 0
         for round in 0..<400 {
-            if kept.admission.delaysWrites { try kept.rewrite() }
+            // The segments that a rewrite has replaced may go with the flush after it.
+            for _ in 0..<3 where kept.admission.delaysWrites { try kept.rewrite() }
             try #require(kept.admission.requestByteLimit > value.utf8.count, "write \(round)")
             kept.send("SET", "key\(round % 110)", value)
             try kept.flush()

@@ -124,13 +124,14 @@ private final class Answers<Value: Sendable>: Sendable {
         let node = MarkedNode(1, .primary(isFollowed: false))
         node.send("SET", "a", "1")
         node.driver.handle(.archiveStream(nil), at: node.now)
+        node.pass(milliseconds: 100)
         let (mark, count) = (node.lastMark, node.ports.deadlines.count)
         node.send("FLUSHALL")
         node.pass(milliseconds: 2_000)
         #expect(node.lastMark == mark && node.ports.deadlines.count == count && node.status == nil)
         node.send("SET", "a", "1")
         node.driver.handle(.archiveStream(StreamAssignment(archived: nil)), at: node.now)
-        #expect(node.status?.first.mark == TimeMark(.periodic, at: 12_000, revision: 5))
+        #expect(node.status?.first.mark == TimeMark(.periodic, at: 12_100, revision: 5))
     }
 
     @Test(arguments: ["lease", "stall", "full", "script", "failover"])
@@ -226,6 +227,7 @@ private final class Answers<Value: Sendable>: Sendable {
     @Test func `a mark is archived when the disk and the replicas in sync have it`() {
         var settings = ClusterSettings()
         settings.durability = .sync
+        settings.withoutReplicas = .degrade
         let primary = MarkedNode(1, .primary(isFollowed: true), settings)
         let replica = primary.addReplica(settings)
         primary.send("SET", "a", "1")

@@ -17,7 +17,10 @@ import Testing
         let pair = OpenSlotPair(clocks: clocks)
         for (mover, marks) in zip(pair.world.movers, pair.marks) {
             let keyspace = mover.store.keyspace
-            mover.store.feedMoves(true)
+            // The backlog keeps the stream only for replicas.
+            if let history = mover.store.position?.history {
+                mover.store.lead(history, isFollowed: true)
+            }
             marks.routing = {
                 keyspace.partitions.withPartition(0) { $0.keeping.topology?.owned }
                     .map { ($0, true) }
