@@ -79,7 +79,9 @@ class Bucket(Process):
     def await_start(self):
         def takes_objects():
             self.request("PUT", "")
-            return self.request("PUT", "/ready") and self.request("DELETE", "/ready")
+            # SeaweedFS makes its volumes for the first object that has bytes.
+            return (self.request("PUT", "/ready", "--data-binary", "x" * 10_000)
+                    and self.request("DELETE", "/ready"))
 
         wait_until(takes_objects, f"{self.name} takes objects", 120, self, interval=0.3)
 
