@@ -6,9 +6,9 @@ package import EmberCluster
 import ShardReplication
 import WireCodec
 
-/// The records of one file from a place on. They never change, but the file may be removed.
+/// The records of one file from an entry on. They never change, but the file may be removed.
 struct StreamExtent: Sendable {
-    let start: StreamPlace
+    let start: IndexEntry
     /// The file has one of these names. It gets the later one when it is kept.
     let names: [String]
     /// Where its last record ends.
@@ -18,7 +18,7 @@ struct StreamExtent: Sendable {
 /// The record in which the last read has ended. A read that goes on from there neither searches
 /// for it, nor checks it again if it is large.
 package struct KeyLogCursor: Sendable {
-    fileprivate var last: (history: History, place: StreamPlace, checksum: UInt32)?
+    fileprivate var last: (history: History, entry: IndexEntry, checksum: UInt32)?
 
     /// Before the first read.
     package init() {}
@@ -68,45 +68,45 @@ private struct ExtentReader<Storage: Disk> {
     /// Ends early at the end of the file, and before a record that is not intact.
     mutating func read(from start: UInt64, byteLimit: Int, _ cursor: inout KeyLogCursor) -> [UInt8]
     {
-        var (place, bytes) = (extent.start, [UInt8]())
-        if let last = cursor.last, last.history == history, last.place.segment == place.segment,
-            last.place.position > place.position, last.place.offset <= start
+        var (entry, bytes) = (extent.start, [UInt8]())
+        if let last = cursor.last, last.history == history, last.entry.segment == entry.segment,
+            last.entry.position > entry.position, last.entry.offset <= start
         {
-            place = last.place
+            entry = last.entry
         }
-        while bytes.count < byteLimit, let record = intactRecord(at: place, &cursor) {
+        while bytes.count < byteLimit, let record = intactRecord(at: entry, &cursor) {
             if record.kind == UInt32(StoreJournal.Kind.effects.rawValue) {
-                let skipped = Int(start + UInt64(bytes.count) - place.offset)
+                let skipped = Int(start + UInt64(bytes.count) - entry.offset)
                 let count = min(record.payloadByteCount - skipped, byteLimit - bytes.count)
-                let position = place.position + KeyRecord.headByteCount + skipped
+                let position = entry.position + KeyRecord.headByteCount + skipped
                 guard forEachPiece(from: position, count: count, { bytes += $0 }) else { break }
-                place.offset += UInt64(record.payloadByteCount)
+                entry.offset += UInt64(record.payloadByteCount)
             }
-            place.position += record.byteCount
+            entry.position += record.byteCount
         }
         return bytes
     }
 
     /// Records that are skipped are checked too, because their lengths decide the offsets.
     private mutating func intactRecord(
-        at place: StreamPlace, _ cursor: inout KeyLogCursor
+        at entry: IndexEntry, _ cursor: inout KeyLogCursor
     ) -> KeyRecord? {
-        let rest = extent.byteCount - place.position
-        guard let head = load(KeyRecord.headByteCount, at: place.position),
+        let rest = extent.byteCount - entry.position
+        guard let head = load(KeyRecord.headByteCount, at: entry.position),
             let record = window[head].withUnsafeBytes({ KeyRecord($0, byteLimit: rest) })
         else { return nil }
         if record.byteCount <= Self.windowByteCount {
-            guard let range = load(record.byteCount, at: place.position),
+            guard let range = load(record.byteCount, at: entry.position),
                 window[range].withUnsafeBytes(record.isIntact)
             else { return nil }
-        } else if cursor.last?.place != place || cursor.last?.checksum != record.checksum {
+        } else if cursor.last?.entry != entry || cursor.last?.checksum != record.checksum {
             var crc = CRC32C()
-            let covered = (position: place.position + 4, count: record.byteCount - 4)
+            let covered = (position: entry.position + 4, count: record.byteCount - 4)
             guard forEachPiece(from: covered.position, count: covered.count, { crc.add($0) }),
                 crc.value == record.checksum
             else { return nil }
         }
-        cursor.last = (history, place, record.checksum)
+        cursor.last = (history, entry, record.checksum)
         return record
     }
 

@@ -10,7 +10,7 @@ import EmberCluster
 import ShardReplication
 
 /// The beginning of a record.
-struct StreamPlace: Hashable, Sendable {
+struct IndexEntry: Hashable, Sendable {
     /// ``KeyLogPart/firstNumber`` of its file.
     let segment: UInt64
     var position: Int
@@ -22,7 +22,7 @@ struct StreamPlace: Hashable, Sendable {
 struct KeptSegment: Sendable {
     private static let prefix = "kept-"
 
-    let first: StreamPlace
+    let first: IndexEntry
     let end: UInt64
     var byteCount = 0
 
@@ -37,23 +37,23 @@ extension KeptSegment {
     init?(name: String) {
         let numbers = name.split(separator: "-").compactMap { UInt64(hexadecimal: $0) }
         guard numbers.count == 4, let position = Int(exactly: numbers[1]) else { return nil }
-        first = StreamPlace(segment: numbers[0], position: position, offset: numbers[2])
+        first = IndexEntry(segment: numbers[0], position: position, offset: numbers[2])
         end = numbers[3]
         guard self.name == name else { return nil }
     }
 }
 
-/// Invariants: `places` ascend in all members; each segment with effects has one for the first.
+/// Invariants: `entries` ascend in all members; each segment with effects has one for the first.
 struct KeyLogIndex: Sendable {
-    /// Bytes of a file between two places, and so before the record that a reader wants. The index
+    /// Bytes of a file between two entries, and so before the record that a reader wants. The index
     /// takes a ten-thousandth of the log's size.
-    private static let placeDistance = 256 << 10
+    private static let entryDistance = 256 << 10
 
     /// The history of the store behind the last record.
     private var history: History?
     /// The stream's offset there.
     private var end: UInt64 = 0
-    private var places: [StreamPlace] = []
+    private var entries: [IndexEntry] = []
     /// Whether a record has said what the offsets are. Until then they count from 0.
     private var knowsOffsets: Bool
     private var hasBreak = false
@@ -80,9 +80,9 @@ struct KeyLogIndex: Sendable {
         switch kind {
         case .copy: break
         case .effects:
-            let last = places.last
-            if last?.segment != segment || position - (last?.position ?? 0) >= Self.placeDistance {
-                places.append(StreamPlace(segment: segment, position: position, offset: end))
+            let last = entries.last
+            if last?.segment != segment || position - (last?.position ?? 0) >= Self.entryDistance {
+                entries.append(IndexEntry(segment: segment, position: position, offset: end))
             }
             end += UInt64(payload.count)
         case .position, .restart, .base, .whole:
@@ -95,7 +95,7 @@ struct KeyLogIndex: Sendable {
     private mutating func note(_ position: JournalPosition?, isRestart: Bool) {
         let offset = position?.offset ?? 0
         if !knowsOffsets, offset >= end {
-            for index in places.indices { places[index].offset += offset - end }
+            for index in entries.indices { entries[index].offset += offset - end }
             end = offset
         }
         if isRestart || offset != end { noteBreak() }
@@ -103,7 +103,7 @@ struct KeyLogIndex: Sendable {
     }
 
     /// No effects up to here can be read any more.
-    mutating func noteBreak() { (places, voidCount, hasBreak) = ([], kept.count, true) }
+    mutating func noteBreak() { (entries, voidCount, hasBreak) = ([], kept.count, true) }
 
     // MARK: Kept segments
 
@@ -112,9 +112,9 @@ struct KeyLogIndex: Sendable {
         kept = files.sorted { $0.first.segment < $1.first.segment }
         (voidCount, keptByteCount) = (kept.count, kept.reduce(0) { $0 + $1.byteCount })
         if !kept.isEmpty { keptFrom = 0 }
-        while !hasBreak, voidCount > 0, kept[voidCount - 1].end == places.first?.offset ?? end {
+        while !hasBreak, voidCount > 0, kept[voidCount - 1].end == entries.first?.offset ?? end {
             voidCount -= 1
-            places.insert(kept[voidCount].first, at: 0)
+            entries.insert(kept[voidCount].first, at: 0)
         }
     }
 
@@ -134,25 +134,25 @@ struct KeyLogIndex: Sendable {
         var dropped = 0
         while hasSurplus {
             let file = kept.removeFirst()
-            if voidCount == 0 { dropped = placeCount(through: file.first.segment) }
+            if voidCount == 0 { dropped = entryCount(through: file.first.segment) }
             voidCount = max(0, voidCount - 1)
             keptByteCount -= file.byteCount
             surplus.append(file.name)
         }
         for segment in segments {
-            let first = placeCount(through: segment.firstNumber - 1)
-            let next = placeCount(through: segment.firstNumber)
-            let end = next < places.count ? places[next].offset : end
+            let first = entryCount(through: segment.firstNumber - 1)
+            let next = entryCount(through: segment.firstNumber)
+            let end = next < entries.count ? entries[next].offset : end
             guard first < next, end > keptFrom else {
                 if first < next { dropped = next }
                 names.append(nil)
                 continue
             }
-            kept.append(KeptSegment(first: places[first], end: end, byteCount: segment.byteCount))
+            kept.append(KeptSegment(first: entries[first], end: end, byteCount: segment.byteCount))
             keptByteCount += segment.byteCount
             names.append(kept.last?.name)
         }
-        places.removeFirst(dropped)
+        entries.removeFirst(dropped)
         return (surplus, names)
     }
 
@@ -162,27 +162,27 @@ struct KeyLogIndex: Sendable {
     func extent(
         of history: History, at offset: UInt64, in segments: [KeyLogPart]
     ) -> StreamExtent? {
-        let count = placeCount { $0.offset <= offset }
+        let count = entryCount { $0.offset <= offset }
         guard history == self.history, offset < end, count > 0 else { return nil }
-        let place = places[count - 1]
-        if let segment = segments.last(where: { $0.firstNumber == place.segment }) {
-            return StreamExtent(start: place, names: [segment.name], byteCount: segment.byteCount)
+        let entry = entries[count - 1]
+        if let segment = segments.last(where: { $0.firstNumber == entry.segment }) {
+            return StreamExtent(start: entry, names: [segment.name], byteCount: segment.byteCount)
         }
-        return kept[voidCount...].last { $0.first.segment == place.segment }.map {
+        return kept[voidCount...].last { $0.first.segment == entry.segment }.map {
             StreamExtent(
-                start: place, names: [KeySegment.name(place.segment), $0.name],
+                start: entry, names: [KeySegment.name(entry.segment), $0.name],
                 byteCount: $0.byteCount)
         }
     }
 
-    private func placeCount(through segment: UInt64) -> Int { placeCount { $0.segment <= segment } }
+    private func entryCount(through segment: UInt64) -> Int { entryCount { $0.segment <= segment } }
 
-    /// - Parameter isBefore: True for some first places, and for no later one.
-    private func placeCount(_ isBefore: (StreamPlace) -> Bool) -> Int {
-        var (low, high) = (0, places.count)
+    /// - Parameter isBefore: True for some first entries, and for no later one.
+    private func entryCount(_ isBefore: (IndexEntry) -> Bool) -> Int {
+        var (low, high) = (0, entries.count)
         while low < high {
             let middle = (low + high) / 2
-            if isBefore(places[middle]) { low = middle + 1 } else { high = middle }
+            if isBefore(entries[middle]) { low = middle + 1 } else { high = middle }
         }
         return low
     }

@@ -34,9 +34,9 @@ struct KeyLogScan {
         nextNumber = numbers.first ?? 1
         index = KeyLogIndex(firstNumber: nextNumber)
         var kept = names.compactMap(KeptSegment.init(name:))
-        for (place, file) in kept.enumerated() {
+        for (number, file) in kept.enumerated() {
             let count = try onDisk { () throws(DiskError) in try disk.byteCount(of: file.name) }
-            kept[place].byteCount = count ?? 0
+            kept[number].byteCount = count ?? 0
         }
         var rest = numbers[...]
         while let number = rest.first, try walk(number, on: disk) { rest.removeFirst() }
