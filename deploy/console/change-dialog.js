@@ -33,6 +33,8 @@ export const openChange = (action) => new ChangeDialog(action).plan();
 class ChangeDialog {
   /** For the present form: `{values, change, key}`, and then `plan` or `error`. */
   attempt = null;
+  /** The last dry run. A node counts keys for one at a time, so the next one waits for it. */
+  dryRun = Promise.resolve();
   isSending = false;
   /** The harm that the user has accepted for the present form. */
   overrides = [];
@@ -81,16 +83,16 @@ class ChangeDialog {
       : null);
     this.draw();
     await sleep(delay);
+    await this.dryRun.catch(() => {});
     if (!attempt || attempt !== this.attempt) return;
     try {
       if (this.action.refresh) {
         await this.action.refresh();
         attempt.change = this.change(values);
       }
-      attempt.plan = await request(
-        withQuery(attempt.change.path, { dry_run: true }),
-        attempt.change,
-      );
+      const path = withQuery(attempt.change.path, { dry_run: true });
+      this.dryRun = sendWithRetries({ ...attempt.change, path });
+      attempt.plan = await this.dryRun;
     } catch (error) {
       attempt.error = error;
     }
