@@ -104,8 +104,10 @@ class Browser:
 
     def check_policy(self, origins):
         """No request went elsewhere, no script failed, and the policy has blocked nothing."""
+        # The browser's own icon in a field for a date is data, and comes from no host.
+        allowed = ("data:image/svg+xml;", *(f"{one}/" for one in origins))
         for request in self.requests():
-            assert request["url"].startswith(tuple(f"{one}/" for one in origins)), request
+            assert request["url"].startswith(allowed), request
         assert self.seen("Runtime.exceptionThrown") == [], self.seen("Runtime.exceptionThrown")
         for entry in (one["entry"] for one in self.seen("Log.entryAdded")):
             assert entry["source"] == "network" or entry["level"] == "verbose", entry
