@@ -162,6 +162,7 @@ function troubleNotice({ state, message }) {
       tone,
       el("strong", verdict),
       message && `${capitalized(message)}. `,
+      "The location may no longer have what this page shows. ",
       state === "diverged" && actionButton(resetArchive()),
     )
   );

@@ -77,7 +77,7 @@ const unsetParameter = (parameters, name) => ({
   describe: () => step(name, parameters[name], null),
 });
 
-const NAME = { title: "Name", kind: "words", cell: ([name]) => el("code", name) };
+const NAME = { title: "Name", kind: "words.setting", cell: ([name]) => el("code", name) };
 const VALUE = {
   title: "Value",
   kind: "words",
