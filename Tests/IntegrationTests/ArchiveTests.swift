@@ -130,6 +130,8 @@ extension RealProcesses {
             try #require(point.status == 201, "\(point.text)")
             // Only the mark of the flush stands between these two commands.
             try await cluster.send(["INCR bar", "FLUSHALL"])
+            // This write is later than the first flush, and comes back too.
+            try await cluster.send(["SET {foo}late 1"])
             #expect(try await cluster.clients[1].redis("FLUSHALL") == "OK")
             try await cluster.send(["SET foo newer"])
             let records = try await eventually("the audit has both flushes") { () -> [JSON]? in
@@ -137,10 +139,11 @@ extension RealProcesses {
                 return records.count == 2 ? records : nil
             }
             let counts = records.compactMap { $0["detail"].string?.split(separator: "=").last }
-            #expect(counts.compactMap { Int($0) }.reduce(0, +) == 106)
+            #expect(counts.compactMap { Int($0) }.reduce(0, +) == 107)
             let time = try #require(records.compactMap(\.["occurred_at"].string).min())
             #expect(
-                try await cluster.restore(#""at":"\#(time)","on_conflict":"keep""#) == [105, 0, 1])
+                try await cluster.restore(#""at":"\#(time)","on_conflict":"keep""#) == [106, 0, 1])
+            #expect(try await cluster.send(["DEL {foo}late"]) == ["1"])
             #expect(try await cluster.send(Self.reads) == Self.replies(bar: "3", foo: "newer"))
 
             let pattern = #""point":"before","pattern":"f*","on_conflict":"replace""#

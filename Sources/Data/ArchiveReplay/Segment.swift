@@ -153,16 +153,19 @@ extension ArchiveLocation {
     /// The keys at a time: for each shard its last mark that is not later, in the history that
     /// served then.
     ///
-    /// - Parameter time: In Unix milliseconds.
+    /// - Parameters:
+    ///   - start: In Unix milliseconds.
+    ///   - later: Other times for some shards. No gap may lie before them.
     /// - Returns: Nil outside the window.
     package func reading(
-        at time: Int64, in catalog: Catalog
+        at start: Int64, in catalog: Catalog, except later: [ShardID: Int64] = [:]
     ) async throws(ArchiveError) -> ArchiveReading? {
-        guard let base = catalog.base(at: time) else { return nil }
+        guard let base = catalog.base(at: start) else { return nil }
         var cuts: [StreamCut] = []
-        for runs in catalog.runs(at: time) {
+        for stream in catalog.streams {
+            let time = later[stream.id] ?? start
             var latest: StreamCut?
-            for listed in runs {
+            for listed in catalog.runs(of: stream, at: time) {
                 guard let cut = try await cut(at: time, in: listed, catalog.names) else { continue }
                 if latest?.offset ?? 0 < cut.offset { latest = cut }
                 // Up to its fork, a run repeats the one before it, which may have later marks.
@@ -170,7 +173,7 @@ extension ArchiveLocation {
             }
             if let latest { cuts.append(latest) }
         }
-        return ArchiveReading(base.id, of: catalog.cluster, cuts: cuts, at: time)
+        return ArchiveReading(base.id, of: catalog.cluster, cuts: cuts, at: start)
     }
 
     private func cut(

@@ -56,12 +56,23 @@ extension Catalog {
         return backup
     }
 
-    /// The runs in which a time of the window is found, for each shard. The last one comes first.
-    package func runs(at time: Int64) -> [[ListedRun]] {
+    /// The runs in which a time of the window is found. The last one comes first.
+    package func runs(of stream: ShardStream, at time: Int64) -> [ListedRun] {
         guard let epoch = span(at: time)?.epoch else { return [] }
-        return streams.map {
-            $0.runs.filter { $0.epoch <= epoch && $0.startTime <= time }.reversed()
-        }
+        return stream.runs.filter { $0.epoch <= epoch && $0.startTime <= time }.reversed()
+    }
+
+    /// A client flushes the shards one after the other. Flushes within so many milliseconds of the
+    /// first one count as one mistake.
+    package static let flushSpread: Int64 = 5_000
+
+    /// If the time is that of a flush, the first flush of each shard from then on within
+    /// ``flushSpread``. Otherwise empty.
+    package func flushes(following time: Int64) -> [ShardID: Int64] {
+        let end = min(time + Self.flushSpread, span(at: time)?.end ?? time)
+        let near = flushes.filter { time <= $0.time && $0.time <= end }
+        guard near.first?.time == time else { return [:] }
+        return Dictionary(near.map { ($0.shard, $0.time) }, uniquingKeysWith: min)
     }
 
     /// The sources of all slots. The target's halves of open slots come last.

@@ -9,7 +9,7 @@ import Synchronization
 /// The keys that a client wants to restore.
 package enum RestoreMoment: Hashable, Sendable {
     case backup(JobID)
-    /// In Unix milliseconds.
+    /// In Unix milliseconds. The time of a flush also undoes those of other shards that follow it.
     case time(Int64)
     /// The end of the window.
     case latest
@@ -96,19 +96,32 @@ extension ClusterService {
             return reading
         case .latest: return try await reading(at: catalog.window.last?.end ?? 0, in: catalog)
         case .time(let time):
-            let isRecent = catalog.window.last.map { $0.end < time && time <= wallMilliseconds() }
-            if isRecent == true, catalog.cluster == view.state.id, view.state.archivesStreams {
-                catalog = try await self.catalog { $0.window.last?.end ?? 0 >= time } ?? catalog
+            catalog = try await self.catalog(catalog, reaching: time)
+            guard !catalog.flushes(following: time).isEmpty else {
+                return try await reading(at: time, in: catalog)
             }
-            return try await reading(at: time, in: catalog)
+            let end = min(time + Catalog.flushSpread, wallMilliseconds())
+            catalog = try await self.catalog(catalog, reaching: end)
+            return try await reading(
+                at: time, in: catalog, except: catalog.flushes(following: time))
         }
     }
 
+    /// A later manifest, if this cluster's window is about to pass the time.
+    private func catalog(
+        _ known: Catalog, reaching time: Int64
+    ) async throws(ClusterError) -> Catalog {
+        guard let end = known.window.last?.end, end < time, time <= wallMilliseconds(),
+            known.cluster == view.state.id, view.state.archivesStreams
+        else { return known }
+        return try await catalog { $0.window.last?.end ?? 0 >= time } ?? known
+    }
+
     private func reading(
-        at time: Int64, in catalog: Catalog
+        at time: Int64, in catalog: Catalog, except later: [ShardID: Int64] = [:]
     ) async throws(ClusterError) -> ArchiveReading {
         let found = try await withArchive { archive throws(ArchiveError) in
-            try await archive.location.reading(at: time, in: catalog)
+            try await archive.location.reading(at: time, in: catalog, except: later)
         }
         guard let found else {
             throw .invalidArgument(
