@@ -1,6 +1,5 @@
 """The console's page of backups, on a cluster with an archive. The tests build on each other."""
 
-import datetime
 import json
 
 import pytest
@@ -80,10 +79,6 @@ def click_on(page, selector):
 @pytest.mark.ci
 def test_a_flush_is_undone_and_newer_keys_are_kept(page, cluster):
     write(cluster, USERS, "old")
-    # The second shard goes back to its last mark before the first flush, which must have the keys.
-    now = datetime.datetime.now(datetime.UTC)
-    until(lambda: any(datetime.datetime.fromisoformat(window["end_at"]) > now
-                      for window in cluster.get("/v1/archive")["windows"]))
     for node in cluster.nodes:
         node.ask("FLUSHALL")
     write(cluster, USERS[:1], "new")
