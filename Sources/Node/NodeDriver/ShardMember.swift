@@ -132,6 +132,13 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         }
     }
 
+    /// As ``offsetOfAllInSync``, but a primary that refuses writes for lack of replicas has nobody
+    /// to wait for.
+    var offsetOfSuccessors: UInt64 {
+        guard case .reads = rule else { return offsetOfAllInSync }
+        return inSync.awaited.map { replicator.acknowledged(by: $0) ?? 0 }.min() ?? .max
+    }
+
     /// Clients may know of the effects up to here.
     var releasedOffset: UInt64 { if case .through(let offset) = rule { offset } else { .max } }
 

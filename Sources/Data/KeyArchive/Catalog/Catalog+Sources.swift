@@ -119,12 +119,13 @@ extension Catalog {
             sources[position].shares.append(
                 RestoreSource.Share(slots: slots, generation: generation, until: .max))
         }
-        for tenure in tenures.filter({ $0.epoch <= epoch }).map(\.tenure).reversed() {
+        var earlier = tenures.filter { $0.epoch <= epoch }.map(\.tenure)
+        while let tenure = earlier.popLast() {
             let slots = rest.intersection(tenure.slots)
             guard !slots.isEmpty else { continue }
-            var known = cuts.first { $0.shard == tenure.shards.last }?.mark.revision ?? 0
-            if Mutant.newestOwnerTaken.isPlanted { known = .max }
-            guard known >= tenure.revision else {
+            var hasBegun = tenure.hasBegun(at: cuts, after: earlier)
+            if Mutant.newestOwnerTaken.isPlanted { hasBegun = true }
+            guard hasBegun else {
                 later.append(tenure)
                 continue
             }
@@ -136,6 +137,26 @@ extension Catalog {
             }
         }
         return sources.filter { !$0.isImport } + sources.filter(\.isImport)
+    }
+}
+
+extension Tenure {
+    /// Whether its shards have their keys at their cuts. The source of an open slot need not know
+    /// of the opening. But its cut may be so early that it has not got the slot yet.
+    ///
+    /// - Parameter earlier: Oldest first.
+    fileprivate func hasBegun(at cuts: [StreamCut], after earlier: [Tenure]) -> Bool {
+        func known(by shard: ShardID) -> Revision {
+            cuts.first { $0.shard == shard }?.mark.revision ?? 0
+        }
+        guard known(by: importer?.shard ?? shard) >= revision else { return false }
+        guard importer != nil else { return true }
+        var arrival = revision
+        for former in earlier.reversed() where !former.slots.intersection(slots).isEmpty {
+            guard former.shard == shard else { return known(by: shard) >= arrival }
+            arrival = former.revision
+        }
+        return true
     }
 }
 

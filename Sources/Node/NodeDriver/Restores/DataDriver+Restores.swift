@@ -55,7 +55,7 @@ extension DataDriver {
     func answerSecured(at now: Instant) {
         guard let last = restores.waiters.last else { return }
         if let disk = ports.disk { advanceFlush(to: last.offset, on: disk) }
-        let safe = safeOffset
+        let safe = min(member.offsetOfSuccessors, ports.disk == nil ? .max : flush.offset)
         while let first = restores.waiters.first, first.offset <= safe || first.deadline <= now {
             restores.waiters.removeFirst()
             first.reply(first.history == ledHistory && first.offset <= safe)

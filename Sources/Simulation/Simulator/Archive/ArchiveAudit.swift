@@ -83,8 +83,12 @@ struct ArchiveAudit {
 
     /// B2. Marks that follow no effects may be left out.
     private func check(_ cut: StreamCut, isLastAt time: Int64) {
+        // A primary also archives the marks that its predecessors have left it.
+        let marks = recorder.path(to: cut.position).flatMap {
+            recorder.stream(of: $0.history)?.marks.map(\.cut) ?? []
+        }
         guard cut.mark.time <= time,
-            recorder.stream(of: cut.history)?.marks.contains(where: { $0.cut == cut }) == true
+            let cut = marks.first(where: { $0.offset == cut.offset && $0.mark == cut.mark })
         else { return world.fail("B2", "\(time) is cut at \(cut.text), which is no earlier mark") }
         let path = recorder.survivingPath(of: cut.shard)
         let isLost = !path.contains { $0.history == cut.history && $0.offset >= cut.offset }
@@ -102,11 +106,12 @@ struct ArchiveAudit {
 
     /// B3.
     private func checkSavedKeys(_ found: [[DumpedKey]], of reading: ArchiveReading) {
-        guard let savedAt = world.storage.archive?.savedAt, reading.time >= savedAt + skew,
+        guard let run = world.storage.archive, let savedAt = run.savedAt,
+            reading.time >= savedAt + skew,
             world.plan.keepsSavedKeys
         else { return }
         for (keys, name) in zip(found, SavedKeys.other.names)
-        where !keys.contains(where: { $0.key == name }) {
+        where !keys.contains(where: { $0.key == name }) && !run.refusedKeys.contains(name) {
             let cuts = reading.cuts.map(\.text)
             world.fail("B3", "\(describe(reading)) lacks \(KeyComparison.text(name)); \(cuts)")
         }

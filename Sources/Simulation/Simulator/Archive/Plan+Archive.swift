@@ -58,8 +58,10 @@ extension Plan {
         plan.archive?.hasMistake = true
         plan.archive?.window = .seconds(3_600)
         plan.workload.flushShare = 0
+        // A small disk has no room for a copy of a large value beside its files.
+        let hasRoom = plan.keyDiskByteCount == nil
         let isLarge = plan.connectionRoom >= 20_000 && random.chance(500)
-        plan.archive?.hasLargeValue = isLarge
+        plan.archive?.hasLargeValue = isLarge && hasRoom
         // Without clients, a restore needs no pattern.
         if random.chance(200) { plan.clients.data = 0 }
         // A restore takes less than a second. It begins just before or after some fault.

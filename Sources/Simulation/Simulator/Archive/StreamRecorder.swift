@@ -75,10 +75,10 @@ final class StreamRecorder {
     func observe(_ process: SimProcess, of node: SimNode) {
         let store = process.driver.store
         let add = { [unowned self, unowned node, unowned process, unowned store] (unit: Unit) in
-            // A replica appends the marks of its primary.
-            guard let histories = store.histories, histories.current.boot == store.boot else {
-                return
-            }
+            // A replica appends the marks of its primary, and may read its own files again.
+            guard let histories = store.histories, histories.current.boot == store.boot,
+                stream(of: histories.current)?.snapshots.last?.offset ?? 0 < unit.end
+            else { return }
             if batches.last?.stream.history != histories.current {
                 batches.append(Batch(node: node, process: process, stream: stream(of: histories)))
             }

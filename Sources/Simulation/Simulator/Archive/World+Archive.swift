@@ -17,6 +17,8 @@ final class ArchiveRun {
     var archives: [Int: NodeArchive] = [:]
     /// A time at which all ``SavedKeys`` were as they were created, in Unix milliseconds.
     var savedAt: Int64?
+    /// Those that a shard has refused, because it has no replica.
+    var refusedKeys: Set<[UInt8]> = []
     /// The moments that a restore can undo the mistake with.
     var moments: [RestoreMoment] = []
 
@@ -86,7 +88,8 @@ extension World {
                     guard process.gate.mayServe, process.gate.serves(keySlot(name)) else {
                         return false
                     }
-                    _ = execute(words[0], name, Array(words[1...]), at: node)
+                    let reply = execute(words[0], name, Array(words[1...]), at: node)
+                    if reply.hasPrefix("-NOREPLICAS") { storage.archive?.refusedKeys.insert(name) }
                     return true
                 }
                 process.keyDisk?.commit()

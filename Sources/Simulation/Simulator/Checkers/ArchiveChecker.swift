@@ -32,16 +32,16 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
 
     /// Marks follow writes within 100 ms, if the data thread runs. In nanoseconds.
     private static let markDelayLimit: Int64 = 500_000_000
-    /// A key log that has no room gets some by a rewrite within this time.
-    private static let rewriteLimit: Int64 = 4_000_000_000
+    /// A key log measures its room every second. A pause of its process may come between.
+    private static let releaseLimit: Int64 = 8_000_000_000
 
     private var log = LogReplay()
     private var holders = History.watchedSlots.map { _ in [SlotHolders]() }
     private var writes: [Write] = []
     /// By the number of the node: when its first write without a mark could have got one.
     private var unmarkedSince: [Int: Int64] = [:]
-    /// By the number of the node: when its key disk last took writes, or had a fault.
-    private var admittedAt: [Int: Int64] = [:]
+    /// By the number of the node: since when its key log has had kept files, and no room.
+    private var heldUpSince: [Int: Int64] = [:]
     private var nextAudit: Int64 = 0
     private var random: SplitMix64?
     private let comparison = KeyComparison()
@@ -110,7 +110,7 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
     }
 
     func ended(_ node: SimNode, in world: World) {
-        (unmarkedSince[node.index], admittedAt[node.index]) = (nil, nil)
+        (unmarkedSince[node.index], heldUpSince[node.index]) = (nil, nil)
     }
 
     /// The node has written a mark in this event.
@@ -147,24 +147,26 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         world.fail("B2", "n\(node.index) has written no mark since \(seconds(since)) s")
     }
 
+    /// Files that are kept for the archive give way before a write has to wait for room.
     private func checkAdmission(at node: SimNode, _ process: SimProcess, in world: World) {
-        guard let admission = process.keyDisk?.admission else { return }
-        let isHeldUp = admission.refusesWrites || admission.delaysWrites
-        let hasFault =
-            node.volume.keys.foreignByteCount > 0 || process.lockedUntil > world.time
-            || world.nodes.contains(where: \.isPaused)
-        if !isHeldUp || hasFault { admittedAt[node.index] = world.time }
-        guard let since = admittedAt[node.index], world.time > since + Self.rewriteLimit else {
-            return
-        }
-        world.fail("B8", "the key log of n\(node.index) takes no write since \(seconds(since)) s")
+        guard let disk = process.keyDisk else { return }
+        let isHeldUp = disk.admission.requestByteLimit == 0 && disk.keptByteCount > 0
+        let since = heldUpSince[node.index] ?? world.time
+        heldUpSince[node.index] = isHeldUp ? since : nil
+        guard isHeldUp, world.time > since + Self.releaseLimit else { return }
+        world.fail("B8", "n\(node.index) has kept files and no room since \(seconds(since)) s")
     }
 
-    /// A run whose only fault is a dead location must have writes in that time.
+    /// Clients go on while only the location fails.
     func finished(in world: World) {
-        let faults = world.plan.schedule.faults
-        guard world.storage.archive != nil, world.plan.clients.data > 0, writes.isEmpty,
-            faults.allSatisfy({ if case .bucket = $0.action { true } else { false } })
+        let hasOtherFaults = world.plan.schedule.faults.contains {
+            switch $0.action {
+            case .bucket, .archive, .jump: false
+            default: true
+            }
+        }
+        guard world.plan.archive != nil, world.plan.clients.data > 0, !hasOtherFaults,
+            writes.isEmpty
         else { return }
         world.fail("B8", "no client has written anything")
     }

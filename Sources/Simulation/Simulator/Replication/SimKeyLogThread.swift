@@ -162,6 +162,9 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
 
     // MARK: The archiver
 
+    /// Of the files that are kept for it.
+    var keptByteCount: Int { writer.log.keptByteCount }
+
     func readStream(
         of history: EmberCluster.History, from offset: UInt64, byteLimit: Int
     ) -> [UInt8]? {

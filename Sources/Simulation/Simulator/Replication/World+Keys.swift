@@ -27,10 +27,11 @@ extension World {
     func promiseWrites() {
         guard storage.hasPromises, violation == nil else { return }
         // A shard without a replica could not promise to keep slots that come: moves would wait.
-        // So would a key job, whose deletions such a shard refuses.
+        // So would a key job or a restore, whose writes such a shard refuses.
         let isAlone = reference?.state.shards.contains(where: \.replicas.isEmpty) == true
+        let hasJobs = plan.clients.hasKeyJobs || plan.archive?.hasMistake == true
         let refuses =
-            storage.drawRefusal() && !hasMigrations && !(plan.clients.hasKeyJobs && isAlone)
+            storage.drawRefusal() && !hasMigrations && !(hasJobs && isAlone)
             || plan.hasOnlyMaintenances
         var change = SettingsChange(\.durability, .sync)
         change.set(\.withoutReplicas, to: refuses ? .refuse : .degrade)
