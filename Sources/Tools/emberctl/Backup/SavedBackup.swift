@@ -75,6 +75,11 @@ extension KeyFileOption {
                 return try PartsBackup(index, of: BackupFolder(), in: location, named: path)
             }
             if names.contains(BackupManifest.fileName) {
+                guard location.codec.accepts(key: 0) else {
+                    throw CommandError(
+                        "\(path) has RDB files, which are not encrypted",
+                        hint: "to accept that, leave the key file out, or add the line 'none' to it")
+                }
                 return try RDBBackup(in: location.store, named: path)
             }
         } catch let error as ArchiveError {
