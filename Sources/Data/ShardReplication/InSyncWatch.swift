@@ -80,7 +80,7 @@ package struct InSyncWatch: Sendable {
     private var candidates: [Candidate] = []
     /// Since when members of the committed set have had no link.
     private var absent: [InSyncMember: Instant] = [:]
-    /// The awaited members that have had a link to this primary.
+    /// The awaited members whose nodes have had a link to this primary.
     private var linked: [InSyncMember] = []
     /// The last acknowledgement of each linked replica, and when it was first seen. Nil: it has not
     /// grown on this link.
@@ -212,7 +212,8 @@ package struct InSyncWatch: Sendable {
 
     private mutating func noteAbsent(_ replicas: [ReplicaProgress], at now: Instant) {
         let missing = committed.filter { member in !replicas.contains { $0.member == member } }
-        linked = awaited.filter { linked.contains($0) || replicas.lazy.map(\.member).contains($0) }
+        let nodes = replicas.lazy.map(\.member.node)
+        linked = awaited.filter { linked.contains($0) || nodes.contains($0.node) }
         absent = Dictionary(uniqueKeysWithValues: missing.map { ($0, absent[$0] ?? now) })
     }
 
