@@ -135,6 +135,12 @@ extension ClusterService {
             let silent = shards.filter { $0.primary.flatMap { memory[$0] } == nil }.map(\.id)
             if !silent.isEmpty { plan.warnings.append(.memoryUnknown(silent)) }
         }
+        let settings = view.state.settings
+        if view.state.archive.isOn, change.changed(settings).archiveWindow < settings.archiveWindow
+        {
+            plan.warnings.append(
+                .harm("times and restore points before the shorter window are dropped for good"))
+        }
         plan.addHarm(of: .apply(command), in: view, memory: memory)
         return plan
     }

@@ -116,6 +116,14 @@ import Testing
         #expect(early.window.map(\.upperBound) == [end, early.time])
     }
 
+    @Test mutating func `a drained shard that dies leaves a gap, and the window goes on`() {
+        let all = leader.log.state.slots.slots(of: leader.log.shards[1])
+        leader.log.commitMove(leader.log.beginMove(of: all, from: 1, to: 2))
+        let end = leader.time
+        while leader.time < end + 7_000 { leader.step(silent: [1]) }
+        #expect(leader.window.map(\.upperBound) == [end, leader.time])
+    }
+
     @Test mutating func `the window ends while the continuous archive is off`() {
         let window = leader.window
         for isOn in [false, true] {

@@ -23,6 +23,7 @@ extension Catalog {
             if isCurrent, run.last.revision <= state.revision { list(run, in: state) }
         }
         if !state.hasRunningMigration { quietManifest = number }
+        giveUpFormerOwners(in: state, answering: runs.map(\.history.shard))
         coverBases()
         extendWindow(in: state)
     }
@@ -242,9 +243,25 @@ extension Catalog {
         }
     }
 
+    /// A shard without slots may never archive its last writes. The new owners have them, so a gap
+    /// is better than a window that stands still.
+    private mutating func giveUpFormerOwners(in state: ClusterState, answering: [ShardID]) {
+        let (holders, needed) = (state.holders, neededStreams(in: state))
+        let times = needed.filter { holders.contains($0.id) }.map { $0.head?.knownTime ?? 0 }
+        guard let reached = times.min(), reached > 0 else { return }
+        for stream in needed where !holders.contains(stream.id) {
+            let limit: Int64 = answering.contains(stream.id) ? 120_000 : 5_000
+            guard reached - (stream.head?.knownTime ?? spans.last?.end ?? 0) > limit else {
+                continue
+            }
+            streams.update(stream.id) { $0.awaited = 0 }
+            isSpanOpen = false
+        }
+    }
+
     /// The shards that have keys, and those whose last writes the archive still lacks.
     private func neededStreams(in state: ClusterState) -> [ShardStream] {
-        let holders = Set(state.slots.runs.map(\.shard) + state.openSlots.map(\.target))
+        let holders = state.holders
         return streams.filter { $0.isLive && (holders.contains($0.id) || !$0.isCaughtUp) }
     }
 
@@ -269,6 +286,9 @@ extension Catalog {
 }
 
 extension ClusterState {
+    /// The shards with slots, or with a half of an open one.
+    fileprivate var holders: Set<ShardID> { Set(slots.runs.map(\.shard) + openSlots.map(\.target)) }
+
     fileprivate var hasRunningMigration: Bool {
         jobs.contains { if case .migration = $0.kind { $0.status == .running } else { false } }
     }

@@ -225,6 +225,10 @@ extension ClusterView {
         if job.order.backup != nil || job.record.isWriting {
             for open in state.openSlots { slots.remove(open.slot) }
         }
+        // A tool opens the lowest slot next, and a stream confirms nothing from there on.
+        if job.order.backup != nil, state.openSlots.contains(where: { $0.source == shard }) {
+            slots = slots.subtracting(slots.first(slots.count / 2))
+        }
         guard slots.isEmpty else { return ArchiveShare(shard: shard, slots: slots) }
         guard job.order.backup != nil else { return nil }
         for open in state.openSlots where job.remaining.contains(open.slot) {

@@ -78,7 +78,8 @@ extension KeyFileOption {
                 guard location.codec.accepts(key: 0) else {
                     throw CommandError(
                         "\(path) has RDB files, which are not encrypted",
-                        hint: "to accept that, leave the key file out, or add the line 'none' to it")
+                        hint: "to accept that, leave the key file out, or add the line 'none' to it"
+                    )
                 }
                 return try RDBBackup(in: location.store, named: path)
             }
