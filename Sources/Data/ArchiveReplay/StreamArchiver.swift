@@ -1,7 +1,7 @@
 // A primary's part of the archive (DESIGN D28). It copies the stream from the key log into
 // segments, and describes them as one run. The leader lists that run in its next manifest.
 
-@_spi(Mutants) package import EmberCluster
+package import EmberCluster
 package import KeyArchive
 
 /// How far a primary's stream can be archived.
@@ -100,8 +100,7 @@ package final class StreamArchiver {
         _ new: StreamRun, after listed: ArchiveSummary.Position?, _ status: StreamStatus
     ) async -> StreamRun? {
         var starts: [(origin: StreamRun.Origin, offset: UInt64)] = []
-        var fork = status.commonEnd
-        if Mutant.archivedPastFork.isPlanted { fork = fork.map { _ in .max } }
+        let fork = status.commonEnd
         if let listed, let fork { starts.append((.continuation, min(listed.offset, fork))) }
         if status.first.mark.kind == .empty { starts.append((.empty, status.first.start)) }
         starts.append((.gap, status.last.start))
@@ -127,7 +126,9 @@ package final class StreamArchiver {
                 return nil
             }
             var next = copied
-            guard hasNews || next.end - run.end >= settings.idleByteLimit else {
+            // A copy ends with a full segment, so the next attempt would get no further.
+            let idleByteLimit = min(settings.idleByteLimit, settings.segmentByteLimit)
+            guard hasNews || next.end - run.end >= idleByteLimit else {
                 await writer.abort()
                 var idle = run
                 (idle.knownEnd, idle.knownTime) = (next.knownEnd, next.knownTime)

@@ -251,7 +251,7 @@ public enum Mutant: String, CaseIterable, Sendable {
     case leaderGranted = "D27-leader-granted"
 
     // The archive.
-    case archivedPastFork = "D28-archived-past-fork"
+    case earlySourceTaken = "D28-early-source-taken"
     case lostTailReplayed = "D28-lost-tail-replayed"
     case baseOffsetIgnored = "D28-base-offset-ignored"
     case newestOwnerTaken = "D28-newest-owner-taken"

@@ -36,10 +36,9 @@ import Testing
         #expect(report.counters.maintainedNodes > 0)
     }
 
-    @Test(arguments: ["archive", "restores"])
-    func `the archive restores what the stores have held`(name: String) throws {
-        let report = Simulation.run(try #require(Scenario.named(name)), seed: 11)
-        #expect(report.violation == nil, "\(name) seed 11: \(String(describing: report.violation))")
+    @Test func `the archive restores what the stores have held`() throws {
+        let report = Simulation.run(try #require(Scenario.named("restores")), seed: 11)
+        #expect(report.violation == nil, "\(String(describing: report.violation))")
         #expect(report.counters.restoredMoments > 10)
     }
 

@@ -119,11 +119,11 @@ extension Catalog {
             sources[position].shares.append(
                 RestoreSource.Share(slots: slots, generation: generation, until: .max))
         }
-        var earlier = tenures.filter { $0.epoch <= epoch }.map(\.tenure)
-        while let tenure = earlier.popLast() {
+        var earlier = tenures.filter { $0.epoch <= epoch }
+        while let tenure = earlier.popLast()?.tenure {
             let slots = rest.intersection(tenure.slots)
             guard !slots.isEmpty else { continue }
-            var hasBegun = tenure.hasBegun(at: cuts, after: earlier)
+            var hasBegun = tenure.hasBegun(at: cuts, after: earlier, in: epoch)
             if Mutant.newestOwnerTaken.isPlanted { hasBegun = true }
             guard hasBegun else {
                 later.append(tenure)
@@ -142,21 +142,22 @@ extension Catalog {
 
 extension Tenure {
     /// Whether its shards have their keys at their cuts. The source of an open slot need not know
-    /// of the opening. But its cut may be so early that it has not got the slot yet.
+    /// of the opening, but of the tenure before it. Until then, other shards may have keys.
     ///
-    /// - Parameter earlier: Oldest first.
-    fileprivate func hasBegun(at cuts: [StreamCut], after earlier: [Tenure]) -> Bool {
+    /// - Parameter earlier: Oldest first. Those of former epochs are older than each base.
+    fileprivate func hasBegun(
+        at cuts: [StreamCut], after earlier: [ListedTenure], in epoch: UInt64
+    ) -> Bool {
         func known(by shard: ShardID) -> Revision {
             cuts.first { $0.shard == shard }?.mark.revision ?? 0
         }
         guard known(by: importer?.shard ?? shard) >= revision else { return false }
+        if Mutant.earlySourceTaken.isPlanted { return true }
         guard importer != nil else { return true }
-        var arrival = revision
-        for former in earlier.reversed() where !former.slots.intersection(slots).isEmpty {
-            guard former.shard == shard else { return known(by: shard) >= arrival }
-            arrival = former.revision
+        let former = earlier.last {
+            $0.epoch == epoch && !$0.tenure.slots.intersection(slots).isEmpty
         }
-        return true
+        return known(by: shard) >= former?.tenure.revision ?? 0
     }
 }
 

@@ -67,10 +67,10 @@ struct ArchiveAudit {
         for position in all.indices.reversed() {
             let shards = all[position].shards
             let halves = shards.compactMap { shard -> (cut: StreamCut, leaving: Revision)? in
-                let stay = all[...position].reversed().prefix { $0.shards.first == shard }
-                let since = shard == shards.last ? all[position].revision : stay.last?.revision
+                // The source of an open slot had all keys from the change before the opening on.
+                let since = all[shard == shards.last ? position : max(0, position - 1)].revision
                 guard let cut = cuts.first(where: { $0.shard == shard }),
-                    cut.mark.revision >= since ?? 0
+                    cut.mark.revision >= since
                 else { return nil }
                 return (
                     cut, all[position...].first { !$0.shards.contains(shard) }?.revision ?? .max

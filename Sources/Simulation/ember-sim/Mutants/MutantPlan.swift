@@ -111,7 +111,7 @@ enum MutantPlan {
         case .scriptSplitsUnit, .keylessScriptNotRouted, .stoppedScriptPropagated,
             .stoppedScriptNotUndone:
             ["scripts"]
-        case .archivedPastFork, .lostTailReplayed, .baseOffsetIgnored, .newestOwnerTaken,
+        case .earlySourceTaken, .lostTailReplayed, .baseOffsetIgnored, .newestOwnerTaken,
             .gapIgnored, .windowAhead, .expiredKeysLeaveBase, .importedHalfIgnored,
             .retentionBreaksWindow, .unlistedSegmentsSwept, .flushNotReplayed:
             ["archive"]
