@@ -126,7 +126,7 @@ package final class StreamArchiver {
                 return nil
             }
             var next = copied
-            // A copy ends with a full segment, so the next attempt would get no further.
+            // A copy stops at the segment limit, so it would never reach a higher limit.
             let idleByteLimit = min(settings.idleByteLimit, settings.segmentByteLimit)
             guard hasNews || next.end - run.end >= idleByteLimit else {
                 await writer.abort()

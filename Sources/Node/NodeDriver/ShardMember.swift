@@ -132,8 +132,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         }
     }
 
-    /// As ``offsetOfAllInSync``, but a primary that refuses writes for lack of replicas has nobody
-    /// to wait for.
+    /// As ``offsetOfAllInSync``, but a primary that refuses writes for lack of replicas waits only
+    /// for the members that may be promoted. Without any, the whole stream counts.
     var offsetOfSuccessors: UInt64 {
         guard case .reads = rule else { return offsetOfAllInSync }
         return inSync.awaited.map { replicator.acknowledged(by: $0) ?? 0 }.min() ?? .max

@@ -44,16 +44,18 @@ enum EmberNode {
         let node = Node(
             settings: settings, tls: tls, witness: witness, systemd: systemd, log: log,
             logQueue: queue)
+        // A request to the bucket may still run, and the exit handler of GnuTLS would crash it.
+        let hasBucket = settings.archive.url.hasPrefix("s3:")
         do {
             try await node.run()
             queue.drain()
-            // A request to the bucket may still run, and the exit handler of GnuTLS would crash it.
-            if settings.archive.url.hasPrefix("s3:") { _exit(EX_OK) }
+            if hasBucket { _exit(EX_OK) }
         } catch is CancellationError {
             queue.drain()
         } catch {
             queue.drain()
             complain("\(error)")
+            if hasBucket { _exit(EX_UNAVAILABLE) }
             exit(EX_UNAVAILABLE)
         }
     }

@@ -246,11 +246,13 @@ extension Catalog {
     /// A shard without slots may never archive its last writes. The new owners have them, so a gap
     /// is better than a window that stands still.
     private mutating func giveUpFormerOwners(in state: ClusterState, answering: [ShardID]) {
+        // In milliseconds behind the other shards. One that answers may be working off a backlog.
+        let (silentLimit, slowLimit): (Int64, Int64) = (5_000, 120_000)
         let (holders, needed) = (state.holders, neededStreams(in: state))
         let times = needed.filter { holders.contains($0.id) }.map { $0.head?.knownTime ?? 0 }
         guard let reached = times.min(), reached > 0 else { return }
         for stream in needed where !holders.contains(stream.id) {
-            let limit: Int64 = answering.contains(stream.id) ? 120_000 : 5_000
+            let limit = answering.contains(stream.id) ? slowLimit : silentLimit
             guard reached - (stream.head?.knownTime ?? spans.last?.end ?? 0) > limit else {
                 continue
             }

@@ -141,8 +141,8 @@ extension Catalog {
 }
 
 extension Tenure {
-    /// Whether its shards have their keys at their cuts. The source of an open slot need not know
-    /// of the opening, but of the tenure before it. Until then, other shards may have keys.
+    /// Whether its shards have their keys at their cuts. The cut of an open slot's source may be
+    /// before the opening. But it must have reached the slot's previous tenure.
     ///
     /// - Parameter earlier: Oldest first. Those of former epochs are older than each base.
     fileprivate func hasBegun(

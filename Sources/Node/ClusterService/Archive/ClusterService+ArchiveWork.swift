@@ -225,7 +225,8 @@ extension ClusterView {
         if job.order.backup != nil || job.record.isWriting {
             for open in state.openSlots { slots.remove(open.slot) }
         }
-        // A tool opens the lowest slot next, and a stream confirms nothing from there on.
+        // Resharding tools open slots in ascending order, and an opening aborts the copy from that
+        // slot on. So the upper half is saved first.
         if job.order.backup != nil, state.openSlots.contains(where: { $0.source == shard }) {
             slots = slots.subtracting(slots.first(slots.count / 2))
         }

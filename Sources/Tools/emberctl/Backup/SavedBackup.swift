@@ -78,7 +78,7 @@ extension KeyFileOption {
                 guard location.codec.accepts(key: 0) else {
                     throw CommandError(
                         "\(path) has RDB files, which are not encrypted",
-                        hint: "to accept that, leave the key file out, or add the line 'none' to it"
+                        hint: "to accept that, drop --archive-key-file or EMBER_ARCHIVE_KEY_FILE"
                     )
                 }
                 return try RDBBackup(in: location.store, named: path)

@@ -19,7 +19,8 @@ struct Restore: ParsableCommand {
             With a directory it verifies the files, takes over the users, tokens, settings and \
             functions of the backup, and then sends the keys. If it is interrupted, run the same \
             command again. From the archive the nodes read the keys themselves, and take only \
-            what --with names beside them. It never removes or evicts a key of the cluster.
+            what --with names beside them. It never removes or evicts a key of the cluster, but \
+            --merge and '--on-conflict replace' overwrite keys of the same name.
             """)
 
     @Argument(help: "A backup or an export.", completion: .directory)
