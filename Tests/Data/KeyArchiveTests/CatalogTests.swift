@@ -121,6 +121,9 @@ import Testing
         leader.log.commitMove(leader.log.beginMove(of: all, from: 1, to: 2))
         let end = leader.time
         while leader.time < end + 7_000 { leader.step(silent: [1]) }
+        #expect(leader.window.map(\.upperBound) == [end], "it still reports its run")
+        leader.runs[1].segmentCount = 0
+        leader.step(silent: [1])
         #expect(leader.window.map(\.upperBound) == [end, leader.time])
     }
 
