@@ -78,6 +78,8 @@ def click_on(page, selector):
 
 @pytest.mark.ci
 def test_a_flush_is_undone_and_newer_keys_are_kept(page, cluster):
+    # Nothing can be restored before the first backup has opened the window.
+    until(lambda: cluster.get("/v1/archive")["windows"])
     write(cluster, USERS, "old")
     for node in cluster.nodes:
         node.ask("FLUSHALL")
