@@ -241,7 +241,7 @@ private let reading = ArchiveReading(JobID(high: 9, low: 9), of: seal.target, at
         cluster.journal.expect(.unchanged, of: .endJob(id, .succeeded, at: 1))
         cluster.journal.expectChange(step(.beginWriting))
         cluster.journal.expect(.unchanged, of: step(.beginWriting))
-        // That shard does not own the slots.
+        // The named shard does not own the slots.
         cluster.journal.expect(
             .unchanged, of: step(.written(.all, ArchiveCounts(), by: cluster.history(of: 1))))
         cluster.journal.expectChange(written)

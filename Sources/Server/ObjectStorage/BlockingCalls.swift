@@ -15,7 +15,7 @@ final class BlockingCalls: Sendable {
 
         fileprivate init(byteCount: Int) { self.byteCount = byteCount }
 
-        /// Nobody waits for the result any more, so the work should end.
+        /// The caller has stopped waiting, so the work should end.
         var isAbandoned: Bool { abandoned.load(ordering: .relaxed) }
     }
 

@@ -4,7 +4,7 @@ import Testing
 
 @testable import ObjectStorage
 
-/// What a bucket does when its server fails.
+/// Tests the S3 store against a server that fails.
 @Suite struct S3StoreTests {
     /// A server that passes the check of `If-None-Match`.
     private func obeying(

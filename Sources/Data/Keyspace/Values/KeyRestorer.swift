@@ -213,7 +213,7 @@ package final class KeyRestorer {
     ) throws(ValuePayloadError) -> Step {
         let name = StagingKey.name(in: slot, of: "restore")
         // A backup that was made during a restore has a part of a value under this name.
-        // That key would expire within a minute, so it is skipped as if it had.
+        // The key expires within a minute, so it is skipped as expired.
         guard key.name != name else { return .expired }
         let early = keyspace.withPartition(of: slot) { partition -> Step? in
             if let obstacle = partition.obstacleToRestore(in: slot) { return .blocked(obstacle) }

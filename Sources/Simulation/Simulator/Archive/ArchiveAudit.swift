@@ -6,7 +6,7 @@ import KeyArchive
 import Keyspace
 import RDBFormat
 
-/// Who has a watched slot from one revision on.
+/// The shards that hold a watched slot from one revision on.
 struct SlotHolders: Equatable {
     let revision: Revision
     /// The owner, and then the target if the slot is open.

@@ -41,7 +41,7 @@ struct SimObjects {
 ///
 /// Confined to the thread that runs the world.
 final class SimBucket: @unchecked Sendable {
-    /// What becomes of one request.
+    /// The outcome of one request.
     enum Outcome: CaseIterable {
         case served, refused, replyLost
         /// The client gets an error, and the request is carried out some time later.

@@ -1,4 +1,4 @@
-// What the stores of the primaries really held along their streams. The archive's code has no part
+// Records the contents of the primaries' stores along their streams. The archive's code has no part
 // in it, so checkers can compare what the archive restores with it.
 
 import ClusterEngine

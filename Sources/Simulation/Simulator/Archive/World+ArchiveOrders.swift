@@ -1,4 +1,4 @@
-// What operators ask of the archive.
+// The requests that simulated operators send to the archive.
 
 import ClusterEngine
 import ClusterService
