@@ -370,7 +370,8 @@ let simulation: [Target] = [
             "ClusterService", "DataPath", "NodeDriver", "KeyStorage", "LuaSandbox", "RDBFormat",
             "KeyImport", "KeyArchive", "ArchiveReplay", heap,
         ]),
-    Layer.simulation.executable("ember-sim", ["EmberCluster", "Simulator", argumentParser]),
+    Layer.simulation.executable(
+        "ember-sim", ["EmberCluster", "Simulator", "CAllocator", argumentParser]),
 
     Layer.simulation.tests(
         "SimulatorTests",

@@ -13,6 +13,12 @@ package struct EngineSummary: Sendable {
     /// How often gossip has noticed that the process was stopped.
     package let stalls: UInt64
     package let nodeCount: Int
+    /// These three are of the state.
+    package let revision: Revision
+    package let isSealed: Bool
+    package let hasTombstones: Bool
+    /// See ``ClusterEngine/isSilent``.
+    package let isSilent: Bool
     /// Until when the data path may serve; zero without a lease.
     package let leaseDeadline: Instant
     /// When the engine needs its next tick at the latest.
@@ -26,7 +32,9 @@ extension ClusterEngine {
         EngineSummary(
             identity: local.identity, isLeader: isLeader, term: term, commitIndex: commitIndex,
             applied: applied, raftConfiguration: raftConfiguration,
-            stalls: gossip.counters.stalls, nodeCount: state.nodes.count,
+            stalls: gossip.counters.stalls, nodeCount: state.nodes.count, revision: state.revision,
+            isSealed: state.seal != nil, hasTombstones: !state.tombstones.isEmpty,
+            isSilent: isSilent,
             leaseDeadline: leaseDeadline, nextDeadline: nextDeadline)
     }
 }

@@ -88,7 +88,7 @@ extension World {
     }
 
     private var leaderView: ClusterView? {
-        members.first { $0.process?.engine.isLeader == true }?.process?.published.view
+        members.first { $0.process?.present.isLeader == true }?.process?.published.view
     }
 
     /// An operator reads the plan, lets the autopilot go on, and applies what it only advises.

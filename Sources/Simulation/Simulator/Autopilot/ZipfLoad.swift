@@ -38,7 +38,7 @@ struct ZipfLoad: Sendable {
     /// Counts the commands on the node's slots since its last report.
     mutating func count(at node: SimNode, _ process: SimProcess, until time: Int64) {
         guard let last = countedUntil.updateValue(time, forKey: node.index) else { return }
-        let served = process.engine.state.slots(servedBy: process.engine.identity.node)
+        let served = process.engine.state.slots(servedBy: process.identity.node)
         let common = noise == .primary ? drawFactor() : 1
         for (rank, slot) in slots.enumerated() where served.contains(slot) {
             let factor = noise == .slot ? drawFactor() : common

@@ -76,7 +76,7 @@ package struct RaftBars: Sendable {
         let termBefore = world.leader?.process?.engine.term ?? .zero
         let timeout = plan.settings.raft.electionTimeout.wholeNanoseconds
         let end = world.time + Int64(timeouts) * timeout
-        let flapping = world.nodes.last { $0.process?.engine.isLeader != true }?.index ?? 0
+        let flapping = world.nodes.last { $0.process?.present.isLeader != true }?.index ?? 0
         while world.time < end, world.violation == nil {
             world.run(for: min(2_000_000_000, end - world.time))
             if flaps { cutOff(flapping, in: world, for: 700_000_000) }
@@ -125,7 +125,7 @@ package struct RaftBars: Sendable {
 }
 
 extension World {
-    var leader: SimNode? { nodes.first { $0.process?.engine.isLeader == true } }
+    var leader: SimNode? { nodes.first { $0.process?.present.isLeader == true } }
 }
 
 /// Notes when a leader of a new term can commit.

@@ -80,7 +80,7 @@ final class AccessChecker: Checker {
         let table = process.published.access.table
         guard checked.updateValue(table, forKey: node.index) !== table else { return }
         for (secret, pending) in revocations
-        where secret.isAccepted(by: table) && !pending.contains(process.engine.identity.node) {
+        where secret.isAccepted(by: table) && !pending.contains(process.identity.node) {
             return world.fail("U1", "n\(node.index) accepts a revoked secret of \(secret.user)")
         }
     }
@@ -89,7 +89,7 @@ final class AccessChecker: Checker {
         guard world.plan.clients.users > 0, let state = world.reference?.state else { return }
         let lasting = valid.filter { $0.user == Self.lastingUser }
         for node in world.members {
-            guard let process = node.process, state.nodes[process.engine.identity.node] != nil
+            guard let process = node.process, state.nodes[process.identity.node] != nil
             else { continue }
             let table = process.published.access.table
             if !lasting.allSatisfy({ $0.isAccepted(by: table) })

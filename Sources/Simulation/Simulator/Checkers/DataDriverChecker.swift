@@ -78,7 +78,7 @@ final class DataDriverChecker: Checker {
     /// The leader's published state still shows the state before the entry.
     func decided(_ action: EngineAction, by node: SimNode, in world: World) {
         guard case .log(.applied(.failOver(let failover), .changed, _)) = action,
-            node.process?.engine.isLeader == true, let state = node.process?.published.view.state,
+            node.process?.present.isLeader == true, let state = node.process?.published.view.state,
             let shard = state.shards[failover.shard], shard.primarySince == failover.primarySince,
             failover.account.candidates.first?.verdict == .fit,
             !shard.isInSync(anyOf: [failover.successor.id]),

@@ -10,7 +10,7 @@ import WireCodec
 final class DurabilityChecker: Checker {
     func decided(_ action: EngineAction, by node: SimNode, in world: World) {
         guard case .message(.raft(let sender, let receiver, let message), _) = action,
-            let process = node.process, sender == process.engine.identity.raftID
+            let process = node.process, sender == process.identity.raftID
         else { return }
         let durable = process.store.durable
         let hardState = durable.hardState

@@ -46,8 +46,9 @@ final class DurableCommitChecker: Checker {
         let commit = process.summary.commitIndex
         let term = process.summary.term
         let last = checked[cluster] ?? Checked()
-        let isDue =
-            term > last.term || commit.rawValue >= last.index.rawValue + Self.interval
+        // A run with an archive has an entry for each manifest, and so a far longer log.
+        let interval = world.storage.archive == nil ? Self.interval : Self.interval * 4
+        let isDue = term > last.term || commit.rawValue >= last.index.rawValue + interval
         guard commit > last.index, isDue else { return }
         checked[cluster] = Checked(index: commit, term: term)
         guard let entry = process.engine.logEntries(from: commit, through: commit).first else {
@@ -55,10 +56,11 @@ final class DurableCommitChecker: Checker {
         }
         let isDurable = [before.raftConfiguration, configuration].contains { configuration in
             [configuration.voters, configuration.outgoingVoters].allSatisfy { voters in
-                let holders = voters.count {
-                    holds(entry.index, entry.term, $0, cluster, in: world)
+                var missing = voters.isEmpty ? 0 : voters.count / 2 + 1
+                for voter in voters where missing > 0 {
+                    if holds(entry.index, entry.term, voter, cluster, in: world) { missing -= 1 }
                 }
-                return voters.isEmpty || holders > voters.count / 2
+                return missing == 0
             }
         }
         if !isDurable {

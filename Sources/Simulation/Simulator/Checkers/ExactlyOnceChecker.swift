@@ -56,7 +56,7 @@ final class ExactlyOnceChecker: Checker {
             let process = node.process,
             let call = process.calls[id]?.call
         else { return }
-        let identity = process.engine.identity
+        let identity = process.identity
         collect(from: process, in: identity.cluster, through: process.engine.applied)
         let logID = LogID(cluster: identity.cluster, index: LogIndex(revision))
         guard logID.index <= collected[logID.cluster] ?? .zero else { return }

@@ -19,7 +19,7 @@ final class FunctionChecker: Checker {
     func decided(_ action: EngineAction, by node: SimNode, in world: World) {
         guard let (command, index) = action.change,
             case .changeFunctions(let change) = command.action,
-            let cluster = node.process?.engine.identity.cluster
+            let cluster = node.process?.identity.cluster
         else { return }
         let last = histories[cluster]?.last
         guard index > last?.index ?? .zero else { return }

@@ -101,9 +101,10 @@ final class GossipRuleChecker: Checker {
         // While a new process checks for a clone, gossip does not run.
         // Nor does it on a node outside the cluster. The manual: "A removed member that comes back
         // joins as a spare".
-        guard let process = node.process, !process.engine.isSilent,
-            case let summary = process.summary, summary.nodeCount > 1,
-            process.published.view.state.tombstones[summary.identity.node] == nil
+        guard let process = node.process, case let summary = process.summary,
+            !summary.isSilent, summary.nodeCount > 1,
+            !summary.hasTombstones
+                || process.published.view.state.tombstones[summary.identity.node] == nil
         else {
             lastSteps[node.index] = nil
             return
@@ -150,7 +151,7 @@ final class GossipRuleChecker: Checker {
         _ packet: GossipPacket, from node: SimNode, to receiver: Int, at address: NodeAddress,
         in world: World
     ) {
-        guard let target = world.nodes[receiver].process?.engine.identity.node,
+        guard let target = world.nodes[receiver].process?.identity.node,
             let belief = beliefs[node.index]?[target], belief == .suspect || belief == .dead,
             node.process?.engine.gossipReport(of: target)?.health == belief
         else { return }
@@ -203,7 +204,7 @@ final class GossipRuleChecker: Checker {
     private func checkTruth(of bootID: BootID, at node: SimNode, in world: World) {
         guard
             let subject = world.nodes.first(where: {
-                $0.process?.engine.identity.node == bootID.node
+                $0.process?.identity.node == bootID.node
             }
             )
         else { return }

@@ -29,7 +29,7 @@ final class InSyncChecker: Checker {
         complete.insert(
             Copy(
                 scope: Scope(
-                    cluster: process.engine.identity.cluster, shard: histories.current.shard),
+                    cluster: process.identity.cluster, shard: histories.current.shard),
                 member: InSyncMember(node: replicator.node, boot: replicator.boot)))
     }
 
@@ -40,7 +40,7 @@ final class InSyncChecker: Checker {
     func decided(_ action: EngineAction, by node: SimNode, in world: World) {
         guard world.plan.replicaCount > 0,
             case .log(.applied(let change, .changed, let index)) = action,
-            let cluster = node.process?.engine.identity.cluster
+            let cluster = node.process?.identity.cluster
         else { return }
         switch change {
         case .failOver(let failover):

@@ -52,7 +52,7 @@ final class LogMatchingChecker: Checker {
     private var known: [Position: Writing] = [:]
 
     func started(_ node: SimNode, from recovered: RecoveredLog<ClusterCommand>, in world: World) {
-        guard let identity = node.process?.engine.identity else { return }
+        guard let identity = node.process?.identity else { return }
         if !node.isRotten {
             forgetDrafts(of: node, identity.cluster, after: recovered.hardState.term)
         }
@@ -72,7 +72,7 @@ final class LogMatchingChecker: Checker {
     }
 
     func decided(_ action: EngineAction, by node: SimNode, in world: World) {
-        guard case .persist(let write) = action, let identity = node.process?.engine.identity
+        guard case .persist(let write) = action, let identity = node.process?.identity
         else { return }
         var chain =
             chains[node.index]

@@ -15,6 +15,7 @@ final class MembershipChecker: Checker {
         _ message: BusMessage, from peer: PeerIdentity, by node: SimNode, in world: World
     ) {
         guard let process = node.process, peer.cluster == process.summary.identity.cluster,
+            process.present.hasTombstones,
             let tombstone = process.engine.state.tombstones[peer.node], !tombstone.mayReturn,
             process.engine.state.nodes[peer.node] == nil, !process.logWriter.isAdopting
         else { return }
@@ -38,7 +39,7 @@ final class MembershipChecker: Checker {
                 "\(world.describe(node)) hears \(outcast.node), which was removed, and does not "
                     + "notify it")
         }
-        guard let seal = process.engine.state.seal,
+        guard process.present.isSealed, let seal = process.engine.state.seal,
             process.summary.leaseDeadline > node.clock.now(at: world.time)
         else { return }
         world.fail(

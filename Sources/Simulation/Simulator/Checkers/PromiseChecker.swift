@@ -23,7 +23,7 @@ final class PromiseChecker: Checker {
 
     func decided(_ action: EngineAction, by node: SimNode, in world: World) {
         guard case .message(.raft(let from, let to, let message), _) = action,
-            let cluster = node.process?.engine.identity.cluster
+            let cluster = node.process?.identity.cluster
         else { return }
         let vote: RaftID?
         switch message.body {
@@ -48,7 +48,7 @@ final class PromiseChecker: Checker {
     }
 
     func started(_ node: SimNode, from recovered: RecoveredLog<ClusterCommand>, in world: World) {
-        guard !node.hasForgotten, let identity = node.process?.engine.identity,
+        guard !node.hasForgotten, let identity = node.process?.identity,
             let promise = promises[Member(cluster: identity.cluster, id: identity.raftID)]
         else { return }
         let found = recovered.hardState

@@ -259,7 +259,7 @@ final class RaftRuleChecker: Checker {
             report.boot == peer.boot
         else { return false }
         return !world.nodes.contains { node in
-            node.process?.engine.identity.node == peer.node
+            node.process?.identity.node == peer.node
                 && node.process?.engine.boot == peer.boot
         }
     }

@@ -46,9 +46,9 @@ final class TopologyChecker: Checker {
 
     func stepped(_ node: SimNode, in world: World) {
         guard let process = node.process, !node.isMisled else { return }
-        let state = process.engine.state
         let generation = process.summary.identity.generation
-        let version = Version(cluster: state.id, revision: state.revision)
+        let version = Version(
+            cluster: process.summary.identity.cluster, revision: process.summary.revision)
         let last = shown[node.index]
         guard version != last?.version else { return }
         shown[node.index] = (generation, version)
@@ -57,7 +57,7 @@ final class TopologyChecker: Checker {
                 "T1",
                 "n\(node.index) goes back from \(last.version.revision) to \(version.revision)")
         }
-        let content = Content(state)
+        let content = Content(process.engine.state)
         if let other = contents[version], other != content {
             world.fail("T2", "n\(node.index) has another topology at \(version.revision)")
         }

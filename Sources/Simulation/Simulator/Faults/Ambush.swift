@@ -99,7 +99,7 @@ extension World {
             switch ambush.party {
             case .source: [node]
             case .target: nodes.filter { $0.isUp && $0.identity?.node == target }
-            case .leader: Array(nodes.filter { $0.process?.engine.isLeader == true }.prefix(1))
+            case .leader: Array(nodes.filter { $0.process?.present.isLeader == true }.prefix(1))
             case .everybody: nodes.filter(\.isUp)
             }
         guard !victims.isEmpty else { return }

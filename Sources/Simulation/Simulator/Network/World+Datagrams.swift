@@ -33,7 +33,7 @@ extension World {
         let packet: GossipPacket
         do {
             packet = try GossipDatagram.decode(
-                bytes, in: process.engine.identity.cluster, as: GossipPacket.self)
+                bytes, in: process.identity.cluster, as: GossipPacket.self)
         } catch {
             counters.refusals += 1
             return

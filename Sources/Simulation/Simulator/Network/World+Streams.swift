@@ -10,7 +10,7 @@ extension World {
 
     func send(_ message: BusMessage, from node: SimNode, to address: NodeAddress) {
         guard let process = node.process else { return }
-        let cluster = process.engine.identity.cluster
+        let cluster = process.identity.cluster
         guard let frame = BusFrame.bytes(kind: message.frameKind, cluster: cluster, message)
         else { return }
         counters.messages += 1
@@ -148,11 +148,11 @@ extension World {
         link.reader.receive(frame)
         do throws(WireError) {
             while let process = node.process,
-                let event = try link.reader.next(in: process.engine.identity.cluster)
+                let event = try link.reader.next(in: process.identity.cluster)
             {
                 switch event {
                 case .greeting(let peer):
-                    if peer.cluster == process.engine.identity.cluster {
+                    if peer.cluster == process.identity.cluster {
                         process.wakeStreams(to: peer.address)
                     }
                 case .skipped, .data: counters.refusals += 1

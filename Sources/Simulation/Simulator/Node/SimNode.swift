@@ -140,6 +140,9 @@ package final class SimProcess {
     package internal(set) var engine: ClusterEngine
     /// Of the engine as the last input has left it.
     package internal(set) var summary: EngineSummary
+    /// Of the engine as it is now. Each direct question to ``engine`` copies all of it.
+    var present: EngineSummary { engine.summary() }
+    var identity: NodeIdentity { present.identity }
     package let published: PublishedState
     package let keyspace: EmbeddedKeyspace<UnguardedPartitions>
     let driver: SimDriver

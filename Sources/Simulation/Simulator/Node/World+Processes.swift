@@ -188,7 +188,7 @@ extension World {
             for checker in checkers {
                 checker.deathReported(packet, to: receiver, byWitnessOf: node, in: self)
             }
-            send(packet, from: node, to: receiver, in: process.engine.identity.cluster)
+            send(packet, from: node, to: receiver, in: process.identity.cluster)
         }
     }
 

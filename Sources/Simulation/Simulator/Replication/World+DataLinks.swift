@@ -27,7 +27,7 @@ extension World {
     func acceptData(_ end: SimDataLink.End, at node: SimNode) {
         guard let asking = self.process(end.process), asking.wants(end.link) else { return }
         guard let process = node.process,
-            process.engine.identity.cluster == asking.engine.identity.cluster,
+            process.identity.cluster == asking.identity.cluster,
             let accepted = process.accept(end.link, from: asking, at: node.clock.now(at: time))
         else { return schedule(.dataRefused(end), at: time + network.drawLatency()) }
         let listener = SimDataLink.End(process: node.processID, link: accepted)
@@ -230,7 +230,7 @@ extension SimProcess {
         switch link {
         case .data(let link): driver.accept(link.kind, at: now).map { .data($0) }
         case .messages:
-            messageThread?.relay.accept(from: opener.engine.identity.node).map { .messages($0) }
+            messageThread?.relay.accept(from: opener.identity.node).map { .messages($0) }
         }
     }
 }

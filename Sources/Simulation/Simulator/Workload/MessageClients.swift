@@ -59,7 +59,7 @@ final class MessageClients: @unchecked Sendable {
         guard let state = world.reference?.state else { return "nobody is in the cluster" }
         let members = world.members.compactMap { node in
             node.process.flatMap { process in
-                state.nodes[process.engine.identity.node].map {
+                state.nodes[process.identity.node].map {
                     (index: node.index, shard: $0.shard, thread: process.messageThread!)
                 }
             }

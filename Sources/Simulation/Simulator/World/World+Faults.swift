@@ -224,7 +224,7 @@ extension World {
 
     /// Leaves the leader alone: the others would take over what it has.
     private func mislead(_ node: SimNode) {
-        guard let process = node.process, !process.engine.isLeader else { return }
+        guard let process = node.process, !process.present.isLeader else { return }
         end(node, .killed)
         node.misreadsTopology = true
     }
@@ -234,7 +234,7 @@ extension World {
     /// Any node that answers is asked.
     private func anyMember(but node: SimNode) -> SimNode? {
         let members = nodes.filter {
-            $0 !== node && !$0.isPaused && $0.process?.engine.identity.cluster == cluster
+            $0 !== node && !$0.isPaused && $0.process?.identity.cluster == cluster
         }
         return members.isEmpty ? nil : faultRandom.pick(members)
     }

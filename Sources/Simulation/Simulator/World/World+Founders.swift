@@ -44,7 +44,7 @@ extension World {
     /// Whether most voters have lost their disks. Only an operator can help then.
     private var hasLostQuorum: Bool {
         guard cluster != nil, let process = members.compactMap(\.process).first,
-            !members.contains(where: { $0.process?.engine.isLeader == true })
+            !members.contains(where: { $0.process?.present.isLeader == true })
         else { return false }
         let present = members.compactMap(\.identity?.raftID)
         let latest = members.compactMap(\.process).max { $0.engine.lastIndex < $1.engine.lastIndex }

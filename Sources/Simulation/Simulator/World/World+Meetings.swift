@@ -59,7 +59,7 @@ extension World {
     private func differences(_ slots: [SlotSet]) -> String {
         var found: [String] = []
         let homes = nodes.compactMap { node in
-            node.process.map { ($0.engine.identity.node, $0.engine.identity.cluster) }
+            node.process.map { ($0.identity.node, $0.identity.cluster) }
         }
         for node in nodes {
             guard let process = node.process else {
@@ -67,7 +67,7 @@ extension World {
                 continue
             }
             let state = process.engine.state
-            let own = process.engine.identity.node
+            let own = process.identity.node
             if let seal = state.seal { found.append("n\(node.index) is sealed for \(seal.target)") }
             if state.nodes[own] == nil { found.append("n\(node.index) is not listed") }
             if process.summary.leaseDeadline <= node.clock.now(at: time) {

@@ -62,7 +62,7 @@ extension World {
         for node in nodes { start(node) }
         let first = nodes[0]
         run(for: 2_000_000_000) { first.process?.engine.state.nodes.isEmpty == false }
-        cluster = first.process?.engine.identity.cluster
+        cluster = first.process?.identity.cluster
         let targets = nodes.prefix(plan.nodeCount).map { JoinTarget($0.address) }
         var random = streams.stream("workload")
         let job = makeJob(.bootstrap(BootstrapManifest(nodes: targets)), at: first, using: &random)
@@ -122,7 +122,7 @@ extension World {
             isolate(core)
         }
         let hasLeader = run(for: 10 * electionTimeout) { [self] in
-            core.contains { nodes[$0].process?.engine.isLeader == true }
+            core.contains { nodes[$0].process?.present.isLeader == true }
         }
         guard violation == nil else { return }
         if !hasLeader { return fail("L1", "\(core) has no leader after 10 T: \(differences)") }
@@ -245,12 +245,13 @@ extension World {
 
     /// The members that must agree. Nodes that have lost their disks are left out.
     var members: [SimNode] {
-        nodes.filter { $0.process?.engine.identity.cluster == cluster }
+        nodes.filter { $0.process?.identity.cluster == cluster }
     }
 
     /// The member that knows most. Another one may have been removed without having heard of it.
     var reference: ClusterEngine? {
-        members.compactMap(\.process?.engine).max { $0.commitIndex < $1.commitIndex }
+        members.compactMap(\.process).max { $0.present.commitIndex < $1.present.commitIndex }?
+            .engine
     }
 
     var isConverged: Bool { differences.isEmpty }
