@@ -203,7 +203,8 @@ let data: [Target] = [
     // A value in each encoding of RDB files.
     .target(name: "RDBSpecimens", path: "Tests/Data/RDBSpecimens", swiftSettings: strict),
     Layer.data.tests(
-        "KeyArchiveTests", ["EmberCluster", "RDBFormat", "KeyBackup", "KeyArchive", "ArchiveKit"]),
+        "KeyArchiveTests",
+        ["EmberCluster", "WireCodec", "RDBFormat", "KeyBackup", "KeyArchive", "ArchiveKit"]),
     Layer.data.tests(
         "ArchiveReplayTests",
         ["EmberCluster", "RDBFormat", "Keyspace", "KeyArchive", "ArchiveReplay", "ArchiveKit"],

@@ -243,9 +243,11 @@ function flushesCard(contents) {
 const BACKUP_COLUMNS = [
   {
     title: "Backup",
-    cell: ({ id, is_base }) => [
+    cell: ({ id, is_base, is_partial, is_damaged }) => [
       el("code", { title: id }, shortOperationID(id)),
       is_base && [" ", el("span.tag", { title: "The restorable window needs it" }, "base")],
+      is_partial && [" ", el("span.tag", { title: "It lacks slots that had no owner" }, "partial")],
+      is_damaged && [" ", el("span.tag", { title: "It could not be read" }, "damaged")],
     ],
   },
   { title: "Started", kind: "minor", cell: ({ started_at }) => time(started_at) },

@@ -50,6 +50,8 @@ package final class StreamArchiver {
     private var current: StreamRun?
     /// The end of a segment that the store may have. The next attempt must write the same bytes.
     private var attemptedEnd: UInt64?
+    /// Whether a mark was earlier than the one before it. No run has both.
+    private var hasSetback = false
 
     package init(of source: any StreamSource, to location: ArchiveLocation, _ settings: Settings) {
         self.source = source
@@ -103,6 +105,7 @@ package final class StreamArchiver {
         let fork = status.commonEnd
         if let listed, let fork { starts.append((.continuation, min(listed.offset, fork))) }
         if status.first.mark.kind == .empty { starts.append((.empty, status.first.start)) }
+        if exchange(&hasSetback, with: false) { starts = [] }
         starts.append((.gap, status.last.start))
         for (origin, offset) in starts
         where await source.read(new.history, from: offset, byteLimit: 1) != nil {
@@ -114,7 +117,7 @@ package final class StreamArchiver {
         return nil
     }
 
-    /// - Returns: Nil if the key log does not have the stream any more.
+    /// - Returns: Nil if the key log does not have the stream any more, or its time goes back.
     private func extend(
         _ run: StreamRun, upTo end: UInt64, in names: ArchiveNames
     ) async throws(ArchiveError) -> StreamRun? {
@@ -163,6 +166,8 @@ package final class StreamArchiver {
                 let marks = bytes.withUnsafeBytes({ scanner.scan($0) })
             else { return nil }
             for (mark, offset, followsEffects) in marks where !isFull {
+                hasSetback = TimeMark.isSetback(from: next.last.time, to: mark.time)
+                if hasSetback { return nil }
                 hasNews =
                     hasNews || followsEffects || mark.kind != .periodic
                     || mark.revision != next.last.revision

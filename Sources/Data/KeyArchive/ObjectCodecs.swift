@@ -199,7 +199,8 @@ extension ListedBackup: WireCodable {
         writer.value(origin)
         writer.signedVarint(startedAt)
         writer.signedVarint(finishedAt)
-        writer.optionalTime(verifiedAt)
+        writer.uint8((verifiedAt == nil ? 0 : 1) | (isPartial ? 2 : 0) | (isDamaged ? 4 : 0))
+        if let verifiedAt { writer.signedVarint(verifiedAt) }
         writer.varint(UInt64(keyCount))
         writer.varint(UInt64(byteCount))
         writer.optional(base)
@@ -211,7 +212,9 @@ extension ListedBackup: WireCodable {
         origin = try reader.value()
         startedAt = try reader.time("started at")
         finishedAt = try reader.time("finished at")
-        verifiedAt = try reader.bool("verified at") ? reader.time("verified at") : nil
+        let flags = try reader.number("flags", limit: 7)
+        verifiedAt = flags & 1 == 0 ? nil : try reader.time("verified at")
+        (isPartial, isDamaged) = (flags & 2 != 0, flags & 4 != 0)
         keyCount = try reader.number("key count", limit: ArchiveCounts.limit)
         byteCount = try reader.number("byte count", limit: ArchiveCounts.limit)
         base = try reader.optional("base")

@@ -124,10 +124,11 @@ extension ReplicatedStore {
         guard disk.hasRoom(for: Int(clamping: byteCount)) else { throw .noRoom(for: byteCount) }
         var files = fallback ?? Fallback(self)
         if let own = files.histories, own.current.shard == primary.current.shard {
-            files.setAsideNumber = files.keyCount > 0 ? files.number : nil
-            if let common = primary.commonEnd(withAnyOf: own),
-                let units = files.effectsEnd > common ? units(after: common) : []
-            {
+            let common = primary.commonEnd(withAnyOf: own)
+            // Files without keys may have the only record of a deletion.
+            let hasLostWrites = files.effectsEnd > common ?? .max
+            files.setAsideNumber = files.keyCount > 0 || hasLostWrites ? files.number : nil
+            if let common, let units = hasLostWrites ? units(after: common) : [] {
                 try setAside(units, as: files.number, on: disk, leaving: byteCount)
                 files.setAsideNumber = nil
             }

@@ -38,7 +38,8 @@ package struct StreamMarks: Sendable {
 
     /// The time for the next mark, if the clock shows this one.
     func time(notBefore time: Int64) -> Int64 {
-        last.map { max(time, min($0.time, .max - 1) + 1) } ?? time
+        guard let last, !TimeMark.isSetback(from: last.time, to: time) else { return time }
+        return max(time, min(last.time, .max - 1) + 1)
     }
 }
 
@@ -51,8 +52,8 @@ extension BacklogAccess {
         let marks = withBacklog { $0.marks }
         guard marks.isOn else { return nil }
         // Each mark takes a millisecond. Flushes in a row share one, or they outrun the clock.
-        if let last = marks.last, last.kind == .flush, last.time >= now { return last.time }
-        return marks.time(notBefore: now)
+        let time = marks.time(notBefore: now)
+        return marks.last?.kind == .flush && time > now ? time - 1 : time
     }
 
     package func markFlush(at time: Int64, revision: Revision) {

@@ -61,7 +61,7 @@ package struct ArchiveSummary: Hashable, Sendable {
     package var positions: OrderedTable<Position> = OrderedTable()
     /// The latest times without a gap that can be restored, in Unix milliseconds.
     package var window: ClosedRange<Int64>?
-    /// When the newest backup began, in Unix milliseconds.
+    /// When the last backup began that is neither partial nor damaged, in Unix milliseconds.
     package var lastBackupAt: Int64?
     package var backupCount = 0
     /// Of all listed objects, as the location stores them.

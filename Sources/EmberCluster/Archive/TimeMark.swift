@@ -11,7 +11,8 @@ package struct TimeMark: Hashable, Sendable {
         case empty
     }
 
-    /// Unix milliseconds. Each mark of a stream is later than the one before it.
+    /// Unix milliseconds. Each mark of a stream is later than the one before it, unless the clock
+    /// was set back; see ``isSetback(from:to:)``.
     package let time: Int64
     /// The revision of the topology that the store has followed before the mark.
     package let revision: Revision
@@ -24,6 +25,12 @@ package struct TimeMark: Hashable, Sendable {
         self.time = time
         self.revision = revision
         self.kind = kind
+    }
+
+    /// Whether a clock is more than a minute behind a time that was recorded earlier. The archive
+    /// waits for a clock that is less behind. It follows any other, and has a gap there.
+    package static func isSetback(from recorded: Int64, to time: Int64) -> Bool {
+        time < max(recorded, 0) - 60_000
     }
 }
 

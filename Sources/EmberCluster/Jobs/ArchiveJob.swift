@@ -337,7 +337,32 @@ extension ClusterCommand {
     }
 }
 
+extension ClusterError {
+    /// The name of the object of the archive that is missing or unreadable, if that is the error.
+    package var damagedObject: String? {
+        guard case .blocked(let blockers) = self else { return nil }
+        return blockers.first { $0.code == .damagedArchive }
+            .map { String($0.subject.dropFirst("object:".count)) }
+    }
+}
+
+extension Job {
+    /// The ``ClusterError/damagedObject`` at which the job has failed.
+    package var damagedObject: String? {
+        if case .failed(let error) = status { error.damagedObject } else { nil }
+    }
+}
+
 extension ClusterState {
+    /// The jobs of the archive that have ended, in the order of their ends.
+    package var endedArchiveJobs: [(job: Job, order: ArchiveOrder)] {
+        jobRecords.archiveJobs.compactMap { record in
+            guard let job = jobs[record.id], job.status.isEnded, case .archive(let order) = job.kind
+            else { return nil }
+            return (job: job, order: order)
+        }.sorted { $0.job.revision < $1.job.revision }
+    }
+
     /// The running jobs of the archive, oldest first.
     package var archiveJobs: [ArchiveJob] {
         jobRecords.archiveJobs.compactMap { archiveJob($0.id) }

@@ -36,6 +36,11 @@ public struct BackupDocument: Codable, Hashable, Sendable {
     public var verified_at: String?
     /// Whether archived writes can be replayed over it.
     public var is_base: Bool
+    /// Whether it lacks slots that had no owner.
+    public var is_partial = false
+    /// Whether a verification or a restore could not read it, and no verification has succeeded
+    /// since.
+    public var is_damaged = false
     /// Its folder below the location.
     public var path: String
 

@@ -91,6 +91,13 @@ package final class ArchivedCluster {
             .archive(.record(catalog.summary, through: catalog.appliedIndex, by: catalog.writer)))
     }
 
+    /// An operator resets the archive.
+    package func reset() {
+        log.apply(.archive(.reset))
+        log.apply(.archive(.claim(writer: TopologyLog.writer)))
+        catalog.adopt(after: catalog.number, at: time)
+    }
+
     /// Removes the objects that the catalog calls garbage, and returns their names.
     @discardableResult
     package func sweep() throws -> [String] {

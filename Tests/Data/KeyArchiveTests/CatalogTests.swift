@@ -140,7 +140,7 @@ import Testing
         let window = leader.window
         leader.log.apply(.archive(.reset))
         leader.log.apply(.archive(.claim(writer: TopologyLog.writer)))
-        leader.catalog.adopt(after: 50)
+        leader.catalog.adopt(after: 50, at: leader.time)
         leader.step()
         #expect(leader.catalog.number == 51 && leader.catalog.summary.positions.isEmpty)
         leader.runs = (0..<3).map { leader.newRun(of: $0, .gap, at: 9_000) }

@@ -120,6 +120,14 @@ private final class Answers<Value: Sendable>: Sendable {
         #expect(node.lastMark == TimeMark(.periodic, at: 11_150, revision: 6))
     }
 
+    @Test(arguments: [(59_000, 1_000_001), (61_000, 939_000)] as [(Int64, Int64)])
+    func `marks wait for a clock that goes back, unless that is far`(step: Int64, time: Int64) {
+        let node = MarkedNode(clock: 1_000_000)
+        node.ports.wallMilliseconds -= step
+        node.send("FLUSHALL")
+        #expect(node.units == ["empty 1000000", "flush \(time)", "write"])
+    }
+
     @Test func `a lone primary sleeps again when the archive is off`() {
         let node = MarkedNode(1, .primary(isFollowed: false))
         node.send("SET", "a", "1")

@@ -103,7 +103,7 @@ enum ArchiveTarget: FuzzTarget {
     private static func lead(_ found: Catalog, in sample: Sample) throws(Flaw) {
         var catalog = found
         _ = (found.flushes, found.wantsBase(in: sample.state, interval: 1, at: sample.time))
-        catalog.adopt(after: 1)
+        catalog.adopt(after: 1, at: 0)
         catalog.advance(to: sample.state, with: [])
         catalog.prune(for: sample.state, at: sample.time)
         _ = (catalog.hasNews(since: found), catalog.hasDropped(since: found))

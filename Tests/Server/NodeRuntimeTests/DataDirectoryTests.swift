@@ -146,10 +146,13 @@ import Testing
                 .found(founder: stored.identity.node, address: address, at: .highest)),
             byteCount: 90
         )
+        let claim = RaftEntry<ClusterCommand>(
+            index: LogIndex(3), term: Term(2), payload: .command(.archive(.claim(writer: 1))),
+            byteCount: 20)
         log.append(
             RaftWrite(
                 token: WriteToken(1), hardState: HardState(term: Term(2)), snapshot: nil,
-                truncateFrom: nil, entries: [formed, entry], messagesAfterFlush: []))
+                truncateFrom: nil, entries: [formed, entry, claim], messagesAfterFlush: []))
         try log.flush()
         return stored
     }
@@ -166,6 +169,9 @@ import Testing
                 == RaftConfiguration(voters: [stored.identity.raftID]))
         #expect(log.hardState == HardState(term: Term(3), votedFor: stored.identity.raftID))
         #expect(log.isForced)
+        // The next claim gives the archive a gap.
+        let state = try ClusterState(after: [], from: log.snapshot, of: stored.identity.cluster)
+        #expect(!state.archive.isOn && !state.archive.pending.isEmpty)
         let again = try DataDirectory.forceNewConfiguration(in: directory("a"))
         #expect(again.count == 1 && again[0].contains("nothing was changed"))
     }

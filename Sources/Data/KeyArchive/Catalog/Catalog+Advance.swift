@@ -13,6 +13,7 @@ extension Catalog {
     package mutating func advance(to state: ClusterState, with runs: [StreamRun]) {
         number += 1
         noteBackups(in: state)
+        noteDamage(foundBy: state)
         for pending in state.archive.pending where pending.index > appliedIndex {
             take(pending.request)
             appliedIndex = pending.index
@@ -30,8 +31,16 @@ extension Catalog {
 
     /// Goes on with a manifest that the log does not know. Its streams end, and its window stays.
     ///
-    /// - Parameter manifest: The log's last one. Numbers never go back.
-    package mutating func adopt(after manifest: UInt64) {
+    /// - Parameters:
+    ///   - manifest: The log's last one. Numbers never go back.
+    ///   - now: In Unix milliseconds. Times that a wrong clock has put far beyond it are dropped.
+    package mutating func adopt(after manifest: UInt64, at now: Int64) {
+        func isAhead(_ time: Int64) -> Bool { TimeMark.isSetback(from: time, to: now) }
+        spans.removeAll { isAhead($0.start) }
+        for index in spans.indices where isAhead(spans[index].end) { spans[index].end = now }
+        points.removeAll { isAhead($0.time) }
+        states.removeAll { isAhead($0.time) }
+        isSpanOpen = false
         number = max(number, manifest)
         (appliedIndex, closingManifest, running) = (0, number + 1, [])
         streams.updateAll { $0.isOpen = false }
@@ -45,8 +54,9 @@ extension Catalog {
         )
         (backup.startedAt, backup.finishedAt) = (index.startedAt, index.finishedAt)
         (backup.keyCount, backup.byteCount) = (index.keyCount, index.byteCount)
+        backup.isPartial = index.slots != .all
         if let anchor = running.first(where: { $0.id == index.id })?.anchor, anchor >= epoch,
-            index.slots == .all, index.parts.allSatisfy({ $0.offset > 0 }),
+            !backup.isPartial, index.parts.allSatisfy({ $0.offset > 0 }),
             streams.contains(where: \.isLive)
         {
             var ends: [HistoryPosition] = []
@@ -63,8 +73,27 @@ extension Catalog {
     /// Notes that every byte of a backup was read.
     package mutating func noteVerified(_ id: JobID, at time: Int64) {
         for index in backups.indices where backups[index].id == id {
-            backups[index].verifiedAt = time
+            (backups[index].verifiedAt, backups[index].isDamaged) = (time, false)
         }
+    }
+
+    /// Notes the backups that the ended jobs of a cluster could not read. It may be another one.
+    package mutating func noteDamage(foundBy state: ClusterState) {
+        for (job, order) in state.endedArchiveJobs where order.reading?.cluster == cluster {
+            guard let index = backups.firstIndex(where: { $0.id == order.reading?.backup }) else {
+                continue
+            }
+            if case .verify = order.action, job.status == .succeeded {
+                backups[index].isDamaged = false
+            } else if case .failed(let error) = job.status, isDamageOfBackup(error) {
+                backups[index].isDamaged = true
+            }
+        }
+    }
+
+    /// Whether the error names an object of a backup, and not a segment or a manifest.
+    package func isDamageOfBackup(_ error: ClusterError) -> Bool {
+        if case .backup? = error.damagedObject.flatMap(names.kind) { true } else { false }
     }
 
     /// Whether this manifest says more than that time has passed since the other one.
@@ -173,6 +202,9 @@ extension Catalog {
             guard run.basis == stream.head?.id ?? 0, run.manifest >= closingManifest else { return }
             var listed = ListedRun(run)
             if run.origin == .continuation, run.fork < stream.floor { listed.origin = .gap }
+            if TimeMark.isSetback(from: stream.runs.last?.run.last.time ?? 0, to: run.startTime) {
+                listed.origin = .gap
+            }
             if listed.origin != .continuation { stream.floor = run.start + TimeMark.byteCount }
             // A shard that has never had a slot gets each one as a whole copy, from now on.
             let isSpare = stream.awaited == 0 && !state.hasRunningMigration
@@ -209,7 +241,7 @@ extension Catalog {
             if coverage.contains(.lost) { backups[index].base = nil }
             guard coverage.allSatisfy({ $0 == .covered }) else { continue }
             // A successor's run may not have come as far as the run before it.
-            let runs = base.ends.flatMap { streams[$0.history.shard]?.runs ?? [] }
+            let runs = base.ends.flatMap { streams[$0.history.shard]?.runsSinceGap ?? [] }
             backups[index].base?.startTime = runs.map(\.run.knownTime).max()
             for end in base.ends {
                 streams.update(end.history.shard) { stream in
@@ -267,8 +299,8 @@ extension Catalog {
         return streams.filter { $0.isLive && (holders.contains($0.id) || !$0.isCaughtUp) }
     }
 
-    /// Whether a backup that starts now would become a base, and one is needed: there is none, or
-    /// a replay over the last one would take long.
+    /// Whether a backup that starts now would become a base, and one is needed: there is none, an
+    /// object was found damaged, or a replay over the last one would take long.
     ///
     /// - Parameter interval: The age at which a base is replaced, in milliseconds.
     package func wantsBase(in state: ClusterState, interval: Int64, at now: Int64) -> Bool {
@@ -276,7 +308,12 @@ extension Catalog {
             quietManifest >= epoch,
             neededStreams(in: state).allSatisfy({ $0.head != nil })
         else { return false }
-        guard let last = backups.last(where: { $0.base?.epoch == epoch }), let base = last.base
+        let lastEvent = state.endedArchiveJobs.last { job, order in
+            order.backup != nil && job.status == .succeeded
+                || order.reading?.cluster == cluster && job.damagedObject != nil
+        }
+        guard lastEvent?.job.damagedObject == nil,
+            let last = backups.last(where: { $0.base?.epoch == epoch }), let base = last.base
         else { return true }
         let replayed = streams.flatMap(\.runs).filter { $0.manifest > base.anchor }
             .reduce(0) { min($0 + $1.byteCount, ArchiveCounts.limit) }

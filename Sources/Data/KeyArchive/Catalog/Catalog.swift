@@ -28,6 +28,10 @@ package struct ListedBackup: Identifiable, Hashable, Sendable {
     package var verifiedAt: Int64?
     package var keyCount = 0
     package var byteCount = 0
+    /// Whether it lacks slots that had no owner.
+    package var isPartial = false
+    /// Whether a job could not read it, and no verification has succeeded since.
+    package var isDamaged = false
     /// Nil if no effects can be replayed over it.
     package var base: Base?
 
@@ -143,13 +147,15 @@ package struct Catalog: Hashable, Sendable {
         spans.last { $0.start <= time && time <= $0.end }
     }
 
-    /// The latest backup over which the time can be replayed; nil outside the window.
+    /// The latest backup over which the time can be replayed; nil outside the window. A damaged
+    /// one is taken only if there is no other.
     package func base(at time: Int64) -> ListedBackup? {
         span(at: time).flatMap { base(at: time, in: $0.epoch) }
     }
 
     func base(at time: Int64, in epoch: UInt64) -> ListedBackup? {
-        backups.last { $0.base?.epoch == epoch && $0.base?.startTime ?? .max <= time }
+        let bases = backups.filter { $0.base?.epoch == epoch && $0.base?.startTime ?? .max <= time }
+        return bases.last { !$0.isDamaged } ?? bases.last
     }
 
     /// Whether some time of the window can be restored only with this backup.
@@ -173,7 +179,7 @@ package struct Catalog: Hashable, Sendable {
                 ArchiveSummary.Position(in: $0.history, offset: $0.end, run: $0.id)
             })
         summary.window = window.last.map { $0.start...$0.end }
-        summary.lastBackupAt = backups.map(\.startedAt).max()
+        summary.lastBackupAt = backups.last { !$0.isDamaged && !$0.isPartial }?.startedAt
         summary.backupCount = backups.count
         let sizes = backups.map(\.byteCount) + streams.flatMap(\.runs).map(\.byteCount)
         summary.byteCount = sizes.reduce(0) { min($0 + $1, ArchiveCounts.limit) }

@@ -110,6 +110,9 @@ package struct ShardStream: Identifiable, Hashable, Sendable {
     /// The run that a primary may go on with.
     package var head: StreamRun? { isOpen ? runs.last?.run : nil }
 
+    /// The runs before a gap may have the times of a clock that was ahead.
+    var runsSinceGap: ArraySlice<ListedRun> { runs[(runs.lastIndex { $0.origin == .gap } ?? 0)...] }
+
     /// Whether the archive has the stream until the shard knew its present slots.
     var isCaughtUp: Bool { head?.last.revision ?? 0 >= awaited }
 

@@ -199,6 +199,12 @@ extension ClusterService {
             if view.state.archivesStreams {
                 plan.warnings.append(.harm("the restorable window has a gap until a new backup"))
             }
+            if let end = view.state.archive.summary.window?.upperBound,
+                TimeMark.isSetback(from: end, to: wallMilliseconds())
+            {
+                plan.warnings.append(
+                    .harm("its times after the leader's clock are dropped for good"))
+            }
             if view.state.archive.trouble?.kind == .diverged {
                 plan.warnings.append(.harm("another cluster that writes there stops archiving"))
             }

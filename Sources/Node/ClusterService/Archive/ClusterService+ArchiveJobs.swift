@@ -152,6 +152,8 @@ extension ClusterService {
             plan.addReceiver(shard, of: state.slots.slots(of: shard.id), under: settings)
             memory[shard.primary]?.follow(settings.parameters, after: state.settings.parameters)
         }
+        let catalog = try await catalog(of: order.reading.cluster)
+        plan.warnings += catalog?.doubts(about: order.reading).map { .harm($0) } ?? []
         if order.onConflict == .refuse, let refusal = try await refusalOfKeys(in: state) {
             plan.blockers.append(refusal)
         }
@@ -162,6 +164,12 @@ extension ClusterService {
         let found: [ShardCounts]
         do { found = try await preview(order, in: view) } catch {
             guard case .blocked = error else { throw error }
+            if !order.reading.cuts.isEmpty, catalog?.isDamageOfBackup(error) == true {
+                let advice =
+                    "verify backup \(order.reading.backup); if that fails, this moment is replayed "
+                    + "over an earlier one, as far as the archive has one"
+                plan.warnings.append(.harm(advice))
+            }
             return plan.blockers.append(error)
         }
         var whole = ChangePlan.RestorePreview(reading: order.reading)
@@ -205,6 +213,9 @@ extension ClusterService {
             let show = try await unconditional.restoreUsers(of: saved, wasClosed: wasClosed).plan
         {
             plan.add(try await show(view))
+            if saved.id == view.state.id {
+                plan.warnings += view.state.access.returns(of: saved.access)
+            }
         }
         return settings
     }
@@ -247,6 +258,38 @@ extension ChangePlan {
         steps += other.steps
         blockers += other.blockers
         warnings += other.warnings
+    }
+}
+
+extension Catalog {
+    /// Clauses that say why the restore may not bring the keys that its client wants.
+    fileprivate func doubts(about reading: ArchiveReading) -> [String] {
+        var doubts: [String] = []
+        if backup(reading.backup)?.isPartial == true {
+            doubts.append("the backup lacks the slots that had no owner when it was made")
+        }
+        if backup(reading.backup)?.isDamaged == true {
+            doubts.append("backup \(reading.backup) was found damaged")
+        }
+        let before = (reading.time - Self.flushSpread)..<reading.time
+        if !reading.cuts.isEmpty, let flush = flushes.first(where: { before.contains($0.time) }) {
+            doubts.append(
+                "shard \(flush.shard.short) was flushed \(reading.time - flush.time) ms before "
+                    + "this moment; to get its keys too, restore the time of that flush")
+        }
+        return doubts
+    }
+}
+
+extension AccessState {
+    /// Names the users and tokens that were removed since the cluster had the saved ones.
+    fileprivate func returns(of saved: AccessState) -> [ChangePlan.Warning] {
+        let userNames = saved.users.map(\.name).filter { users[$0] == nil }
+        let tokenNames = saved.tokens.map(\.name).filter { tokens[$0] == nil }
+        return [("users", userNames), ("tokens", tokenNames)].compactMap { kind, names in
+            let list = names.prefix(10).joined(separator: ", ") + (names.count > 10 ? ", …" : "")
+            return names.isEmpty ? nil : .harm("\(kind) that were removed since come back: \(list)")
+        }
     }
 }
 

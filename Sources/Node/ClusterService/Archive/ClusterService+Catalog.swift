@@ -45,7 +45,7 @@ extension ClusterService {
         try authorize(.admin)
         let state = view.state
         let number = state.archive.summary.manifest
-        return try await withArchive { archive throws(ArchiveError) in
+        var catalog = try await withArchive { archive throws(ArchiveError) -> Catalog? in
             guard cluster ?? state.id == state.id, number > 0, state.archive.isOn,
                 state.archive.trouble?.kind != .diverged
             else { return try await archive.location.catalog(of: cluster ?? state.id) }
@@ -58,6 +58,8 @@ extension ClusterService {
             archive.state.withLock { $0.catalog = catalog }
             return catalog
         }
+        catalog?.noteDamage(foundBy: state)
+        return catalog
     }
 
     /// This cluster's first manifest that satisfies the claim; nil if none does in some seconds.

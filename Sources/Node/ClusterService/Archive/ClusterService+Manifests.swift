@@ -112,7 +112,7 @@ extension ClusterService {
         let known = state.archive.summary
         writer.isAdopted = state.archive.adoptsLocation
         if writer.isAdopted {
-            catalog.adopt(after: known.manifest)
+            catalog.adopt(after: known.manifest, at: wallMilliseconds())
         } else if catalog.number == known.manifest + 1,
             state.archive.writers.contains(catalog.writer)
         {
@@ -278,7 +278,9 @@ extension ClusterService {
     private func startDueBackup(after catalog: Catalog) async throws(ArchiveError) {
         let (view, time) = (view, wallMilliseconds())
         let (state, settings) = (view.state, archiveSettings)
-        let schedule = state.archive.schedules.first { $0.dueAt ?? .max <= time }
+        let schedule = state.archive.schedules.first {
+            $0.dueAt ?? .max <= time || TimeMark.isSetback(from: $0.coveredUntil, to: time)
+        }
         let interval = min(settings.baseInterval, state.settings.archiveWindow).wholeMilliseconds
         guard
             schedule != nil

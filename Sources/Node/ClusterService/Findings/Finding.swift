@@ -72,7 +72,8 @@ package struct Finding: Hashable, Sendable {
         /// The end of the restorable window is more than a minute old, or there has been no window
         /// for ten minutes.
         case archiveBehind = "archive_behind"
-        /// A backup or a verification has failed, and no backup has succeeded since.
+        /// A backup or a verification has failed, or a restore has met a damaged object. A later
+        /// backup ends it; after damage, only one on request or by a schedule.
         case backupFailed = "backup_failed"
         /// The backup of a schedule has been due for 15 minutes, and cannot start or go on.
         case backupOverdue = "backup_overdue"

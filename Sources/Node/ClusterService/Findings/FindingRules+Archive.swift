@@ -49,6 +49,13 @@ extension FindingRules {
 
     private var archiveBehind: Finding? {
         let end = state.archive.summary.window?.upperBound
+        if let end, state.archivesStreams, TimeMark.isSetback(from: end, to: wallTime) {
+            return Finding(
+                .archiveBehind, of: cluster,
+                "the restorable window ends \((end &- wallTime) / 1_000) s in the future",
+                remedy: "correct the clocks of all nodes; if they were ahead, reset the archive",
+                [Self.showArchive, .request(method: "POST", path: "/v1/archive/reset")])
+        }
         let grace = end == nil ? Self.firstWindowGrace : Self.windowGrace
         guard state.archivesStreams, let since = end ?? windowMissingSince, since < wallTime - grace
         else { return nil }
@@ -87,20 +94,28 @@ extension FindingRules {
         }
     }
 
-    /// A failure counts until a later backup has succeeded, or the same verification.
+    /// A failure counts until a later backup has succeeded, or the same verification. The base that
+    /// the cluster makes after damage does not count, because somebody must learn of that.
     private var backupFailed: Finding? {
-        var verified: [JobID] = []
-        let ended = state.jobRecords.archiveJobs.compactMap { state.jobs[$0.id] }
-        for job in ended.sorted(by: { $0.revision > $1.revision }) {
-            guard case .archive(let order) = job.kind, order.restore == nil,
-                order.reading?.cluster ?? state.id == state.id
+        var (verified, hasNewBase) = ([JobID](), false)
+        for (job, order) in state.endedArchiveJobs.reversed() {
+            guard order.reading?.cluster ?? state.id == state.id,
+                order.restore == nil || job.damagedObject != nil
             else { continue }
             let backup = order.reading?.backup
             if job.status == .succeeded {
-                guard let backup else { return nil }
-                verified.append(backup)
-            } else if case .failed(let error) = job.status, !verified.contains(backup ?? job.id) {
-                let work = backup.map { "the verification of backup \($0)" } ?? "the last backup"
+                if order.backup?.origin == .archive {
+                    hasNewBase = true
+                } else if let backup {
+                    verified.append(backup)
+                } else {
+                    return nil
+                }
+            } else if case .failed(let error) = job.status, !verified.contains(backup ?? job.id),
+                !hasNewBase || job.damagedObject != nil
+            {
+                let reading = backup.map { "the verification of backup \($0)" }
+                let work = order.restore != nil ? "a restore" : reading ?? "the last backup"
                 return Finding(
                     .backupFailed, of: "operation:\(job.id)", since: job.endedAt,
                     "\(work) has failed: \(error.clause)",

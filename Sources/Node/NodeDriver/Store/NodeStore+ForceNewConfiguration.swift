@@ -30,7 +30,9 @@ extension NodeStore {
         guard !recovered.isLost, state.configuration.contains(identity.raftID) else {
             return .notAMember(identity)
         }
-        let last = try recovered.lastState(of: identity.cluster)
+        var last = try recovered.lastState(of: identity.cluster)
+        // Lost entries may have moved slots. So the archive begins anew, after a gap.
+        last.archive.writers = []
         guard
             let forced = state.forcingConfiguration(of: identity.raftID, withState: last.wireBytes)
         else { return .onlyVoterAlready(identity) }

@@ -73,6 +73,7 @@ extension ControlHandlers {
             byte_count: backup.byteCount, is_base: backup.base != nil,
             path: catalog.folder(of: backup).path)
         if case .schedule(let name) = backup.origin { document.schedule = name }
+        (document.is_partial, document.is_damaged) = (backup.isPartial, backup.isDamaged)
         document.verified_at = backup.verifiedAt.map(RFC3339.string)
         return document
     }

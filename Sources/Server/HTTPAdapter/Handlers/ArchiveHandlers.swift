@@ -47,7 +47,7 @@ extension ControlHandlers {
         }
         switch contents ?? .failure(.notReady("the location does not answer")) {
         case .success((let catalog, let clusters)):
-            if let catalog { document.add(catalog) }
+            document.add(catalog ?? Catalog(of: state.id))
             document.cluster_ids = clusters.map { "\($0)" }
         case .failure(let error) where state.archive.trouble == nil:
             document.state = ArchiveStateName.unavailable.rawValue

@@ -20,7 +20,9 @@ extension Backup {
                 table.add(plain: [
                     Format.operationID(backup.id), Format.duration(.milliseconds(backup.age_ms)),
                     Format.count(backup.key_count), Format.bytes(backup.byte_count),
-                    backup.verified_at.map { "\(Format.duration(from: $0)) ago" } ?? "-",
+                    backup.is_damaged
+                        ? "damaged"
+                        : backup.verified_at.map { "\(Format.duration(from: $0)) ago" } ?? "-",
                     Format.cut(backup.shownOrigin, to: 24),
                 ])
             }
@@ -49,7 +51,10 @@ extension Backup {
                     ("Ended", "\(backup.finished_at) after \(time)"),
                     ("Keys", "\(Format.count(backup.key_count))"),
                     ("Size", "\(Format.bytes(backup.byte_count))"),
-                    ("Verified", "\(backup.verified_at ?? "never")"),
+                    (
+                        "Verified",
+                        "\(backup.is_damaged ? "no, it is damaged" : backup.verified_at ?? "never")"
+                    ),
                     ("Base", backup.is_base ? "yes, later writes can be replayed over it" : "no"),
                     ("Folder", "\(backup.path)"),
                 ])
@@ -169,5 +174,7 @@ struct ScheduleCommand: ParsableCommand {
 }
 
 extension BackupDocument {
-    var shownOrigin: String { origin + (schedule.map { " \($0)" } ?? "") }
+    var shownOrigin: String {
+        origin + (schedule.map { " \($0)" } ?? "") + (is_partial ? ", partial" : "")
+    }
 }

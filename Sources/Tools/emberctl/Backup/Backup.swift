@@ -75,6 +75,10 @@ struct Backup: ParsableCommand {
                 return backup
             }
             try BackupSummary(backup.manifest, in: directory).show(as: options.output, "Backed up")
+            if let path = keys.path, keys.archiveKeyFile == nil {
+                Terminal.note(
+                    "It is encrypted as \(path) says, which EMBER_ARCHIVE_KEY_FILE names.")
+            }
         }
 
         private func startInArchive(with client: APIClient) throws {

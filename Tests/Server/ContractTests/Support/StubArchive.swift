@@ -95,7 +95,7 @@ final class StubArchive: Sendable {
             guard !state.script.isStuck else { return }
             if archive.adoptsLocation {
                 cluster.apply(.archive(.claim(writer: 1)))
-                state.catalog.adopt(after: archive.summary.manifest)
+                state.catalog.adopt(after: archive.summary.manifest, at: state.catalog.time)
             } else if archive.pending.isEmpty || archive.trouble != nil
                 || archive.summary.manifest == 0
             {

@@ -1,0 +1,75 @@
+import ArchiveKit
+import EmberCluster
+import KeyArchive
+import Testing
+import WireCodec
+
+/// The catalog, and objects that a job could not read.
+@Suite struct DamageTests {
+    private var leader = Leader.withBase()
+
+    /// - Parameter object: The verification fails at this one; nil if it succeeds.
+    private mutating func verify(_ id: JobID, failingAt object: String?) {
+        let reading = ArchiveReading(id, of: leader.catalog.cluster, at: 0)
+        let job = leader.log.start(.archive(ArchiveOrder(.verify(reading))))
+        if object == nil {
+            leader.log.apply(.steerArchiveJob(job, .verified(.all, ArchiveCounts())))
+        }
+        let failure = object.map { Job.Status.failed(ArchiveError.missing($0).clusterError) }
+        leader.log.apply(.endJob(job, failure ?? .succeeded, at: leader.time))
+        leader.step()
+    }
+
+    private mutating func damage(_ id: JobID) throws {
+        let backup = try #require(leader.catalog.backup(id))
+        verify(id, failingAt: leader.catalog.folder(of: backup).index)
+    }
+
+    @Test mutating func `moments go over the backup before a damaged one`() throws {
+        let (first, second) = (leader.catalog.backups[0], leader.backUp())
+        let window = leader.window
+        try damage(second)
+        #expect(leader.catalog.base(at: leader.time)?.id == first.id)
+        #expect(leader.window[0].lowerBound == window[0].lowerBound && leader.wantsBase)
+        #expect(leader.catalog.summary.lastBackupAt == first.startedAt)
+        #expect(try Catalog(wireBytes: leader.catalog.wireBytes) == leader.catalog)
+
+        verify(second, failingAt: nil)
+        #expect(leader.catalog.base(at: leader.time)?.id == second)
+    }
+
+    @Test mutating func `retention keeps the backup before a damaged one`() throws {
+        var schedule = BackupSchedule("s", cron: "@daily", createdAt: 0)
+        schedule.keepCount = 2
+        leader.log.apply(.archive(.putSchedule(schedule)))
+        let made = (0..<2).map { _ in leader.backUp(.schedule("s")) }
+        try damage(made[1])
+        leader.log.apply(.configure(SettingsChange(\.archiveWindow, .seconds(1))))
+        leader.step()
+        #expect(leader.catalog.needs(made[0]))
+        let third = leader.backUp(.schedule("s"))
+        for _ in 0..<3 { leader.step() }
+        #expect(leader.catalog.backups.map(\.id) == made + [third])
+    }
+
+    @Test mutating func `a missing segment brings one new base, and marks no backup`() {
+        let segment = leader.catalog.names.segment(0, of: leader.runs[0])
+        verify(leader.catalog.backups[0].id, failingAt: segment)
+        #expect(leader.wantsBase && !leader.catalog.backups[0].isDamaged)
+        leader.backUp()
+        #expect(!leader.wantsBase)
+    }
+
+    @Test mutating func `a backup without some slots is no base, and not the last good one`() throws
+    {
+        let first = leader.catalog.backups[0]
+        let id = leader.beginBackup(.request)
+        leader.step()
+        let index = BackupIndex(
+            id, of: leader.catalog.cluster, state: SavedState(bytes: [], wasClosed: false))
+        leader.catalog.add(index, of: try #require(leader.log.state.archiveJob(id)))
+        let backup = try #require(Catalog(wireBytes: leader.catalog.wireBytes).backup(id))
+        #expect(backup.isPartial && backup.base == nil)
+        #expect(leader.catalog.summary.lastBackupAt == first.startedAt)
+    }
+}
