@@ -85,7 +85,7 @@ struct Frame {
     }
 
     private static func context(of name: String, at position: Int, isLast: Bool) -> [UInt8] {
-        var bytes = Array((name.split(separator: "/").last ?? "").utf8)
+        var bytes = Array(name.utf8.split(separator: UInt8(ascii: "/")).last ?? Substring().utf8)
         bytes.append(littleEndian: UInt64(position))
         return bytes + [isLast ? 1 : 0]
     }

@@ -205,7 +205,7 @@ package final class SimDisk: Disk {
     func removeAll() { (names, durableNames, unflushedChanges, byteCount) = ([:], [:], [], 0) }
 
     /// Bytes of each file, as a process finds them.
-    var sizes: [String: Int] { names.mapValues(\.cached.count) }
+    var sizes: [String: Int] { names.mapValues { $0.cached.count } }
 
     /// The content that a new process would find, as a separate copy.
     ///
