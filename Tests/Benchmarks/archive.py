@@ -14,7 +14,7 @@ from Tests.Harness.processes import wait_until
 from Tests.Harness.resp import request_rate
 from Tests.Harness.tools import product
 
-INSTRUCTION_RATIO_MIN = 1 / 1.05
+INSTRUCTION_RATIO_MIN = 0.953
 EXTRA_MB_MAX = 64
 SPEED_AIM, REPLAY_AIM = 0.9, 2
 SCRATCH_MB = 128

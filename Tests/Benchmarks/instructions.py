@@ -46,19 +46,20 @@ def send(node, command, pipeline):
                 raise Failure(f"{command} is answered with {answer[:80]}")
 
 
-def busiest_thread(node):
-    """The instructions of the thread that has had the most since the last call."""
+def count_threads(node):
+    """The instructions of each thread since the last call, by its number."""
     run("callgrind_control", "--dump", node.child.pid)
-    counts = []
+    counts = {}
     for dump in node.directory.glob("callgrind.*.*-*"):
-        counts += map(int, re.findall(rb"^totals: (\d+)", dump.read_bytes(), re.MULTILINE))
+        totals = re.findall(rb"^totals: (\d+)", dump.read_bytes(), re.MULTILINE)
+        counts[dump.name.rpartition("-")[2]] = sum(map(int, totals))
         dump.unlink()
-    return max(counts)
+    return counts
 
 
 def count(program, prepare=lambda node: None, **settings):
     """Instructions of the I/O thread per request, by command and pipeline."""
-    counts = {}
+    counts, io_thread = {}, None
     with under_callgrind(program, **settings) as node:
         node.take_all_slots()
         wait_until(lambda: node.ask("SET", "a", "b"), "the first write", 120, node)
@@ -68,7 +69,10 @@ def count(program, prepare=lambda node: None, **settings):
             for pipeline in PIPELINES:
                 run("callgrind_control", "--zero", node.child.pid)
                 send(node, command, pipeline)
-                counts[f"{command}, P={pipeline}"] = busiest_thread(node) / KEYS
+                threads = count_threads(node)
+                # Single requests keep it the busiest. Later, background work may cost more.
+                io_thread = io_thread or max(threads, key=threads.get)
+                counts[f"{command}, P={pipeline}"] = threads[io_thread] / KEYS
     return counts
 
 
