@@ -203,7 +203,8 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
     }
 
     /// Call this before keys are removed that the other side has from this time on. All marks
-    /// behind the removal are later then, also those of the next primary.
+    /// behind the removal are later then, also those of the next primary. If this clock is too far
+    /// behind for that, the archive gets a gap instead.
     package func markDeparture(after time: Int64?, at now: Instant) {
         guard isOn, let time, store.log.withBacklog({ $0.marks.last?.time }) ?? .min < time else {
             return

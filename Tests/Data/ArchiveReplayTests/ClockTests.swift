@@ -29,6 +29,15 @@ import Testing
         #expect(try await cluster.strings(at: cluster.time) == ["a": "1", "b": "4"])
     }
 
+    @Test func `a leader whose clock is wrong neither drops times nor stops bases`() async throws {
+        let cluster = try await ArchivedCluster.withBase("SET b 1")
+        var catalog = cluster.catalog
+        let earlier = cluster.time - 600_000
+        #expect(catalog.wantsBase(in: cluster.log.state, interval: .max, at: earlier))
+        catalog.adopt(after: catalog.number, at: earlier)
+        #expect(catalog.window == cluster.catalog.window)
+    }
+
     @Test func `a reset drops the future of a window, and the present follows`() async throws {
         let cluster = try await ArchivedCluster.withBase("SET b 1")
         cluster.log.apply(.configure(SettingsChange(\.archiveWindow, .seconds(86_400))))
@@ -36,9 +45,14 @@ import Testing
         cluster.run("SET b 2")
         cluster.tick(by: 3_600_000)
         try await cluster.archive()
-        cluster.tick(by: -3_599_000)
+        let corrected = cluster.tick(by: -3_599_000)
         try await cluster.backUp()
         #expect(cluster.catalog.window.map(\.end) == [before + 3_600_000])
+
+        let cuts = cluster.primaries.map { $0.mark(.point, at: cluster.time + 1) }
+        cluster.tick()
+        try await cluster.archive()
+        #expect(!cluster.catalog.has(RestorePoint("p", createdBy: "", cuts: cuts)))
 
         cluster.reset()
         cluster.tick()
@@ -46,7 +60,7 @@ import Testing
         cluster.run("SET b 3")
         cluster.tick()
         try await cluster.archive()
-        #expect(cluster.catalog.window.last?.end == cluster.time)
+        #expect(cluster.catalog.window.map(\.end) == [corrected - 1, cluster.time])
         #expect(try await cluster.strings(at: before) == ["b": "1"])
         #expect(try await cluster.strings(at: cluster.time) == ["b": "3"])
     }

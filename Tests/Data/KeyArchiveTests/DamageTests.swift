@@ -52,9 +52,28 @@ import WireCodec
         #expect(leader.catalog.backups.map(\.id) == made + [third])
     }
 
+    @Test mutating func `the window needs the backup after a damaged first one`() throws {
+        let made = (0..<2).map { _ in leader.backUp() }
+        try damage(leader.catalog.backups[0].id)
+        #expect(made.map(leader.catalog.needs) == [true, false])
+    }
+
+    @Test mutating func `a backup does not expire because it could not be read`() throws {
+        var schedule = BackupSchedule("s", cron: "@daily", createdAt: 0)
+        schedule.keepCount = 2
+        leader.log.apply(.archive(.putSchedule(schedule)))
+        let made = (0..<2).map { _ in leader.backUp(.schedule("s")) }
+        try damage(made[0])
+        #expect(leader.catalog.backup(made[0]) != nil)
+    }
+
     @Test mutating func `a missing segment brings one new base, and marks no backup`() {
         let segment = leader.catalog.names.segment(0, of: leader.runs[0])
-        verify(leader.catalog.backups[0].id, failingAt: segment)
+        let reading = ArchiveReading(
+            leader.catalog.backups[0].id, of: leader.catalog.cluster, at: 0)
+        let job = leader.log.start(.archive(ArchiveOrder(.restore(RestoreOrder(reading)))))
+        leader.log.apply(.endJob(job, .failed(ArchiveError.missing(segment).clusterError), at: 0))
+        leader.step()
         #expect(leader.wantsBase && !leader.catalog.backups[0].isDamaged)
         leader.backUp()
         #expect(!leader.wantsBase)

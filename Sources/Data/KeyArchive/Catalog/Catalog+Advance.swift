@@ -33,17 +33,27 @@ extension Catalog {
     ///
     /// - Parameters:
     ///   - manifest: The log's last one. Numbers never go back.
-    ///   - now: In Unix milliseconds. Times that a wrong clock has put far beyond it are dropped.
+    ///   - now: In Unix milliseconds.
     package mutating func adopt(after manifest: UInt64, at now: Int64) {
-        func isAhead(_ time: Int64) -> Bool { TimeMark.isSetback(from: time, to: now) }
-        spans.removeAll { isAhead($0.start) }
-        for index in spans.indices where isAhead(spans[index].end) { spans[index].end = now }
-        points.removeAll { isAhead($0.time) }
-        states.removeAll { isAhead($0.time) }
+        dropFuture(at: now)
         isSpanOpen = false
         number = max(number, manifest)
         (appliedIndex, closingManifest, running) = (0, number + 1, [])
         streams.updateAll { $0.isOpen = false }
+    }
+
+    /// Ends the window where clocks that were far ahead have been set back. The leader and a
+    /// primary must agree on that, because one wrong clock must not cost the window.
+    private mutating func dropFuture(at now: Int64) {
+        guard let last = window.last, TimeMark.isSetback(from: last.end, to: now),
+            let end = streams.flatMap(\.runs).filter({ $0.epoch > last.epoch }).map(\.startTime)
+                .min(),
+            TimeMark.isSetback(from: last.end, to: end)
+        else { return }
+        spans.removeAll { $0.start >= end }
+        for index in spans.indices { spans[index].end = min(spans[index].end, end - 1) }
+        points.removeAll { $0.time >= end }
+        states.removeAll { $0.time >= end }
     }
 
     /// Lists a backup whose index the location has.
@@ -319,7 +329,7 @@ extension Catalog {
             .reduce(0) { min($0 + $1.byteCount, ArchiveCounts.limit) }
         let age = now - last.finishedAt
         // A busy cluster gets a base up to 24 times as often.
-        return age >= interval
+        return age >= interval || TimeMark.isSetback(from: last.finishedAt, to: now)
             || age >= interval / 24 && replayed > max(4 * last.byteCount, 1 << 30)
     }
 }

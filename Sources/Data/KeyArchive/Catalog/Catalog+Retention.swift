@@ -17,7 +17,7 @@ extension Catalog {
             let own = backups.filter { $0.origin == .schedule(schedule.id) }
             // A damaged backup takes the place of no good one.
             let kept = own.indices.filter { !own[$0].isDamaged }.suffix(schedule.keepCount)
-            return own[..<(kept.first ?? 0)]
+            return own.prefix(kept.count < schedule.keepCount ? 0 : kept.first ?? 0)
                 .filter { $0.startedAt < now - schedule.keepTime.wholeMilliseconds }.map(\.id)
         }.filter { $0 != newest && !needs($0) }
         // A running backup's job has not ended yet, and would be listed again.

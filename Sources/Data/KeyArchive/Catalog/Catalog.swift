@@ -160,13 +160,24 @@ package struct Catalog: Hashable, Sendable {
 
     /// Whether some time of the window can be restored only with this backup.
     package func needs(_ backup: JobID) -> Bool {
-        spans.contains { base(at: $0.start, in: $0.epoch)?.id == backup }
+        spans.contains { span in
+            let first = base(at: span.start, in: span.epoch)
+            guard first?.isDamaged == true else { return first?.id == backup }
+            let good = backups.first { $0.base?.epoch == span.epoch && !$0.isDamaged }
+            return first?.id == backup || good?.id == backup
+        }
     }
 
     /// Whether the archive has all marks of the point, and a base for it.
     package func has(_ point: RestorePoint) -> Bool {
-        base(at: point.time) != nil
-            && point.cuts.allSatisfy { streams[$0.shard]?.index(of: $0) != nil }
+        guard let epoch = base(at: point.time)?.base?.epoch else { return false }
+        // After a clock was set back, a mark behind a gap may have a time before it.
+        return point.cuts.allSatisfy { cut in
+            guard let stream = streams[cut.shard], let index = stream.index(of: cut) else {
+                return false
+            }
+            return stream.runs[index].epoch <= epoch
+        }
     }
 
     /// The facts for the log.

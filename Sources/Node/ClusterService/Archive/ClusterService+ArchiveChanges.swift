@@ -203,7 +203,7 @@ extension ClusterService {
                 TimeMark.isSetback(from: end, to: wallMilliseconds())
             {
                 plan.warnings.append(
-                    .harm("its times after the leader's clock are dropped for good"))
+                    .harm("its times after the correction of the clocks are dropped"))
             }
             if view.state.archive.trouble?.kind == .diverged {
                 plan.warnings.append(.harm("another cluster that writes there stops archiving"))

@@ -164,10 +164,12 @@ extension ClusterService {
         let found: [ShardCounts]
         do { found = try await preview(order, in: view) } catch {
             guard case .blocked = error else { throw error }
-            if !order.reading.cuts.isEmpty, catalog?.isDamageOfBackup(error) == true {
+            if !order.reading.cuts.isEmpty, error.damagedObject != nil {
                 let advice =
-                    "verify backup \(order.reading.backup); if that fails, this moment is replayed "
-                    + "over an earlier one, as far as the archive has one"
+                    catalog?.isDamageOfBackup(error) == true
+                    ? "verify backup \(order.reading.backup); if that fails, this moment is "
+                        + "replayed over an earlier one, as far as the archive has one"
+                    : "later moments need that object too, up to the next backup; make one now"
                 plan.warnings.append(.harm(advice))
             }
             return plan.blockers.append(error)

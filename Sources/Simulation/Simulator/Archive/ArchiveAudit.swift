@@ -38,12 +38,43 @@ struct ArchiveAudit {
         }
         let shards = History.watchedSlots.indices.flatMap { halves(of: $0, at: reading.cuts) }
             .map(\.cut.shard)
-        for cut in reading.cuts where shards.contains(cut.shard) { check(cut, isLastAt: time) }
+        // The manual: "So does one whose clocks were all far ahead", about a reset.
+        if !TimeMark.isSetback(from: catalog.window.last?.end ?? 0, to: world.wallMilliseconds) {
+            for cut in reading.cuts where shards.contains(cut.shard) { check(cut, isLastAt: time) }
+            for index in holders.indices { checkOwner(of: index, in: reading) }
+        }
         try await check(reading, &random)
+    }
+
+    /// B1 for the reading that undoes a flush and those that follow it.
+    func check(flushAt time: Int64, _ random: inout SplitMix64) async throws(ArchiveError) {
+        let later = catalog.flushes(following: time)
+        guard let reading = try await location.reading(at: time, in: catalog, except: later) else {
+            return world.fail("B1", "the flush at \(time) is listed, and is not found")
+        }
+        try await check(reading, &random)
+    }
+
+    /// B2. The recorded streams say who had got the slot by then. No earlier holder may count.
+    private func checkOwner(of index: Int, in reading: ArchiveReading) {
+        let last = holders[index].last { holder in
+            holder.shards.allSatisfy { shard in
+                recorder.survivingPath(of: shard).contains { step in
+                    recorder.stream(of: step.history)?.marks.contains {
+                        $0.cut.offset <= step.offset && $0.cut.mark.revision >= holder.revision
+                            && $0.cut.mark.time < reading.time - skew
+                    } == true
+                }
+            }
+        }
+        let known = halves(of: index, at: reading.cuts).map(\.cut.mark.revision).max() ?? 0
+        guard let last, known < last.revision else { return }
+        world.fail("B2", "\(describe(reading)) does not know \(last) of slot number \(index)")
     }
 
     /// B1 and B3.
     func check(_ reading: ArchiveReading, _ random: inout SplitMix64) async throws(ArchiveError) {
+        guard reading.backup != world.storage.archive?.damage?.backup else { return }
         let found = try await read(reading, &random)
         for (index, slot) in History.watchedSlots.enumerated() {
             let halves = halves(of: index, at: reading.cuts)

@@ -6,12 +6,18 @@ import Keyspace
 final class KeyComparison {
     private lazy var keyspace = EmbeddedKeyspace(
         UnguardedPartitions(partitionCount: 1, seed: HashSeed(low: 1, high: 2)))
+    /// The calls so far, and those of them in which a half was not known.
+    private(set) var counts = (all: 0, unknown: 0)
 
     /// The first difference; nil if there is none, or if a half is not known.
     ///
     /// - Parameter halves: Of a key that is in several, the first copy counts.
     func difference(of found: [DumpedKey], from halves: [[DumpedKey]?]) -> String? {
-        guard !halves.contains(nil) else { return nil }
+        counts.all += 1
+        guard !halves.contains(nil) else {
+            counts.unknown += 1
+            return nil
+        }
         var expected: [DumpedKey] = []
         for key in halves.compactMap(\.self).joined()
         where !expected.contains(where: { $0.key == key.key }) {

@@ -15,8 +15,10 @@ struct ArchivePlan: Sendable {
     /// Whether one of them is so large that a restore writes it in pieces.
     var hasLargeValue = false
 
-    /// No wall clock is wrong by more milliseconds.
+    /// Wall clocks are wrong by up to so many milliseconds.
     static let skewLimit = 1_000
+    /// In some runs, one of them is so far ahead for a while.
+    static let setback: Int64 = 120_000
 
     fileprivate init(_ random: inout SplitMix64) {
         settings.interval = .milliseconds(random.pick([150, 400]))
@@ -48,6 +50,16 @@ extension Plan {
         }
         if plan.clients.openSlots == 0, random.chance(150) {
             plan.add(.loseKeys(random.below(plan.nodeCount)), lasting: 1_000, &random)
+        }
+        let at = plan.drawMoment(&random)
+        switch random.below(10) {
+        case 0: plan.schedule.add(Fault(at: at, .archive(.reset, 0)))
+        case 1: plan.schedule.add(Fault(at: at, .archive(.damage, random.below(1_000))))
+        case 2:
+            let node = random.below(plan.nodeCount)
+            plan.schedule.add(Fault(at: at / 2, .jump(node, Int(ArchivePlan.setback))))
+            plan.schedule.add(Fault(at: at, .jump(node, 0)))
+        default: break
         }
         return plan
     }
@@ -113,6 +125,7 @@ extension Plan {
         switch random.below(8) {
         case 0:
             // Only the location fails.
+            schedule.faults = []
             schedule.add(Fault(at: 0, .bucket(.dead), for: faultDuration))
             return
         case 1, 2, 3: addLostTail(&random)

@@ -21,6 +21,10 @@ final class ArchiveRun {
     var refusedKeys: Set<[UInt8]> = []
     /// The moments that a restore can undo the mistake with.
     var moments: [RestoreMoment] = []
+    /// The number of operators whose job the log does not have yet.
+    var insistingCount = 0
+    /// The object that the location has lost.
+    var damage: (backup: JobID, object: String)?
 
     init(_ plan: ArchivePlan, _ streams: RandomStreams) {
         self.plan = plan
@@ -117,7 +121,9 @@ extension World {
 
     private func awaitWindow(through end: Int64) {
         let isDone = run(for: Self.archiveLimit) { [self] in
-            guard let state = reference?.state, state.archiveJobs.isEmpty else { return false }
+            guard let state = reference?.state, state.archiveJobs.isEmpty,
+                storage.archive?.insistingCount == 0
+            else { return false }
             return state.archive.summary.window?.upperBound ?? 0 >= end
                 && state.archive.trouble == nil
         }
@@ -128,8 +134,9 @@ extension World {
 
     // MARK: After the faults
 
-    /// B6: once all is healed, the window reaches the present, the jobs end, and garbage goes.
-    /// Then the continuous archive is turned off, so that the cluster can come to rest.
+    /// B6: once all is healed, the window reaches the present, the jobs end, a damaged base is
+    /// replaced, and garbage goes. Then the continuous archive is turned off, so that the cluster
+    /// can come to rest.
     func finishArchive() {
         guard let archive = storage.archive, violation == nil else { return }
         enter("archive heals")
@@ -138,6 +145,10 @@ extension World {
         configure(\.archivesContinuously, to: true)
         awaitWindow(through: healedAt)
         guard let checker = checker(ArchiveChecker.self), violation == nil else { return }
+        if let damaged = archive.damage?.backup {
+            for _ in 0..<40 where checker.latestBase(in: self) == damaged { run(for: 500_000_000) }
+            if checker.latestBase(in: self) == damaged { fail("B6", "\(damaged) stays the base") }
+        }
         checker.audit(count: 12, in: self)
         executor.drain()
 

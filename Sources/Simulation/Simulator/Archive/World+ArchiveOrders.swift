@@ -17,6 +17,9 @@ package enum ArchiveAction: String, Hashable, Sendable {
     case suspend
     /// Undoes the mistake on the ``SavedKeys``.
     case restore
+    case reset
+    /// Takes a part of the last backup from the location, and has that backup verified.
+    case damage
 }
 
 extension World {
@@ -40,6 +43,8 @@ extension World {
                     _ = try? await api.control.call(.propose(.configure(change)))
                     await sleep(Int64(number) * 1_000_000)
                 }
+            case .reset: _ = try? await api.service.resetArchive().commit()
+            case .damage: await damageBackup(number, through: api)
             case .restore: break
             }
         }
@@ -77,32 +82,47 @@ extension World {
         }
     }
 
-    /// The operator tries again until the log has a restore.
-    private func restore(_ number: Int) async {
-        guard let moments = storage.archive?.moments, !moments.isEmpty else { return }
-        while !isWorkloadOver,
-            reference?.state.jobs.contains(where: { $0.restoreOrder != nil }) != true
-        {
-            if let api = drawContact().flatMap(api(of:)),
-                let reading = try? await api.service.reading(
-                    of: moments[number / 2 % moments.count], in: nil)
-            {
-                var order = RestoreOrder(reading)
-                order.onConflict = number.isMultiple(of: 2) ? .keep : .replace
-                // Other checkers follow the keys of clients, and know of no restore.
-                if plan.clients.data + plan.clients.openSlots > 0 {
-                    order.pattern = SavedKeys.pattern
-                }
-                _ = await start(.restore(order), through: api)
+    private func damageBackup(_ number: Int, through api: ServiceAPI) async {
+        guard let run = storage.archive, let catalog = try? await api.service.catalog(of: nil),
+            let backup = catalog.backups.last,
+            let parts = try? await api.service.archive?.location.index(of: backup, in: catalog)
+                .parts
+        else { return }
+        let object = catalog.folder(of: backup).part(parts[number % parts.count].id)
+        run.bucket.objects[object] = nil
+        run.damage = (backup.id, object)
+        let reading = ArchiveReading(backup.id, of: catalog.cluster, at: backup.startedAt)
+        spawn { [self] in await insist { _ in .verify(reading) } }
+    }
+
+    /// The operator tries again until the log has the job.
+    private func insist(on action: (ServiceAPI) async -> ArchiveOrder.Action?) async {
+        storage.archive?.insistingCount += 1
+        defer { storage.archive?.insistingCount -= 1 }
+        var sent: [Job.Kind] = []
+        let former = reference?.state.jobs.map(\.id) ?? []
+        func isSent(_ job: Job) -> Bool { sent.contains(job.kind) && !former.contains(job.id) }
+        while !isOver, reference?.state.jobs.contains(where: isSent) != true {
+            if let api = drawContact().flatMap(api(of:)), let action = await action(api) {
+                sent.append(.archive(ArchiveOrder(action)))
+                _ = await start(action, through: api)
             }
             await sleep(200_000_000)
         }
     }
-}
 
-extension Job {
-    /// Nil unless it is a restore.
-    var restoreOrder: RestoreOrder? {
-        if case .archive(let order) = kind { order.restore } else { nil }
+    private func restore(_ number: Int) async {
+        guard let moments = storage.archive?.moments, !moments.isEmpty else { return }
+        await insist { api in
+            let moment = moments[number / 2 % moments.count]
+            guard let reading = try? await api.service.reading(of: moment, in: nil) else {
+                return nil
+            }
+            var order = RestoreOrder(reading)
+            order.onConflict = number.isMultiple(of: 2) ? .keep : .replace
+            // Other checkers follow the keys of clients, and know of no restore.
+            if plan.clients.data + plan.clients.openSlots > 0 { order.pattern = SavedKeys.pattern }
+            return .restore(order)
+        }
     }
 }

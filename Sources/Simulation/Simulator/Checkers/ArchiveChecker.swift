@@ -19,7 +19,7 @@ import ShardReplication
 ///   begun after a write behind it.
 /// - B5: the location has all that the last manifest lists, and no object changes.
 /// - B6: see ``World/finishArchive()``.
-/// - B7: no gap is without a cause, and the archive never diverges.
+/// - B7: no gap is without a cause, the window keeps its length, and the archive never diverges.
 /// - B8: the archive holds up no write.
 ///
 /// Confined to the thread that runs the world.
@@ -35,6 +35,11 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
     /// A key log measures its room every second. A pause of its process may come between.
     private static let releaseLimit: Int64 = 8_000_000_000
 
+    /// A primary learns within this time that the archive is on again, or it has no lease.
+    private static let resumptionLimit: Int64 = 2_000_000_000
+    /// Between two writes of all clients, while only the location fails.
+    private static let silenceLimit: Int64 = 2_000_000_000
+
     private var log = LogReplay()
     private var holders = History.watchedSlots.map { _ in [SlotHolders]() }
     private var writes: [Write] = []
@@ -47,12 +52,19 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
     private let comparison = KeyComparison()
     private var checkedBackups: Set<JobID> = []
     private var checkedPoints: Set<RestorePoint> = []
-    /// The names that the last manifest lists, as of the last ``checkObjects(of:at:in:)``.
+    /// The names that the last manifest lists, as of the last ``checkObjects(of:at:_:but:)``.
     private var listed: (names: Set<String>, catalog: Catalog)?
     /// The first manifest with a window, after the warm-up.
     private var first: Catalog?
     /// Whether something has happened since then that may cost the archive a part of a stream.
     private var hasCauseForGap = false
+    private var hasRemovedBackup = false
+    /// The numbers of the nodes that have taken a whole copy since then.
+    private var copiers: Set<Int> = []
+    private var copyCounts: [Int: Int] = [:]
+    /// When the log last said that primaries write no marks.
+    private var lastSuspension: Int64?
+    private var isSuspended = false
 
     // MARK: The log
 
@@ -63,7 +75,9 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         if let entries = log.advance(to: process), let state = log.state {
             for entry in entries { note(entry, in: world) }
             noteHolders(in: state)
+            isSuspended = !state.archivesStreams
         }
+        if isSuspended { lastSuspension = world.time }
         checkAdmission(at: node, process, in: world)
         for other in world.nodes where unmarkedSince[other.index] != nil {
             checkMarkDelay(at: other, in: world)
@@ -82,9 +96,24 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
             if case .removeBackup = $0.request { true } else { false }
         }
         let hasLostShard = entry.before.shards.contains { entry.after.shards[$0.id] == nil }
-        if isRemoval || hasLostShard || !entry.after.archivesStreams {
+        var isForced = false
+        if case .failOver(let failover) = entry.command.action {
+            isForced =
+                entry.before.shards[failover.shard]?.isInSync(anyOf: [failover.successor.id])
+                != true
+        }
+        hasRemovedBackup = hasRemovedBackup || isRemoval
+        if isRemoval || hasLostShard || isForced || !entry.after.archivesStreams {
             hasCauseForGap = hasCauseForGap || first != nil
         }
+    }
+
+    /// A member that takes a whole copy has no key log from the archive's end.
+    func dataStepped(_ node: SimNode, in world: World) {
+        guard world.storage.archive != nil, let count = node.process?.replicator.store.copyCount
+        else { return }
+        let former = copyCounts.updateValue(count, forKey: node.index) ?? 0
+        if first != nil, count > former { copiers.insert(node.index) }
     }
 
     private func noteHolders(in state: ClusterState) {
@@ -117,6 +146,12 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
     func marked(_ cut: StreamCut, by node: SimNode, in world: World) {
         world.trace(.replication, node, cut.offset) { cut.text }
         unmarkedSince[node.index] = nil
+        if copiers.contains(node.index) { hasCauseForGap = true }
+        // Only the mark behind a departure has the time of another clock.
+        let clock = node.clock.wallMilliseconds(at: world.time)
+        if cut.mark.kind != .point, cut.mark.time > clock + ArchivePlan.setback / 4 * 3 {
+            world.fail("B2", "the \(cut.text) has not followed its clock back to \(clock)")
+        }
         // Marks of one millisecond are spread over the next ones.
         let error = abs(cut.mark.time - world.wallMilliseconds)
         guard error > world.plan.wallErrorLimit + 50 else { return }
@@ -125,9 +160,9 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
 
     /// The node has removed all keys in this event. The stream is recorded up to that unit.
     func flushed(_ stream: RecordedStream, at node: SimNode, in world: World) {
-        guard let last = stream.marks.last, !hasSuspension(world.plan), !world.isWorkloadOver else {
-            return
-        }
+        guard let last = stream.marks.last, !world.isWorkloadOver,
+            world.time > (lastSuspension ?? 0) + Self.resumptionLimit
+        else { return }
         // Flushes share a mark until the clock has passed it.
         let isShared = last.cut.mark.time >= node.clock.wallMilliseconds(at: world.time)
         if last.cut.mark.kind == .flush, isShared || last.effectEnd == stream.effectEnd { return }
@@ -165,15 +200,18 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
             default: true
             }
         }
-        guard world.plan.archive != nil, world.plan.clients.data > 0, !hasOtherFaults,
-            writes.isEmpty
-        else { return }
-        world.fail("B8", "no client has written anything")
-    }
-
-    private func hasSuspension(_ plan: Plan) -> Bool {
-        plan.schedule.faults.contains {
-            if case .archive(.suspend, _) = $0.action { true } else { false }
+        guard world.plan.archive != nil else { return }
+        if comparison.counts.unknown * 2 >= comparison.counts.all {
+            world.fail("B1", "too few restored slots could be compared: \(comparison.counts)")
+        }
+        guard world.plan.clients.data > 0, !hasOtherFaults else { return }
+        let times = writes.map(\.end)
+        if (times.last ?? 0) - (times.first ?? 0) < world.plan.faultDuration - 2 * Self.silenceLimit
+        {
+            world.fail("B8", "clients have written only at \(times.map(seconds)) s")
+        }
+        for (from, to) in zip(times, times.dropFirst()) where to - from > Self.silenceLimit {
+            world.fail("B8", "no client has written from \(seconds(from)) to \(seconds(to)) s")
         }
     }
 
@@ -189,12 +227,12 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         }
         let copy = SimBucket(random: SplitMix64(seed: 0))
         copy.objects = run.bucket.objects
-        let store = SimObjectStore(world: world, bucket: copy)
+        let (store, lost) = (SimObjectStore(world: world, bucket: copy), run.damage?.object)
         let location = ArchiveLocation(store, codec: PlainCodec(), sizes: run.plan.sizes)
         world.spawn { [self] in
             do throws(ArchiveError) {
                 guard let catalog = try await location.catalog(of: cluster) else { return }
-                try await checkObjects(of: catalog, at: location, copy.objects)
+                try await checkObjects(of: catalog, at: location, copy.objects, but: lost)
                 try await body(catalog, location)
             } catch {
                 if case .missing = error { world.fail("B5", "\(error)") }
@@ -206,7 +244,7 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
     func removedObjects(in world: World) { inspect(in: world) { _, _ in } }
 
     private func checkObjects(
-        of catalog: Catalog, at location: ArchiveLocation, _ objects: SimObjects
+        of catalog: Catalog, at location: ArchiveLocation, _ objects: SimObjects, but lost: String?
     ) async throws(ArchiveError) {
         var names = catalog.states.map(catalog.names.state)
         for listed in catalog.streams.flatMap(\.runs) {
@@ -217,7 +255,9 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
             let parts = try await location.index(of: backup, in: catalog).parts
             names += [folder.index] + parts.map { folder.part($0.id) }
         }
-        if let name = names.first(where: { objects[$0] == nil }) { throw .missing(name) }
+        if let name = names.first(where: { objects[$0] == nil && $0 != lost }) {
+            throw .missing(name)
+        }
         listed = (Set(names), catalog)
     }
 
@@ -237,6 +277,13 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         }
     }
 
+    /// The backup over which the end of the window is replayed. Call it between two events.
+    func latestBase(in world: World) -> JobID? {
+        inspect(in: world) { _, _ in }
+        world.executor.drain()
+        return listed?.catalog.window.last.flatMap { listed?.catalog.base(at: $0.end)?.id }
+    }
+
     /// Restores so many times of the window, and the backups and points that are new.
     func audit(count: Int, in world: World) {
         inspect(in: world) { [self] catalog, location throws(ArchiveError) in
@@ -245,10 +292,12 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
             let audit = ArchiveAudit(
                 catalog: catalog, location: location, recorder: recorder, holders: holders,
                 skew: 2 * world.plan.wallErrorLimit, comparison: comparison, world: world)
-            checkWindow(of: catalog, recorder, in: world)
+            checkWindow(of: catalog, in: world)
             for backup in catalog.backups where checkedBackups.insert(backup.id).inserted {
+                if backup.id == world.storage.archive?.damage?.backup { continue }
                 try await audit.check(backup, &random)
             }
+            if world.isWorkloadOver { checkedPoints = [] }
             for point in catalog.points {
                 guard let reading = catalog.reading(of: point), checkedPoints.insert(point).inserted
                 else { continue }
@@ -258,6 +307,8 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
             for _ in 0..<count where !catalog.window.isEmpty {
                 try await audit.check(at: drawTime(in: catalog, recorder, &random), &random)
             }
+            guard world.isWorkloadOver, !catalog.flushes.isEmpty else { return }
+            try await audit.check(flushAt: random.pick(catalog.flushes).time, &random)
         }
     }
 
@@ -287,7 +338,7 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         }
     }
 
-    private func checkWindow(of catalog: Catalog, _ recorder: StreamRecorder, in world: World) {
+    private func checkWindow(of catalog: Catalog, in world: World) {
         let now = world.wallMilliseconds + world.plan.wallErrorLimit + 50
         if let end = catalog.window.last?.end, end > now {
             world.fail("B2", "the window ends at \(end), which is in the future")
@@ -296,12 +347,14 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
             if !catalog.window.isEmpty, world.storage.archive?.savedAt != nil { first = catalog }
             return
         }
-        // A successor that lacks a part of the stream may have no key log from the archive's end.
-        let hasOthers = recorder.streams.contains { stream in
-            first.streams[stream.history.shard]?.head?.history.since ?? .max < stream.history.since
+        let length = world.plan.archive?.window.wholeMilliseconds ?? 0
+        if let start = first.window.first?.start, now - length < start, !hasRemovedBackup,
+            catalog.window.first?.start != start
+        {
+            world.fail("B7", "the window has begun at \(start), and is \(catalog.window) now")
         }
-        guard catalog.epoch != first.epoch, !hasCauseForGap, !hasOthers,
-            world.plan.keyDiskByteCount == nil
+        guard catalog.epoch != first.epoch, !hasCauseForGap, world.plan.keyDiskByteCount == nil,
+            world.plan.wallErrorLimit < ArchivePlan.setback
         else { return }
         world.fail("B7", "manifest \(catalog.epoch) has a gap without a cause")
     }

@@ -10,7 +10,7 @@ import ShardReplication
 /// B9: when a restore has succeeded, each primary has the keys of its moment that match the
 /// pattern. Keys that were to be kept, and those that do not match, are untouched, and nothing else
 /// is left behind. That holds until a replica takes over that was not in sync. B10: no job fails,
-/// unless retention has dropped what it reads.
+/// unless retention or a fault has taken what it reads.
 final class RestoreChecker: Checker {
     private struct Check: Hashable {
         let history: EmberCluster.History
@@ -73,6 +73,9 @@ final class RestoreChecker: Checker {
             case .failed(let error)?:
                 let isVerification = former.order.reading != nil && former.order.restore == nil
                 if isVerification, "\(error)".contains("any more") { continue }
+                if let name = error.damagedObject, name == world.storage.archive?.damage?.object {
+                    continue
+                }
                 world.fail("B10", "job \(former.id) has failed: \(error)")
             default: continue
             }
