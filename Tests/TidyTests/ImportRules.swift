@@ -58,7 +58,7 @@ enum ImportRules {
             "LuaSandbox",
         ],
         "Simulator": sansIO.union(["ClusterService", "HeapModule"]),
-        "ember-sim": ["EmberCluster", "Simulator", "ArgumentParser", "Glibc"],
+        "ember-sim": ["EmberCluster", "Simulator", "ArgumentParser", "CAllocator", "Glibc"],
 
         "HostSystem": ["EmberCluster", "CWitness", "NIOCore", "Glibc", "Synchronization"],
 

@@ -1,6 +1,8 @@
 // The command line of the simulator. Each subcommand is a type that declares its own options.
 
 import ArgumentParser
+// It links jemalloc, which is faster than the allocator of the C library.
+import CAllocator
 import Glibc
 import Simulator
 
