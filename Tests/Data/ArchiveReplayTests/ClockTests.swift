@@ -56,6 +56,7 @@ import Testing
 
         cluster.reset()
         cluster.tick()
+        for _ in 0..<2 { try await cluster.archive() }
         try await cluster.backUp()
         cluster.run("SET b 3")
         cluster.tick()

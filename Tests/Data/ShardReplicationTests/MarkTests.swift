@@ -124,8 +124,9 @@ private final class Answers<Value: Sendable>: Sendable {
     func `marks wait for a clock that goes back, unless that is far`(step: Int64, time: Int64) {
         let node = MarkedNode(clock: 1_000_000)
         node.ports.wallMilliseconds -= step
+        node.send("SET", "a", "1")
         node.send("FLUSHALL")
-        #expect(node.units == ["empty 1000000", "flush \(time)", "write"])
+        #expect(node.units == ["empty 1000000", "write", "flush \(time)", "write"])
     }
 
     @Test func `a lone primary sleeps again when the archive is off`() {
