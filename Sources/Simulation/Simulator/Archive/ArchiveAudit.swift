@@ -123,11 +123,15 @@ struct ArchiveAudit {
         else { return world.fail("B2", "\(time) is cut at \(cut.text), which is no earlier mark") }
         let path = recorder.survivingPath(of: cut.shard)
         let isLost = !path.contains { $0.history == cut.history && $0.offset >= cut.offset }
+        // The manual, about a clock that is wrong: "The shard's marks are as wrong".
+        let leap = path.flatMap { recorder.stream(of: $0.history)?.marks.map(\.cut) ?? [] }
+            .filter { $0.offset > cut.offset && TimeMark.isSetback(from: $0.mark.time, to: time) }
+            .map(\.offset).min()
         for step in path where step.history.since >= cut.history.since {
             // A successor's clock may be behind the marks of a lost tail.
             let end = step.history == cut.history ? time : time - skew - 1
             let later = recorder.stream(of: step.history)?.marks.last {
-                $0.cut.offset <= step.offset && $0.cut.mark.time <= end
+                $0.cut.offset <= min(step.offset, leap ?? .max) && $0.cut.mark.time <= end
                     && ($0.effectEnd > cut.offset || isLost && step.history != cut.history)
             }
             guard let later else { continue }

@@ -142,6 +142,17 @@ final class StreamRecorder {
 
     // MARK: Reading
 
+    /// Whether a primary has never followed the one before it. The manual: it has "other keys than
+    /// the archive can explain".
+    var hasSkippedPrimary: Bool {
+        streams.indices.contains { index in
+            let own = streams[index]
+            let before = streams[..<index].last { $0.history.shard == own.history.shard }
+            guard let before, !own.former.isEmpty else { return false }
+            return !own.former.contains { $0.history == before.history }
+        }
+    }
+
     /// The streams that have led to a position, each with its last offset there. Newest first.
     func path(to position: HistoryPosition) -> [HistoryPosition] {
         var end = position.offset

@@ -47,6 +47,8 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
     private var unmarkedSince: [Int: Int64] = [:]
     /// By the number of the node: since when its key log has had kept files, and no room.
     private var heldUpSince: [Int: Int64] = [:]
+    /// The end of the last slow work of any thread.
+    private var busyUntil: Int64 = 0
     private var nextAudit: Int64 = 0
     private var random: SplitMix64?
     private let comparison = KeyComparison()
@@ -79,6 +81,7 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         }
         if isSuspended { lastSuspension = world.time }
         checkAdmission(at: node, process, in: world)
+        checkSilence(at: process, in: world)
         for other in world.nodes where unmarkedSince[other.index] != nil {
             checkMarkDelay(at: other, in: world)
         }
@@ -104,7 +107,7 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         }
         hasRemovedBackup = hasRemovedBackup || isRemoval
         if isRemoval || hasLostShard || isForced || !entry.after.archivesStreams {
-            hasCauseForGap = hasCauseForGap || first != nil
+            hasCauseForGap = hasCauseForGap || world.storage.archive?.savedAt != nil
         }
     }
 
@@ -113,7 +116,7 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         guard world.storage.archive != nil, let count = node.process?.replicator.store.copyCount
         else { return }
         let former = copyCounts.updateValue(count, forKey: node.index) ?? 0
-        if first != nil, count > former { copiers.insert(node.index) }
+        if world.storage.archive?.savedAt != nil, count > former { copiers.insert(node.index) }
     }
 
     private func noteHolders(in state: ClusterState) {
@@ -192,27 +195,25 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         world.fail("B8", "n\(node.index) has kept files and no room since \(seconds(since)) s")
     }
 
-    /// Clients go on while only the location fails.
+    /// Clients go on while only the location fails. A slow command may hold all of them up.
+    private func checkSilence(at process: SimProcess, in world: World) {
+        guard let last = writes.last, !world.isWorkloadOver else { return }
+        busyUntil = max(busyUntil, process.busyUntil, process.dataThread.busyUntil)
+        guard world.time > max(last.end, busyUntil) + Self.silenceLimit,
+            world.plan.failsOnlyInArchive
+        else { return }
+        world.fail("B8", "no client has written since \(seconds(last.end)) s")
+    }
+
     func finished(in world: World) {
-        let hasOtherFaults = world.plan.schedule.faults.contains {
-            switch $0.action {
-            case .bucket, .archive, .jump: false
-            default: true
-            }
-        }
         guard world.plan.archive != nil else { return }
         if comparison.counts.unknown * 2 >= comparison.counts.all {
             world.fail("B1", "too few restored slots could be compared: \(comparison.counts)")
         }
-        guard world.plan.clients.data > 0, !hasOtherFaults else { return }
-        let times = writes.map(\.end)
-        if (times.last ?? 0) - (times.first ?? 0) < world.plan.faultDuration - 2 * Self.silenceLimit
-        {
-            world.fail("B8", "clients have written only at \(times.map(seconds)) s")
+        guard world.plan.clients.data > 0, world.plan.failsOnlyInArchive, writes.isEmpty else {
+            return
         }
-        for (from, to) in zip(times, times.dropFirst()) where to - from > Self.silenceLimit {
-            world.fail("B8", "no client has written from \(seconds(from)) to \(seconds(to)) s")
-        }
+        world.fail("B8", "no client has written anything")
     }
 
     // MARK: The location
@@ -354,6 +355,7 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
             world.fail("B7", "the window has begun at \(start), and is \(catalog.window) now")
         }
         guard catalog.epoch != first.epoch, !hasCauseForGap, world.plan.keyDiskByteCount == nil,
+            world.storage.archive?.recorder.hasSkippedPrimary == false,
             world.plan.wallErrorLimit < ArchivePlan.setback
         else { return }
         world.fail("B7", "manifest \(catalog.epoch) has a gap without a cause")
@@ -380,6 +382,15 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
 }
 
 extension Plan {
+    fileprivate var failsOnlyInArchive: Bool {
+        schedule.faults.allSatisfy {
+            switch $0.action {
+            case .bucket, .archive, .jump: true
+            default: false
+            }
+        }
+    }
+
     /// No wall clock is wrong by more milliseconds.
     fileprivate var wallErrorLimit: Int64 {
         schedule.faults.reduce(0) { limit, fault in

@@ -47,9 +47,11 @@ final class DataDriverChecker: Checker {
         }
         // A long command has passed the gate earlier.
         guard isWrite, process.gate.refreshedAt == node.clock.now(at: world.time) else { return }
-        let end = process.replicator.store.offset
+        // Marks do not count. The manual: the archive "never holds up a write".
+        let end = process.replicator.store.log.effectsEnd
         for link in process.replicator.replicas where isAwaited(link.member, by: process) {
-            let unsent = end - (process.replicator.store.log.fedOffset(of: link.id) ?? link.sent)
+            let sent = process.replicator.store.log.fedOffset(of: link.id) ?? link.sent
+            let unsent = end - min(end, sent)
             guard unsent > process.backlogByteLimit else { continue }
             world.fail("D13", "n\(node.index) admits a write with \(unsent) bytes unsent")
         }

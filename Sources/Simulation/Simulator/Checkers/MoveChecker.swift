@@ -115,7 +115,11 @@ final class MoveChecker: Checker {
         in world: World
     ) {
         let end = histories.former.last { $0.history == claim.history }?.end ?? 0
-        guard end < claim.offset else { return }
+        // The manual: "A node without replicas whose `keys/` is missing starts empty".
+        let hasLostFiles = world.plan.schedule.faults.contains {
+            $0.action == .loseKeys(node.index)
+        }
+        guard end < claim.offset, !hasLostFiles else { return }
         let record = process.engine.state.failovers[histories.current.since]
         let fit = record?.account.candidates.filter { $0.verdict == .fit }.map(\.node) ?? []
         let successor = InSyncMember(node: process.mover.node, boot: process.replicator.boot)
