@@ -50,8 +50,10 @@ package final class StreamArchiver {
     private var current: StreamRun?
     /// The end of a segment that the store may have. The next attempt must write the same bytes.
     private var attemptedEnd: UInt64?
-    /// Whether a mark was earlier than the one before it. No run has both.
-    private var hasSetback = false
+    /// Whether a mark was far from the one before it. No run has both.
+    private var hasLeap = false
+    /// The offset behind this primary's first mark.
+    private var firstMarkEnd: UInt64 = 0
 
     package init(of source: any StreamSource, to location: ArchiveLocation, _ settings: Settings) {
         self.source = source
@@ -83,6 +85,7 @@ package final class StreamArchiver {
         {
             stop()
         }
+        firstMarkEnd = status.first.offset
         if current == nil {
             let history = status.last.history
             let new = StreamRun(
@@ -105,7 +108,7 @@ package final class StreamArchiver {
         let fork = status.commonEnd
         if let listed, let fork { starts.append((.continuation, min(listed.offset, fork))) }
         if status.first.mark.kind == .empty { starts.append((.empty, status.first.start)) }
-        if exchange(&hasSetback, with: false) { starts = [] }
+        if exchange(&hasLeap, with: false) { starts = [] }
         starts.append((.gap, status.last.start))
         for (origin, offset) in starts
         where await source.read(new.history, from: offset, byteLimit: 1) != nil {
@@ -117,7 +120,7 @@ package final class StreamArchiver {
         return nil
     }
 
-    /// - Returns: Nil if the key log does not have the stream any more, or its time goes back.
+    /// - Returns: Nil if the key log does not have the stream any more, or its time leaps.
     private func extend(
         _ run: StreamRun, upTo end: UInt64, in names: ArchiveNames
     ) async throws(ArchiveError) -> StreamRun? {
@@ -166,8 +169,12 @@ package final class StreamArchiver {
                 let marks = bytes.withUnsafeBytes({ scanner.scan($0) })
             else { return nil }
             for (mark, offset, followsEffects) in marks where !isFull {
-                hasSetback = TimeMark.isSetback(from: next.last.time, to: mark.time)
-                if hasSetback { return nil }
+                // Any time may pass before a new primary begins.
+                let mayPass = next.end == next.start || offset == firstMarkEnd
+                hasLeap =
+                    TimeMark.isSetback(from: next.last.time, to: mark.time)
+                    || !mayPass && TimeMark.isSetback(from: mark.time, to: next.last.time)
+                if hasLeap { return nil }
                 hasNews =
                     hasNews || followsEffects || mark.kind != .periodic
                     || mark.revision != next.last.revision

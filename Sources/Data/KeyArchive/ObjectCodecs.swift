@@ -293,6 +293,7 @@ extension Catalog: WireCodable {
         writer.list(states)
         writer.list(spans)
         writer.bool(isSpanOpen)
+        if retentionTime != 0 { writer.signedVarint(retentionTime) }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -312,5 +313,6 @@ extension Catalog: WireCodable {
         states = try reader.list("states", limit: listLimit)
         spans = try reader.list("spans", limit: listLimit)
         isSpanOpen = try reader.bool("is span open") && !spans.isEmpty
+        if reader.remaining > 0 { retentionTime = try reader.time("retention time") }
     }
 }

@@ -68,6 +68,13 @@ package final class ArchivedCluster {
         primaries[shard] = makePrimary(RecordedStream(log.history(of: shard), after: predecessor))
     }
 
+    /// All primaries start again with their keys, and write a mark.
+    package func restart(after duration: Int64) {
+        time += duration - Int64(primaries.count)
+        for shard in primaries.indices { failOver(shard, keeping: primaries[shard].stream.offset) }
+        tick(by: 0)
+    }
+
     // MARK: The archive
 
     /// The primary writes all segments that it can.

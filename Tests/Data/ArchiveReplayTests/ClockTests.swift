@@ -29,6 +29,23 @@ import Testing
         #expect(try await cluster.strings(at: cluster.time) == ["a": "1", "b": "4"])
     }
 
+    @Test(arguments: [3_600_000, -600_000] as [Int64])
+    func `the time of wrong clocks is a gap, when they are right again`(step: Int64) async throws {
+        let cluster = try await ArchivedCluster.withBase("SET b 1")
+        let before = cluster.tick()
+        try await cluster.archive()
+        for (value, step) in [(2, step), (3, 30_000 - step)] {
+            cluster.run("SET b \(value)")
+            cluster.tick(by: step)
+            for _ in 0..<2 { try await cluster.archive() }
+            try await cluster.backUp()
+        }
+        let window = cluster.catalog.window
+        #expect(window.count == 2 && window[0].end == before && window[1].start > before + 30_000)
+        #expect(try await cluster.strings(at: before) == ["b": "1"])
+        #expect(try await cluster.strings(at: cluster.time) == ["b": "3"])
+    }
+
     @Test func `a leader whose clock is wrong neither drops times nor stops bases`() async throws {
         let cluster = try await ArchivedCluster.withBase("SET b 1")
         var catalog = cluster.catalog
@@ -43,11 +60,12 @@ import Testing
         cluster.log.apply(.configure(SettingsChange(\.archiveWindow, .seconds(86_400))))
         let before = cluster.tick()
         cluster.run("SET b 2")
-        cluster.tick(by: 3_600_000)
+        cluster.restart(after: 3_600_000)
         try await cluster.archive()
         let corrected = cluster.tick(by: -3_599_000)
         try await cluster.backUp()
         #expect(cluster.catalog.window.map(\.end) == [before + 3_600_000])
+        #expect([before, corrected].map(cluster.catalog.isAmbiguous) == [false, true])
 
         let cuts = cluster.primaries.map { $0.mark(.point, at: cluster.time + 1) }
         cluster.tick()

@@ -2,6 +2,7 @@ import ArchiveKit
 import EmberCluster
 import KeyArchive
 import Testing
+import WireCodec
 
 @Suite struct RetentionTests {
     private var leader = Leader.withBase()
@@ -94,6 +95,30 @@ import Testing
         leader.step()
         #expect(leader.catalog.isGarbage(part) && leader.catalog.hasDropped(since: running))
         #expect(!leader.catalog.isGarbage(earlier.folder(of: earlier.backups[0]).index))
+    }
+
+    @Test mutating func `things age at most twice as fast as real time`() throws {
+        let (now, year): (Int64, Int64) = (1_800_000_000_000, 365 * 86_400_000)
+        #expect(leader.catalog.passTime(.zero, to: now) == now)
+        #expect(leader.catalog.passTime(.seconds(1), to: now + year) == now + 2_000)
+        // The next leader goes on from there.
+        var next = try Catalog(wireBytes: leader.catalog.wireBytes)
+        #expect(next.passTime(.seconds(1), to: now + year) == now + 4_000)
+        #expect(next.passTime(.seconds(1), to: 5) == 5)
+        #expect(next.passTime(.seconds(1), to: now + 5_000) == now + 5_000)
+    }
+
+    @Test mutating func `each backup gets its own users and settings`() {
+        func store() {
+            leader.catalog.states.append(
+                ListedState(1, after: leader.catalog.number, revision: 7, at: leader.time))
+        }
+        store()
+        #expect([7, 8].map(leader.catalog.needsState) == [false, true])
+        leader.backUp()
+        #expect(leader.catalog.needsState(of: 7))
+        store()
+        #expect(!leader.catalog.needsState(of: 7))
     }
 
     @Test mutating func `old manifests are garbage, and unknown names never`() {

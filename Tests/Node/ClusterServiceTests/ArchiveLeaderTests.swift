@@ -109,6 +109,21 @@ private struct SilentStream: PrimaryStream {
         #expect(store.calls.count { $0.kind == .create && $0.name == names.manifest(2) } == 1)
     }
 
+    @Test func `a reset keeps the backups whose manifests are lost`() async throws {
+        let ids = (1...2).map { JobID(high: 0x7000 + $0, low: 1 << 63) }
+        let folders = ids.map { names.backup($0, after: 0) }
+        let cluster = control.published.view.state.id
+        let index = BackupIndex(ids[0], of: cluster, state: SavedState(bytes: [], wasClosed: false))
+        try await store.location().write(index, to: folders[0])
+        try store.create(folders[1].index, [1, 2, 3])
+        try store.remove(manifests)
+        control.publish { $0.apply(.archive(.reset)) }
+        try await lead(control) { $0.summary.manifest == 2 }
+        let catalog = try #require(await store.location().catalog(of: cluster))
+        #expect(catalog.backups.map(\.id) == ids && catalog.backups.map(\.isDamaged) == [false, true])
+        #expect(!folders.contains { catalog.isGarbage($0.index) })
+    }
+
     @Test func `a dead location is reported, and its return too`() async throws {
         store.fail { _ in .refusal }
         try await lead(control) { $0.trouble?.kind == .unavailable }

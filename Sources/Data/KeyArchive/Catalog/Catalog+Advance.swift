@@ -36,6 +36,7 @@ extension Catalog {
     ///   - now: In Unix milliseconds.
     package mutating func adopt(after manifest: UInt64, at now: Int64) {
         dropFuture(at: now)
+        retentionTime = 0
         isSpanOpen = false
         number = max(number, manifest)
         (appliedIndex, closingManifest, running) = (0, number + 1, [])
@@ -46,10 +47,12 @@ extension Catalog {
     /// primary must agree on that, because one wrong clock must not cost the window.
     private mutating func dropFuture(at now: Int64) {
         guard let last = window.last, TimeMark.isSetback(from: last.end, to: now),
-            let end = streams.flatMap(\.runs).filter({ $0.epoch > last.epoch }).map(\.startTime)
-                .min(),
-            TimeMark.isSetback(from: last.end, to: end)
+            let end = setback(after: last)
         else { return }
+        dropTimes(from: end)
+    }
+
+    private mutating func dropTimes(from end: Int64) {
         spans.removeAll { $0.start >= end }
         for index in spans.indices { spans[index].end = min(spans[index].end, end - 1) }
         points.removeAll { $0.time >= end }
@@ -58,13 +61,10 @@ extension Catalog {
 
     /// Lists a backup whose index the location has.
     package mutating func add(_ index: BackupIndex, of job: ArchiveJob) {
-        var backup = ListedBackup(index.id)
+        var backup = ListedBackup(index)
         (backup.manifest, backup.origin) = (
             job.record.manifest, job.order.backup?.origin ?? .request
         )
-        (backup.startedAt, backup.finishedAt) = (index.startedAt, index.finishedAt)
-        (backup.keyCount, backup.byteCount) = (index.keyCount, index.byteCount)
-        backup.isPartial = index.slots != .all
         if let anchor = running.first(where: { $0.id == index.id })?.anchor, anchor >= epoch,
             !backup.isPartial, index.parts.allSatisfy({ $0.offset > 0 }),
             streams.contains(where: \.isLive)
@@ -78,6 +78,15 @@ extension Catalog {
         }
         backups.append(backup)
         coverBases()
+    }
+
+    /// Lists a backup that the location has, and this manifest does not know.
+    ///
+    /// - Parameter index: Nil if it cannot be read.
+    mutating func relist(_ id: JobID, after manifest: UInt64, _ index: BackupIndex?) {
+        var backup = index.map(ListedBackup.init) ?? ListedBackup(id)
+        (backup.manifest, backup.isDamaged) = (manifest, index == nil)
+        backups.insert(backup, at: backups.firstIndex { $0.manifest > manifest } ?? backups.count)
     }
 
     /// Notes that every byte of a backup was read.
@@ -120,6 +129,7 @@ extension Catalog {
     private var withoutTime: Catalog {
         var bare = self
         (bare.number, bare.writer, bare.time, bare.quietManifest) = (0, 0, 0, 0)
+        bare.retentionTime = 0
         bare.streams.updateAll { stream in
             guard let last = stream.runs.indices.last else { return }
             (stream.runs[last].run.knownEnd, stream.runs[last].run.knownTime) = (0, 0)
@@ -277,7 +287,15 @@ extension Catalog {
         } else if let start = base(at: .max - 1, in: epoch)?.base?.startTime,
             needed.allSatisfy(\.isCaughtUp)
         {
+            // The clocks have leapt over the present, and are back.
+            if let next = spans.dropFirst().first(where: { TimeMark.isSetback(from: $0.start, to: latest) }),
+                spans.last(where: { $0.start < next.start })?.end ?? .max < earliest
+            {
+                dropTimes(from: earliest)
+            }
             let former = spans.last.map { $0.end + 1 } ?? .min
+            // Marks that are far behind say nothing about the times after the window.
+            if TimeMark.isSetback(from: former, to: earliest) { return }
             spans.removeAll { $0.end < $0.start }
             spans.append(
                 RestorableSpan(start: max(start, latest, former), end: earliest, epoch: epoch))

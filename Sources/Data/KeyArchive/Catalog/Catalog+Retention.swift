@@ -7,6 +7,19 @@ extension Catalog {
     /// So many manifests stay, for readers that have listed them a moment ago.
     package static let keptManifestCount: UInt64 = 32
 
+    /// Advances the clock by which things age, and returns its time. It follows the leader's clock
+    /// at no more than twice the real speed. So a clock that leaps ahead removes nothing.
+    ///
+    /// - Parameters:
+    ///   - elapsed: Since the last call, by a monotonic clock.
+    ///   - now: In Unix milliseconds.
+    package mutating func passTime(_ elapsed: Duration, to now: Int64) -> Int64 {
+        // A clock that shows a year before 2020 has not been set.
+        if retentionTime < 1_577_836_800_000 { retentionTime = now }
+        retentionTime = max(retentionTime, min(now, retentionTime + 2 * elapsed.wholeMilliseconds))
+        return min(retentionTime, now)
+    }
+
     /// Drops the backups and segments that neither the window nor a schedule needs any more.
     ///
     /// - Parameter now: In Unix milliseconds.

@@ -36,6 +36,12 @@ package struct ListedBackup: Identifiable, Hashable, Sendable {
     package var base: Base?
 
     init(_ id: JobID) { self.id = id }
+
+    init(_ index: BackupIndex) {
+        id = index.id
+        (startedAt, finishedAt) = (index.startedAt, index.finishedAt)
+        (keyCount, byteCount, isPartial) = (index.keyCount, index.byteCount, index.slots != .all)
+    }
 }
 
 /// Times without a gap, for which every slot is complete. Both ends are Unix milliseconds.
@@ -90,6 +96,8 @@ package struct Catalog: Hashable, Sendable {
     package var writer: UInt64 = 0
     /// When it was written, in Unix milliseconds.
     package var time: Int64 = 0
+    /// See ``passTime(_:to:)``; 0 if there is none yet.
+    var retentionTime: Int64 = 0
     /// It has the log's requests up to this index.
     package var appliedIndex: Revision = 0
     /// The last manifest with a gap. No replay crosses it, so later times need a later base.
@@ -141,6 +149,25 @@ package struct Catalog: Hashable, Sendable {
     /// The users, functions and settings at a time.
     package func state(at time: Int64) -> ListedState? {
         states.last { $0.time <= time } ?? states.first
+    }
+
+    /// Whether the users, functions and settings of this revision need a new object. Each backup
+    /// gets one, so that no lost object costs all later moments.
+    package func needsState(of revision: Revision) -> Bool {
+        guard let last = states.last else { return true }
+        return last.revision != revision || last.manifest <= backups.last?.manifest ?? 0
+    }
+
+    /// The time to which a clock was set back after the span, if that is long before its end.
+    func setback(after span: RestorableSpan) -> Int64? {
+        streams.flatMap(\.runs).filter { $0.epoch > span.epoch }.map(\.startTime)
+            .filter { TimeMark.isSetback(from: span.end, to: $0) }.min()
+    }
+
+    /// Whether primaries have shown this time of the window twice, before and after a setback.
+    package func isAmbiguous(_ time: Int64) -> Bool {
+        guard let last = window.last, last == span(at: time) else { return false }
+        return setback(after: last) ?? .max <= time
     }
 
     func span(at time: Int64) -> RestorableSpan? {
@@ -225,7 +252,33 @@ extension ArchiveLocation {
     /// Reads the cluster's last manifest; nil if it has none.
     package func catalog(of cluster: ClusterID) async throws(ArchiveError) -> Catalog? {
         guard let number = try await lastManifest(of: cluster) else { return nil }
-        return try await catalog(of: cluster, number: number)
+        do { return try await catalog(of: cluster, number: number) } catch {
+            guard case .damaged(let name, let fault) = error else { throw error }
+            throw .damaged(name, fault + "; if it is damaged, remove it, and the one before it counts")
+        }
+    }
+
+    /// Adds the whole backups that the location has and the catalog lacks. They would be garbage.
+    package func relistBackups(in catalog: inout Catalog) async throws(ArchiveError) {
+        let names = catalog.names
+        var cursor: String?
+        while case let page = try await store.list(names.folder + "backups/", after: cursor),
+            !page.isEmpty
+        {
+            cursor = page.last
+            for name in page {
+                guard case .backup(let manifest, let id)? = names.kind(of: name),
+                    case let folder = names.backup(id, after: manifest), name == folder.index,
+                    catalog.backup(id) == nil
+                else { continue }
+                do throws(ArchiveError) {
+                    catalog.relist(id, after: manifest, try await index(in: folder))
+                } catch {
+                    if error.isRetryable { throw error }
+                    catalog.relist(id, after: manifest, nil)
+                }
+            }
+        }
     }
 
     /// The clusters that have written to the location, ascending.

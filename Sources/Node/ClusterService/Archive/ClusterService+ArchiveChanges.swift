@@ -207,6 +207,10 @@ extension ClusterService {
             }
             if view.state.archive.trouble?.kind == .diverged {
                 plan.warnings.append(.harm("another cluster that writes there stops archiving"))
+                plan.warnings.append(
+                    .harm(
+                        "objects that its last manifest does not list are removed, but for whole "
+                            + "backups; if you are copying the archive there, finish that first"))
             }
             return plan
         } commit: { () throws(ClusterError) in

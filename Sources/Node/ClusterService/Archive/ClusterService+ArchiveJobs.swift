@@ -273,6 +273,11 @@ extension Catalog {
         if backup(reading.backup)?.isDamaged == true {
             doubts.append("backup \(reading.backup) was found damaged")
         }
+        if !reading.cuts.isEmpty, isAmbiguous(reading.time) {
+            doubts.append(
+                "clocks were set back across this moment; if they had been ahead, its keys are "
+                    + "older, and only a backup has the later ones")
+        }
         let before = (reading.time - Self.flushSpread)..<reading.time
         if !reading.cuts.isEmpty, let flush = flushes.first(where: { before.contains($0.time) }) {
             doubts.append(

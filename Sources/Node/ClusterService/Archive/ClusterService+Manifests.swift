@@ -21,6 +21,8 @@ private struct ManifestWriter {
     var isAdopted = false
     /// When the present trouble began.
     var troubleSince: Instant?
+    /// When the catalog's time was last advanced.
+    var passedAt: Instant?
 }
 
 extension ClusterService {
@@ -113,6 +115,7 @@ extension ClusterService {
         writer.isAdopted = state.archive.adoptsLocation
         if writer.isAdopted {
             catalog.adopt(after: known.manifest, at: wallMilliseconds())
+            try await archive.location.relistBackups(in: &catalog)
         } else if catalog.number == known.manifest + 1,
             state.archive.writers.contains(catalog.writer)
         {
@@ -161,6 +164,9 @@ extension ClusterService {
             throw .interrupted("this node may not be the leader any more")
         }
         let time = wallMilliseconds()
+        let elapsed = writer.passedAt?.duration(to: now()) ?? .zero
+        let retentionTime = writer.catalog?.passTime(elapsed, to: time) ?? time
+        writer.passedAt = now()
         guard let last = writer.catalog, let number = writer.number,
             state.archive.writers.last == number, state.id == last.cluster
         else { throw .interrupted("another leader writes the manifests now") }
@@ -171,7 +177,7 @@ extension ClusterService {
         try await addState(state, to: &next, at: archive.location)
         // A restore or a verification may be reading what retention would drop.
         if !state.archiveJobs.contains(where: { $0.order.reading?.cluster == state.id }) {
-            next.prune(for: state, at: time)
+            next.prune(for: state, at: retentionTime)
         }
         let age = Duration.milliseconds((time - last.time).magnitude)
         let isDue = state.archivesStreams && age >= archive.settings.idleInterval
@@ -231,7 +237,7 @@ extension ClusterService {
         _ state: ClusterState, to catalog: inout Catalog, at location: ArchiveLocation
     ) async throws(ArchiveError) {
         let revision = max(state.access.revision, state.functions.revision, state.settings.revision)
-        guard state.archivesStreams, catalog.states.last?.revision != revision else { return }
+        guard state.archivesStreams, catalog.needsState(of: revision) else { return }
         // A change that came just before a restore point belongs to that point.
         var time = catalog.time
         for pending in state.archive.pending where pending.index > revision {

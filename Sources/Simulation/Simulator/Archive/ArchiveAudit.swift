@@ -38,7 +38,7 @@ struct ArchiveAudit {
         }
         let shards = History.watchedSlots.indices.flatMap { halves(of: $0, at: reading.cuts) }
             .map(\.cut.shard)
-        // The manual: "So does one whose clocks were all far ahead", about a reset.
+        // The manual: after "clocks that were all ahead", "times may have older keys".
         if !TimeMark.isSetback(from: catalog.window.last?.end ?? 0, to: world.wallMilliseconds) {
             for cut in reading.cuts where shards.contains(cut.shard) { check(cut, isLastAt: time) }
             for index in holders.indices { checkOwner(of: index, in: reading) }
