@@ -120,7 +120,8 @@ private struct SilentStream: PrimaryStream {
         control.publish { $0.apply(.archive(.reset)) }
         try await lead(control) { $0.summary.manifest == 2 }
         let catalog = try #require(await store.location().catalog(of: cluster))
-        #expect(catalog.backups.map(\.id) == ids && catalog.backups.map(\.isDamaged) == [false, true])
+        #expect(
+            catalog.backups.map(\.id) == ids && catalog.backups.map(\.isDamaged) == [false, true])
         #expect(!folders.contains { catalog.isGarbage($0.index) })
     }
 

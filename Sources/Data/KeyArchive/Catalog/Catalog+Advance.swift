@@ -288,7 +288,9 @@ extension Catalog {
             needed.allSatisfy(\.isCaughtUp)
         {
             // The clocks have leapt over the present, and are back.
-            if let next = spans.dropFirst().first(where: { TimeMark.isSetback(from: $0.start, to: latest) }),
+            if let next = spans.dropFirst().first(where: {
+                TimeMark.isSetback(from: $0.start, to: latest)
+            }),
                 spans.last(where: { $0.start < next.start })?.end ?? .max < earliest
             {
                 dropTimes(from: earliest)

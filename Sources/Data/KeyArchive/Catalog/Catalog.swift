@@ -254,7 +254,8 @@ extension ArchiveLocation {
         guard let number = try await lastManifest(of: cluster) else { return nil }
         do { return try await catalog(of: cluster, number: number) } catch {
             guard case .damaged(let name, let fault) = error else { throw error }
-            throw .damaged(name, fault + "; if it is damaged, remove it, and the one before it counts")
+            throw .damaged(
+                name, fault + "; if it is damaged, remove it, and the one before it counts")
         }
     }
 

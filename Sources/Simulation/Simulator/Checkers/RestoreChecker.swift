@@ -27,8 +27,11 @@ final class RestoreChecker: Checker {
 
     /// The operator is about to make the mistake, or has made it.
     func noteSavedKeys(in world: World) {
+        let state = world.reference?.state
         let keys = History.watchedSlots.map { slot in
-            let owner = world.nodes.compactMap(\.process).first { $0.gate.serves(slot) }
+            // A gate is as old as its node's last command.
+            let primary = state?.slots.owner(of: slot).flatMap { state?.shards[$0]?.primary }
+            let owner = world.nodes.compactMap(\.process).first { $0.identity.node == primary }
             return Self.savedKeys(among: owner?.keyspace.dump(slot) ?? [])
         }
         versions = keys.indices.map { (versions.isEmpty ? keys[$0] : versions[$0].saved, keys[$0]) }
