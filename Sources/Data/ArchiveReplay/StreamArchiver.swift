@@ -50,7 +50,8 @@ package final class StreamArchiver {
     private var current: StreamRun?
     /// The end of a segment that the store may have. The next attempt must write the same bytes.
     private var attemptedEnd: UInt64?
-    /// Whether a mark was far from the one before it. No run has both.
+    /// Whether a mark was far from the one before it. No run has both, and this holds until the
+    /// log lists the run behind the gap.
     private var hasLeap = false
     /// The offset behind this primary's first mark.
     private var firstMarkEnd: UInt64 = 0
@@ -85,6 +86,7 @@ package final class StreamArchiver {
         {
             stop()
         }
+        if let run = current, run.id == listed?.run { hasLeap = false }
         firstMarkEnd = status.first.offset
         if current == nil {
             let history = status.last.history
@@ -108,7 +110,7 @@ package final class StreamArchiver {
         let fork = status.commonEnd
         if let listed, let fork { starts.append((.continuation, min(listed.offset, fork))) }
         if status.first.mark.kind == .empty { starts.append((.empty, status.first.start)) }
-        if exchange(&hasLeap, with: false) { starts = [] }
+        if hasLeap { starts = [] }
         starts.append((.gap, status.last.start))
         for (origin, offset) in starts
         where await source.read(new.history, from: offset, byteLimit: 1) != nil {
@@ -171,10 +173,12 @@ package final class StreamArchiver {
             for (mark, offset, followsEffects) in marks where !isFull {
                 // Any time may pass before a new primary begins.
                 let mayPass = next.end == next.start || offset == firstMarkEnd
-                hasLeap =
-                    TimeMark.isSetback(from: next.last.time, to: mark.time)
+                if TimeMark.isSetback(from: next.last.time, to: mark.time)
                     || !mayPass && TimeMark.isSetback(from: mark.time, to: next.last.time)
-                if hasLeap { return nil }
+                {
+                    hasLeap = true
+                    return nil
+                }
                 hasNews =
                     hasNews || followsEffects || mark.kind != .periodic
                     || mark.revision != next.last.revision

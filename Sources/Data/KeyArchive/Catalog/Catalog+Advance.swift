@@ -36,15 +36,15 @@ extension Catalog {
     ///   - now: In Unix milliseconds.
     package mutating func adopt(after manifest: UInt64, at now: Int64) {
         dropFuture(at: now)
-        retentionTime = 0
+        retentionTime = min(retentionTime, now)
         isSpanOpen = false
         number = max(number, manifest)
         (appliedIndex, closingManifest, running) = (0, number + 1, [])
         streams.updateAll { $0.isOpen = false }
     }
 
-    /// Ends the window where clocks that were far ahead have been set back. The leader and a
-    /// primary must agree on that, because one wrong clock must not cost the window.
+    /// Ends the window where clocks that were far ahead have been set back. The leader and all
+    /// primaries must agree on that, so that one wrong clock among several costs nothing.
     private mutating func dropFuture(at now: Int64) {
         guard let last = window.last, TimeMark.isSetback(from: last.end, to: now),
             let end = setback(after: last)

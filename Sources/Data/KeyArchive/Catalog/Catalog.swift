@@ -158,16 +158,21 @@ package struct Catalog: Hashable, Sendable {
         return last.revision != revision || last.manifest <= backups.last?.manifest ?? 0
     }
 
-    /// The time to which a clock was set back after the span, if that is long before its end.
+    /// The time to which all primaries were set back after the span, if that is far from its end.
     func setback(after span: RestorableSpan) -> Int64? {
-        streams.flatMap(\.runs).filter { $0.epoch > span.epoch }.map(\.startTime)
-            .filter { TimeMark.isSetback(from: span.end, to: $0) }.min()
+        let next = spans.first { $0.epoch > span.epoch }?.epoch ?? .max
+        let times = streams.filter { $0.isLive && $0.awaited > 0 }.map { stream in
+            stream.runs.first {
+                span.epoch < $0.epoch && $0.epoch <= next
+                    && TimeMark.isSetback(from: span.end, to: $0.startTime)
+            }?.startTime
+        }
+        return times.contains(nil) ? nil : times.compactMap(\.self).max()
     }
 
     /// Whether primaries have shown this time of the window twice, before and after a setback.
     package func isAmbiguous(_ time: Int64) -> Bool {
-        guard let last = window.last, last == span(at: time) else { return false }
-        return setback(after: last) ?? .max <= time
+        span(at: time).flatMap(setback) ?? .max <= time
     }
 
     func span(at time: Int64) -> RestorableSpan? {

@@ -78,7 +78,7 @@ extension ClusterService {
         if writer.number == nil || writer.number != view.state.archive.writers.last {
             let number = control.randomNumber()
             try await commitForArchive(.archive(.claim(writer: number)))
-            (writer.number, writer.catalog) = (number, nil)
+            (writer.number, writer.catalog, writer.passedAt) = (number, nil, nil)
         }
         if writer.catalog == nil, let divergence = try await open(archive, as: &writer) {
             for job in view.state.archiveJobs where job.order.restore == nil {
@@ -243,6 +243,8 @@ extension ClusterService {
         for pending in state.archive.pending where pending.index > revision {
             if case .addPoint(let point) = pending.request { time = min(time, point.time) }
         }
+        // A second copy must not hide earlier states, even if this clock is behind.
+        if let last = catalog.states.last, last.revision == revision { time = max(time, last.time) }
         let listed = ListedState(
             control.randomNumber(), after: catalog.number, revision: revision, at: time)
         try await location.write(saved(state), as: listed, for: catalog)
