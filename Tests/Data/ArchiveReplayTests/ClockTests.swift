@@ -11,6 +11,7 @@ import Testing
     func `a shard follows its clock back, after a gap`(failsOver: Bool) async throws {
         let cluster = try await ArchivedCluster.withBase("SET b 1", "SET a 1")
         let before = cluster.tick()
+        try await cluster.archive()
         cluster.run("SET b 2")
         cluster.primaries[0].mark(at: cluster.time + Self.year)
         try await cluster.archive()
