@@ -149,7 +149,8 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
     func marked(_ cut: StreamCut, by node: SimNode, in world: World) {
         world.trace(.replication, node, cut.offset) { cut.text }
         unmarkedSince[node.index] = nil
-        if copiers.contains(node.index) { hasCauseForGap = true }
+        // The manual lists a shard that "came back without its keys".
+        if copiers.contains(node.index) || node.hadKeyDamage { hasCauseForGap = true }
         // Only the mark behind a departure has the time of another clock.
         let clock = node.clock.wallMilliseconds(at: world.time)
         if cut.mark.kind != .point, cut.mark.time > clock + ArchivePlan.setback / 4 * 3 {
