@@ -252,9 +252,9 @@ extension FailoverPlan.Situation {
     /// have lost their last writes. Its data contains theirs, and so the keys of every migration.
     fileprivate func unlisted(among judged: [Judged]) -> Judged? {
         guard let fit = judged.first, fit.isFit, !hasEnough(judged) else { return nil }
+        // With this verdict its data is of the last history, or ends before that one's fork.
         return judged.first {
-            $0.verdict == .notInSync && $0.history == shard.primarySince && $0.offset > fit.offset
-                && !forbids($0.node)
+            $0.verdict == .notInSync && $0.offset > fit.offset && !forbids($0.node)
         }
     }
 

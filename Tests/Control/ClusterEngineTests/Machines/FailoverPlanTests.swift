@@ -294,6 +294,14 @@ import WireCodec
         }
     }
 
+    @Test func `a primary that has lost its whole history gives way to its predecessor`() {
+        let fork = StreamPosition(history: 10, offset: 100)
+        let answers = [(1, 80), (4, 100)].map {
+            answer($0, $1, history: 10, boot: 2, isRecovered: true)
+        }
+        #expect(plan(answers, hasReturned: true, isLate: true, fork: fork).successor == answers[1])
+    }
+
     @Test func `a replica outside the set ends no wait, and keeps its promotion rule`() {
         let answers = [survivor(1, 120), answer(4, 130)]
         let promised = plan(answers, hasReturned: true, isLate: true, isSynchronous: true)
