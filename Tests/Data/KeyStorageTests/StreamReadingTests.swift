@@ -162,7 +162,10 @@ import Testing
         #expect(largest > 1 << 20 && read(kept).isEmpty)
     }
 
-    @Test func `a tail of marks is not set aside, also after the backlog has lost it`() throws {
+    @Test(arguments: [false, true])
+    func `a tail that the backlog has lost is set aside for a flush, and not for marks`(
+        isFlushed: Bool
+    ) throws {
         let kept = try primary()
         try kept.fill(3)
         var histories = try #require(kept.store.histories)
@@ -172,11 +175,12 @@ import Testing
             backlog.isKept = false
             for time: Int64 in 6_000..<6_003 { _ = backlog.mark(.periodic, at: time, revision: 1) }
         }
+        if isFlushed { kept.send("FLUSHALL") }
         kept.store.follow(primaryOf: KeptStore.shard)
         try kept.store.prepareCopy(from: histories, byteCount: 1_000)
         kept.store.beginCopy(at: 1_000_000)
         kept.store.endCopy(histories)
         try kept.flush()
-        #expect(kept.setAside.isEmpty)
+        #expect(kept.setAside.isEmpty != isFlushed)
     }
 }
