@@ -207,9 +207,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     // MARK: Replication
 
     /// Heartbeats are needed only while there are links, and an idle node should sleep.
-    private var needsTicks: Bool {
-        replicator.assignment.map { $0.role != .primary(isFollowed: false) } ?? false
-    }
+    private var needsTicks: Bool { member.hasPeers }
 
     private func tick(at now: Instant) {
         replicator.tick(at: now)

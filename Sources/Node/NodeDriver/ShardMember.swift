@@ -87,6 +87,12 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         }
     }
 
+    /// Whether the shard has other members, or writes still wait for one that has left it.
+    package var hasPeers: Bool {
+        guard let role = replicator.assignment?.role else { return false }
+        return role != .primary(isFollowed: false) || !inSync.awaited.isEmpty
+    }
+
     /// The change of the in-sync set that the primary asks for now. To be called after each tick of
     /// the replicator, and when a link has ended.
     ///
@@ -96,9 +102,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     /// - Parameter isMoving: Whether a migration waits for the replicas in sync. Silent ones then
     ///   leave the set after two seconds.
     package func proposal(isMoving: Bool, at now: Instant) -> ClusterCommand? {
-        guard let assignment = replicator.assignment,
-            case .primary(isFollowed: true) = assignment.role
-        else {
+        guard let assignment = replicator.assignment, assignment.isPrimary, hasPeers else {
             return nil
         }
         inSync.update(

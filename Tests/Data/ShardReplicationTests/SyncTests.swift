@@ -221,4 +221,22 @@ import WireCodec
         while member.quiescedReport == nil { run.step() }
         #expect(member.quiescedReport?.position?.offset == world.nodes[1].replicator.store.offset)
     }
+
+    @Test func `writes go on when the last replica leaves the shard as it comes into sync`() throws
+    {
+        let run = Run(nodes: 2, seed: 1, .degrade)
+        let member = run.members[0]
+        for _ in 0..<100 where !member.awaitsReplicas { run.step() }
+        try #require(member.awaitsReplicas && member.inSync.committed.isEmpty)
+        let last = try #require(member.replicator.assignment)
+        var alone = MemberAssignment(
+            ReplicationAssignment(
+                .primary(isFollowed: false), of: last.shard, since: last.since,
+                as: member.replicator.boot), run.settings)
+        alone.followers = []
+        member.follow(alone, at: run.world.now)
+        #expect(member.hasPeers)
+        #expect(member.proposal(isMoving: false, at: run.world.now) == nil)
+        #expect(!member.awaitsReplicas && !member.hasPeers)
+    }
 }
