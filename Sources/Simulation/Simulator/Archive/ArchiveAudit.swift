@@ -127,9 +127,14 @@ struct ArchiveAudit {
         let leap = path.flatMap { recorder.stream(of: $0.history)?.marks.map(\.cut) ?? [] }
             .filter { $0.offset > cut.offset && TimeMark.isSetback(from: $0.mark.time, to: time) }
             .map(\.offset).min()
+        // So the window may have passed the time by the clock of a former primary.
+        let wasPassed = recorder.streams.contains {
+            $0.history.shard == cut.shard && $0.history.since < cut.history.since
+                && $0.marks.last?.cut.mark.time ?? .min >= time
+        }
         for step in path where step.history.since >= cut.history.since {
             // A successor's clock may be behind the marks of a lost tail.
-            let end = step.history == cut.history ? time : time - skew - 1
+            let end = step.history == cut.history && !wasPassed ? time : time - skew - 1
             let later = recorder.stream(of: step.history)?.marks.last {
                 $0.cut.offset <= min(step.offset, leap ?? .max) && $0.cut.mark.time <= end
                     && ($0.effectEnd > cut.offset || isLost && step.history != cut.history)
