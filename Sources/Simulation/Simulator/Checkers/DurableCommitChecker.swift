@@ -46,9 +46,7 @@ final class DurableCommitChecker: Checker {
         let commit = process.summary.commitIndex
         let term = process.summary.term
         let last = checked[cluster] ?? Checked()
-        // A run with an archive has an entry for each manifest, and so a far longer log.
-        let interval = world.storage.archive == nil ? Self.interval : Self.interval * 4
-        let isDue = term > last.term || commit.rawValue >= last.index.rawValue + interval
+        let isDue = term > last.term || commit.rawValue >= last.index.rawValue + Self.interval
         guard commit > last.index, isDue else { return }
         checked[cluster] = Checked(index: commit, term: term)
         guard let entry = process.engine.logEntries(from: commit, through: commit).first else {
