@@ -93,10 +93,15 @@ extension ClusterEngine {
         let wasMember = state.nodes[local.id]?.raftID == local.raftID.rawValue
         let wasRejoining = isRejoining
         let (paused, open) = (state.pausedSlots, state.openSlots)
+        var former: Shard?
+        if case .setInSync(let shard, _, _) = command.action { former = state.shards[shard] }
         let outcome = stateMachine.apply(command, of: entry, time: time)
         let isReplayed = recovery.isReplayed(entry.index)
         for slot in open where !isReplayed && state.openSlots[slot.id] == nil {
             evidence.closed(slot, by: applied.rawValue, at: now)
+        }
+        if let former, !isReplayed, let shard = state.shards[former.id] {
+            evidence.changed(from: former, to: shard, at: now)
         }
         if raft.isLeader {
             informOfEnds(of: paused, at: now)

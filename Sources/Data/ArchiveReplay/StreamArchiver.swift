@@ -50,11 +50,15 @@ package final class StreamArchiver {
     private var current: StreamRun?
     /// The end of a segment that the store may have. The next attempt must write the same bytes.
     private var attemptedEnd: UInt64?
-    /// Whether a mark was far from the one before it. No run has both, and this holds until the
-    /// log lists the run behind the gap.
-    private var hasLeap = false
+    /// The history in which two marks were over a minute apart. Until the log lists a run after
+    /// them, each new run of it begins with a gap.
+    private var leapt: History?
     /// The offset behind this primary's first mark.
     private var firstMarkEnd: UInt64 = 0
+    private var inSync: [InSyncMember] = []
+    /// Whether ``inSync`` has changed since the last segment. A new member may have no key log from
+    /// before it joined, so even idle marks are stored for it.
+    private var hasOtherMembers = false
 
     package init(of source: any StreamSource, to location: ArchiveLocation, _ settings: Settings) {
         self.source = source
@@ -86,7 +90,7 @@ package final class StreamArchiver {
         {
             stop()
         }
-        if let run = current, run.id == listed?.run { hasLeap = false }
+        if let run = current, run.id == listed?.run { leapt = nil }
         firstMarkEnd = status.first.offset
         if current == nil {
             let history = status.last.history
@@ -97,8 +101,11 @@ package final class StreamArchiver {
         guard let run = current, run.knownEnd < status.last.offset else { return false }
         let end = attemptedEnd ?? status.last.offset
         attemptedEnd = end
+        let members = state.shards[shard]?.inSync ?? []
+        if members != inSync { (inSync, hasOtherMembers) = (members, true) }
         let next = try await extend(run, upTo: end, in: ArchiveNames(of: state.id))
         (current, attemptedEnd) = (next, nil)
+        if next?.end == status.last.offset { hasOtherMembers = false }
         return next.map { $0.knownEnd < status.last.offset } ?? false
     }
 
@@ -110,7 +117,7 @@ package final class StreamArchiver {
         let fork = status.commonEnd
         if let listed, let fork { starts.append((.continuation, min(listed.offset, fork))) }
         if status.first.mark.kind == .empty { starts.append((.empty, status.first.start)) }
-        if hasLeap { starts = [] }
+        if leapt == new.history { starts = [] }
         starts.append((.gap, status.last.start))
         for (origin, offset) in starts
         where await source.read(new.history, from: offset, byteLimit: 1) != nil {
@@ -136,7 +143,7 @@ package final class StreamArchiver {
             var next = copied
             // A copy stops at the segment limit, so it would never reach a higher limit.
             let idleByteLimit = min(settings.idleByteLimit, settings.segmentByteLimit)
-            guard hasNews || next.end - run.end >= idleByteLimit else {
+            guard hasNews || hasOtherMembers || next.end - run.end >= idleByteLimit else {
                 await writer.abort()
                 var idle = run
                 (idle.knownEnd, idle.knownTime) = (next.knownEnd, next.knownTime)
@@ -176,7 +183,7 @@ package final class StreamArchiver {
                 if TimeMark.isSetback(from: next.last.time, to: mark.time)
                     || !mayPass && TimeMark.isSetback(from: mark.time, to: next.last.time)
                 {
-                    hasLeap = true
+                    leapt = run.history
                     return nil
                 }
                 hasNews =

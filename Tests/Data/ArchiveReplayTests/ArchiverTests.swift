@@ -33,6 +33,22 @@ import Testing
         }
     }
 
+    @Test func `idle marks are stored for a member that has come into sync`() async throws {
+        try await cluster.writeSegments(of: 0)
+        let shard = try #require(cluster.log.state.shards[cluster.log.shards[0]])
+        let spare = try #require(cluster.log.state.shards[cluster.log.shards[2]]).primary
+        cluster.log.apply(.replicate(spare, shard.id, expecting: nil))
+        cluster.tick()
+        try await cluster.writeSegments(of: 0)
+        let former = try #require(cluster.log.state.shards[shard.id]).inSync
+        let members = (former + [InSyncMember(node: spare, boot: Boot(rawValue: 1))]).sorted()
+        cluster.log.apply(.setInSync(shard.id, primarySince: shard.primarySince, members))
+        // The mark has the old revision, so it says nothing new.
+        let cut = primary.mark(at: cluster.time + 1)
+        try await cluster.writeSegments(of: 0)
+        #expect(primary.archiver.run?.end == cut.offset)
+    }
+
     @Test func `a mark of a new topology or of a flush is stored at once`() async throws {
         try await cluster.writeSegments(of: 0)
         cluster.log.open(slotA, from: 1, to: 2)

@@ -39,6 +39,7 @@ extension ClusterEngine {
         }
         view.missingSince = missingSince(of: shard)
         view.closing = evidence.closings[shard.id]
+        view.lastJoining = state.archivesStreams ? evidence.joinings[shard.id] : nil
         view.streamEnd = evidence.streamEnd(of: shard)
         if let trail = trail(of: shard) {
             // In `sync` the in-sync set alone decides.

@@ -64,6 +64,8 @@ struct FailoverController: Sendable {
         var closing: CatchUpRule.Closing?
         /// The longest ``EngineSettings/restartWait`` of the shard's members.
         var restartWait = Duration.zero
+        /// When a member last joined the in-sync set; nil unless the stream is archived.
+        var lastJoining: Instant?
     }
 
     private struct Return {
@@ -83,6 +85,9 @@ struct FailoverController: Sendable {
     /// How long an operation waits for a replica that could take over. The primary serves
     /// meanwhile.
     static let readyWait = Duration.seconds(5)
+    /// A replica that has just taken a whole copy has no key log from the archive's end. A handover
+    /// gives the archive so long to pass the copy (DESIGN D28). The primary serves meanwhile.
+    static let archiveWait = Duration.seconds(3)
     private static let retryInterval = Duration.milliseconds(50)
     /// After an attempt without a successor, the old primary may renew its lease for so long.
     private static let pause = Duration.milliseconds(300)
@@ -249,11 +254,13 @@ struct FailoverController: Sendable {
     ) -> Bool {
         let id = view.shard.id
         let isReady = order.successor.map(view.ready.contains) ?? !view.ready.isEmpty
-        guard order.mode != .unsafe, !isReady else {
+        let since = early[id].flatMap { $0.job == job ? $0.since : nil } ?? now
+        let archivedAt = view.lastJoining.map { min($0, since).advanced(by: Self.archiveWait) }
+        let awaitsArchive = order.mode == .graceful && now < archivedAt ?? now
+        guard order.mode != .unsafe, !isReady || awaitsArchive else {
             early[id] = nil
             return true
         }
-        let since = early[id].flatMap { $0.job == job ? $0.since : nil } ?? now
         early[id] = (job, since)
         if since.advanced(by: Self.readyWait) <= now {
             let names = (order.successor.map { [$0] } ?? view.shard.replicas).map(\.short)

@@ -6,6 +6,8 @@ struct FailoverEvidence: Sendable {
     private var streamEnds: [ShardID: StreamPosition] = [:]
     /// The last open slot of each shard that this process has seen close.
     private(set) var closings: [ShardID: CatchUpRule.Closing] = [:]
+    /// When this process last saw a member join the in-sync set of each shard.
+    private(set) var joinings: [ShardID: Instant] = [:]
 
     /// The witness of the shard's primary reports where the stream ended when the primary died.
     mutating func streamEnded(at end: StreamPosition, in shard: Shard) {
@@ -21,6 +23,11 @@ struct FailoverEvidence: Sendable {
     mutating func closed(_ open: OpenSlot, by index: Revision, at now: Instant) {
         let closing = CatchUpRule.Closing(index: index, appliedAt: now)
         (closings[open.source], closings[open.target]) = (closing, closing)
+    }
+
+    /// An entry has changed the in-sync set of a shard.
+    mutating func changed(from former: Shard, to shard: Shard, at now: Instant) {
+        if !shard.inSync.allSatisfy(former.inSync.contains) { joinings[shard.id] = now }
     }
 
     /// This node begins another log.

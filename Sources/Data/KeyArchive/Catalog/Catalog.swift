@@ -160,19 +160,24 @@ package struct Catalog: Hashable, Sendable {
 
     /// The time to which all primaries were set back after the span, if that is far from its end.
     func setback(after span: RestorableSpan) -> Int64? {
-        let next = spans.first { $0.epoch > span.epoch }?.epoch ?? .max
-        let times = streams.filter { $0.isLive && $0.awaited > 0 }.map { stream in
-            stream.runs.first {
-                span.epoch < $0.epoch && $0.epoch <= next
-                    && TimeMark.isSetback(from: span.end, to: $0.startTime)
-            }?.startTime
-        }
+        let times = streams.filter { stream in
+            stream.isLive && stream.awaited > 0 && stream.runs.contains { $0.epoch <= span.epoch }
+        }.map { setback(of: $0, after: span) }
         return times.contains(nil) ? nil : times.compactMap(\.self).max()
     }
 
-    /// Whether primaries have shown this time of the window twice, before and after a setback.
+    private func setback(of stream: ShardStream, after span: RestorableSpan) -> Int64? {
+        let next = spans.first { $0.epoch > span.epoch }?.epoch ?? .max
+        return stream.runs.first {
+            span.epoch < $0.epoch && $0.epoch <= next
+                && TimeMark.isSetback(from: span.end, to: $0.startTime)
+        }?.startTime
+    }
+
+    /// Whether a primary has shown this time of the window twice, before and after a setback.
     package func isAmbiguous(_ time: Int64) -> Bool {
-        span(at: time).flatMap(setback) ?? .max <= time
+        guard let span = span(at: time) else { return false }
+        return streams.contains { setback(of: $0, after: span) ?? .max <= time }
     }
 
     func span(at time: Int64) -> RestorableSpan? {

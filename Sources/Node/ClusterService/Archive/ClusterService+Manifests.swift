@@ -238,12 +238,13 @@ extension ClusterService {
     ) async throws(ArchiveError) {
         let revision = max(state.access.revision, state.functions.revision, state.settings.revision)
         guard state.archivesStreams, catalog.needsState(of: revision) else { return }
+        // The leader's clock may be behind the primaries'. The window keeps the states that it has.
+        var time = max(catalog.time, catalog.window.last?.end ?? .min)
         // A change that came just before a restore point belongs to that point.
-        var time = catalog.time
         for pending in state.archive.pending where pending.index > revision {
             if case .addPoint(let point) = pending.request { time = min(time, point.time) }
         }
-        // A second copy must not hide earlier states, even if this clock is behind.
+        // Each backup lists the same state again. At an earlier time it would hide older states.
         if let last = catalog.states.last, last.revision == revision { time = max(time, last.time) }
         let listed = ListedState(
             control.randomNumber(), after: catalog.number, revision: revision, at: time)

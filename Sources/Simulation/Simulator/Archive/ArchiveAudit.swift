@@ -127,7 +127,7 @@ struct ArchiveAudit {
         let leap = path.flatMap { recorder.stream(of: $0.history)?.marks.map(\.cut) ?? [] }
             .filter { $0.offset > cut.offset && TimeMark.isSetback(from: $0.mark.time, to: time) }
             .map(\.offset).min()
-        // So the window may have passed the time by the clock of a former primary.
+        // A former primary's marks may already have moved the window past this time.
         let wasPassed = recorder.streams.contains {
             $0.history.shard == cut.shard && $0.history.since < cut.history.since
                 && $0.marks.last?.cut.mark.time ?? .min >= time

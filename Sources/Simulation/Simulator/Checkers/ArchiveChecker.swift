@@ -61,8 +61,9 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
     /// Whether something has happened since then that may cost the archive a part of a stream.
     private var hasCauseForGap = false
     private var hasRemovedBackup = false
-    /// The numbers of the nodes that have taken a whole copy since then.
-    private var copiers: Set<Int> = []
+    /// By the number of the node: the offset at which its last whole copy has ended. It is the
+    /// highest one while the copy runs.
+    private var copyEnds: [Int: UInt64] = [:]
     private var copyCounts: [Int: Int] = [:]
     /// When the log last said that primaries write no marks.
     private var lastSuspension: Int64?
@@ -100,7 +101,7 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         }
         let hasLostShard = entry.before.shards.contains { entry.after.shards[$0.id] == nil }
         var isForced = false
-        if case .failOver(let failover) = entry.command.action {
+        if case .failOver(let failover) = entry.command.action, entry.outcome == .changed {
             isForced =
                 entry.before.shards[failover.shard]?.isInSync(anyOf: [failover.successor.id])
                 != true
@@ -111,12 +112,23 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         }
     }
 
-    /// A member that takes a whole copy has no key log from the archive's end.
     func dataStepped(_ node: SimNode, in world: World) {
-        guard world.storage.archive != nil, let count = node.process?.replicator.store.copyCount
+        guard let archive = world.storage.archive, let store = node.process?.replicator.store
         else { return }
-        let former = copyCounts.updateValue(count, forKey: node.index) ?? 0
-        if world.storage.archive?.savedAt != nil, count > former { copiers.insert(node.index) }
+        let former = copyCounts.updateValue(store.copyCount, forKey: node.index) ?? 0
+        if archive.savedAt != nil, store.copyCount > former { copyEnds[node.index] = .max }
+        if copyEnds[node.index] == .max, let shard = store.histories?.current.shard {
+            copyEnds[node.index] = store.completeData(of: shard)?.position.offset ?? .max
+        }
+    }
+
+    /// Whether the node has taken a whole copy, and so has no key log from the archive's end.
+    private func isAheadOfArchive(_ node: SimNode, in shard: ShardID) -> Bool {
+        guard let end = copyEnds[node.index] else { return false }
+        guard let archived = node.process?.engine.state.archive.summary.positions[shard],
+            let fork = node.process?.replicator.store.histories?.commonEnd(with: archived.history)
+        else { return true }
+        return min(archived.offset, fork) < end
     }
 
     private func noteHolders(in state: ClusterState) {
@@ -149,9 +161,10 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
     func marked(_ cut: StreamCut, by node: SimNode, in world: World) {
         world.trace(.replication, node, cut.offset) { cut.text }
         unmarkedSince[node.index] = nil
-        // The manual lists a shard that "came back without its keys".
-        if copiers.contains(node.index) || node.hadKeyDamage { hasCauseForGap = true }
-        // Only the mark behind a departure has the time of another clock.
+        // The manual lists a shard that "came back without its keys", and a replica that "became
+        // the primary before the archive had passed its whole copy".
+        if isAheadOfArchive(node, in: cut.shard) || node.hadKeyDamage { hasCauseForGap = true }
+        // A mark of the kind `point` may carry the time of another primary.
         let clock = node.clock.wallMilliseconds(at: world.time)
         if cut.mark.kind != .point, cut.mark.time > clock + ArchivePlan.setback / 4 * 3 {
             world.fail("B2", "the \(cut.text) has not followed its clock back to \(clock)")

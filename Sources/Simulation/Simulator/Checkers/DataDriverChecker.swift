@@ -47,7 +47,7 @@ final class DataDriverChecker: Checker {
         }
         // A long command has passed the gate earlier.
         guard isWrite, process.gate.refreshedAt == node.clock.now(at: world.time) else { return }
-        // Marks do not count. The manual: the archive "never holds up a write".
+        // Marks are no writes of clients, and pass no gate. So only effects count.
         let end = process.replicator.store.log.effectsEnd
         for link in process.replicator.replicas where isAwaited(link.member, by: process) {
             let sent = process.replicator.store.log.fedOffset(of: link.id) ?? link.sent

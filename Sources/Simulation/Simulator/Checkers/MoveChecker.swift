@@ -116,12 +116,14 @@ final class MoveChecker: Checker {
     ) {
         let end = histories.former.last { $0.history == claim.history }?.end ?? 0
         // The manual: "A node without replicas whose `keys/` is missing starts empty".
-        let hasLostFiles = world.plan.schedule.faults.contains {
-            $0.action == .loseKeys(node.index)
-        }
-        guard end < claim.offset, !hasLostFiles else { return }
         let record = process.engine.state.failovers[histories.current.since]
-        let fit = record?.account.candidates.filter { $0.verdict == .fit }.map(\.node) ?? []
+        let candidates = record?.account.candidates ?? []
+        let startsEmpty =
+            candidates.count <= 1
+            && world.plan.schedule.faults.contains { $0.action == .loseKeys(node.index) }
+            && node.keyLosses.contains { $0.contains(claim.time) }
+        guard end < claim.offset, !startsEmpty else { return }
+        let fit = candidates.filter { $0.verdict == .fit }.map(\.node)
         let successor = InSyncMember(node: process.mover.node, boot: process.replicator.boot)
         let hasDisk = (fit + [successor.node]).contains { $0 == claim.disk }
         guard hasDisk || successor == claim.replica && fit.contains(successor.node) else { return }

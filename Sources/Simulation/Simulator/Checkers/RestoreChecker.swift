@@ -76,6 +76,8 @@ final class RestoreChecker: Checker {
             case .failed(let error)?:
                 let isVerification = former.order.reading != nil && former.order.restore == nil
                 if isVerification, "\(error)".contains("any more") { continue }
+                // The manual: an object "that is missing, cut, changed or encrypted with another
+                // key stops it, by name".
                 if let name = error.damagedObject, name == world.storage.archive?.damage?.object {
                     continue
                 }

@@ -48,6 +48,22 @@ extension FailoverPlanTests {
         }
     }
 
+    /// Seeds 21912 of `restores` and 22172 of `archive`.
+    @Test func `a handover gives the archive time to pass the copy of a new replica`() {
+        let start = Instant(nanoseconds: 9_000_000_000)
+        let end = start.advanced(by: FailoverController.archiveWait)
+        for mode in [FailoverAccount.Mode.graceful, .forced] {
+            var controller = FailoverController(restartWait: .seconds(10))
+            var view = view(shard, job: order(mode), ready: [Self.node(2)])
+            view.lastJoining = start
+            #expect(controller.nextSteps(for: view, at: start).isEmpty == (mode == .graceful))
+            // Replicas that come and go do not put it off for ever.
+            view.lastJoining = end
+            _ = controller.nextSteps(for: view, at: end)
+            #expect(controller.isDeciding(shard.id, since: 20))
+        }
+    }
+
     @Test func `who came back to a shard that has another primary now decides nothing`() {
         var controller = FailoverController(restartWait: .seconds(10))
         controller.returned(to: shard, hasProof: true, at: .zero)
