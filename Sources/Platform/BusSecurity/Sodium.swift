@@ -43,10 +43,13 @@ package enum Sodium {
     ) {
         precondition(nonce.count == nonceByteCount && key.count == keyByteCount)
         let start = output.count
-        output.append(contentsOf: repeatElement(0, count: plain.count + tagByteCount))
+        // It is sealed in place. A debug build would need seconds to append megabytes of zeros.
+        output += plain
+        output += repeatElement(0, count: tagByteCount)
         output.withUnsafeMutableBufferPointer { buffer in
+            let text = buffer.baseAddress! + start
             _ = crypto_aead_xchacha20poly1305_ietf_encrypt(
-                buffer.baseAddress! + start, nil, bytes(plain), UInt64(plain.count),
+                text, nil, text, UInt64(plain.count),
                 bytes(header), UInt64(header.count), nil, nonce, key)
         }
     }
