@@ -55,6 +55,8 @@ package final class StreamArchiver {
     private var leapt: History?
     /// The offset behind this primary's first mark.
     private var firstMarkEnd: UInt64 = 0
+    /// The last listed position from which no run could go on.
+    private var unreadable: ArchiveSummary.Position?
     private var inSync: [InSyncMember] = []
     /// Whether ``inSync`` has changed since the last segment. A new member may have no key log from
     /// before it joined, so even idle marks are stored for it.
@@ -96,7 +98,11 @@ package final class StreamArchiver {
             let history = status.last.history
             let new = StreamRun(
                 id | 1, in: history, after: summary.manifest, basis: listed?.run ?? 0)
-            current = await begin(new, after: listed, status)
+            let run = await begin(new, after: listed, status)
+            // The log may have listed more meanwhile, and the key log has then dropped those bytes.
+            // So a gap is accepted only when the next step finds the same position.
+            if run?.origin == .gap, exchange(&unreadable, with: listed) != listed { return true }
+            current = run
         }
         guard let run = current, run.knownEnd < status.last.offset else { return false }
         let end = attemptedEnd ?? status.last.offset

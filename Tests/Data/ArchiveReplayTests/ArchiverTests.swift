@@ -105,6 +105,21 @@ import Testing
         #expect(try await cluster.strings(at: cluster.time) == ["b": "2"])
     }
 
+    /// Seed 22325 of `archive`.
+    @Test func `a position that the log has passed meanwhile makes no gap`() async throws {
+        let cluster = try await ArchivedCluster.withBase("SET b 1")
+        let (stale, primary) = (cluster.log.state, cluster.primaries[0])
+        cluster.run("SET b 2")
+        cluster.tick()
+        try await cluster.archive()
+        primary.archiver.stop()
+        primary.stream.discard()
+        cluster.tick()
+        _ = try await primary.archiver.step(of: cluster.log.shards[0], in: stale, drawing: 99)
+        try await cluster.writeSegments(of: 0)
+        #expect(primary.archiver.run?.origin == .continuation)
+    }
+
     @Test func `questions and answers survive the bus`() {
         let history = cluster.log.history(of: 0)
         let cut = primary.mark(.point, at: 9)
