@@ -14,6 +14,9 @@ public struct KeyspaceCall {
     public let arguments: CommandFrame
     /// The slot of the keys; of no meaning for commands without keys.
     public let slot: HashSlot
+    /// The database that the client has selected; nil in the keyspace `slots`. Commands without
+    /// keys, such as `SCAN` and `FLUSHDB`, concern only this one.
+    public let database: Database?
     /// Wall clock in Unix milliseconds, read once for a batch of commands.
     public let time: Int64
     /// Set if the client can wait for keys. The caller keeps it alive.
@@ -33,12 +36,13 @@ public struct KeyspaceCall {
     /// - Parameter now: Unix milliseconds. Keys that expire before it count as missing.
     @inlinable @inline(__always)
     public init(
-        _ command: CommandID, _ arguments: CommandFrame, slot: HashSlot, now: Int64,
-        diskByteLimit: Int = .max
+        _ command: CommandID, _ arguments: CommandFrame, slot: HashSlot,
+        in database: Database? = nil, now: Int64, diskByteLimit: Int = .max
     ) {
         self.command = command
         self.arguments = arguments
         self.slot = slot
+        self.database = database
         time = now
         waiter = nil
         tracker = Tracker()

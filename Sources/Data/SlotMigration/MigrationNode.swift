@@ -131,7 +131,7 @@ public final class MigrationNode {
             guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return nil }
             guard id.isExecutedByKeyspace else { return .error("ERR not a command on keys") }
             var slot = SlotRange.all.start
-            switch CommandTable.standard.routing(of: frame, for: id) {
+            switch CommandTable.standard.routing(of: frame, for: id, in: nil) {
             case .crossSlot: return .error("CROSSSLOT Keys in request don't hash to the same slot")
             case .anywhere: if id.touchesAllKeys, isHandingOver { return .wait }
             case .slot(let keySlot):

@@ -107,6 +107,7 @@ package struct OwnedSlots: Sendable {
     /// Sequence number of the topology, counted by this process.
     package let number: UInt64
     package let cluster: ClusterID
+    package let keyspace: KeyspaceKind
     package let revision: Revision
     /// Index of the entry that made this node a member. It is the generation of the slots that it
     /// brought.
@@ -121,14 +122,16 @@ package struct OwnedSlots: Sendable {
     package let isHeldElsewhere: @Sendable (HashSlot, Revision) -> Bool
 
     package init(
-        number: UInt64, cluster: ClusterID, revision: Revision, memberSince: Revision,
-        slots: SlotSet?, generations: SlotGenerations, expected: SlotSet = SlotSet(),
+        number: UInt64, cluster: ClusterID, keyspace: KeyspaceKind = .slots, revision: Revision,
+        memberSince: Revision, slots: SlotSet?, generations: SlotGenerations,
+        expected: SlotSet = SlotSet(),
         isHeldElsewhere: @escaping @Sendable (HashSlot, Revision) -> Bool = { _, _ in true }
     ) {
         self.isHeldElsewhere = isHeldElsewhere
         self.expected = expected
         self.number = number
         self.cluster = cluster
+        self.keyspace = keyspace
         self.revision = revision
         self.memberSince = memberSince
         self.slots = slots
@@ -141,8 +144,8 @@ package struct OwnedSlots: Sendable {
 
     /// The slots about which this topology says something else than `earlier`; nil for all.
     package func changes(since earlier: OwnedSlots) -> SlotSet? {
-        guard cluster == earlier.cluster, memberSince == earlier.memberSince, let slots,
-            let before = earlier.slots
+        guard cluster == earlier.cluster, keyspace == earlier.keyspace,
+            memberSince == earlier.memberSince, let slots, let before = earlier.slots
         else { return nil }
         return generations.changes(since: earlier.generations)
             .union(slots.symmetricDifference(before))

@@ -18,6 +18,11 @@ public struct ClusterSettings: Hashable, Sendable {
         case degrade = 1
     }
 
+    /// Default: ``KeyspaceKind/slots``. It is chosen when the cluster is formed.
+    public var keyspace = KeyspaceKind.slots
+    /// The databases that clients can select in ``KeyspaceKind/databases``. Default 16. An empty
+    /// one costs nothing.
+    public var databaseCount = 16
     /// Default: ``Durability/async``.
     public var durability = Durability.async
     /// Default: ``WithoutReplicas/refuse``. It matters only in ``Durability/sync``.

@@ -58,7 +58,7 @@ package final class ClientSession {
             return abort()
         }
         let mark = reply.count
-        let route = thread.commands.routing(of: frame, for: id)
+        let route = thread.commands.routing(of: frame, for: id, in: nil)
         var request = ServingGate.Request(id, frame, at: route, readsCopies: thread.readsCopies)
         // Only `EXEC` needs room.
         request.write = nil

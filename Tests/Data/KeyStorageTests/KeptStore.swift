@@ -155,7 +155,7 @@ final class KeptStore: KeyLogHost {
             let table = CommandTable.standard
             guard let id = table.resolve(frame, into: &reply) else { return }
             var slot = HashSlot(0)!
-            if case .slot(let found) = table.routing(of: frame, for: id) { slot = found }
+            if case .slot(let found) = table.routing(of: frame, for: id, in: nil) { slot = found }
             store.keyspace.execute(KeyspaceCall(id, frame, slot: slot, now: now), into: &reply)
         }
         return String(decoding: reply.bytes, as: UTF8.self)

@@ -101,7 +101,7 @@ struct RandomWriter {
         var reply = ReplyWriter(capacity: 256)
         return withCommandFrame(request) { frame in
             CommandTable.standard.resolve(frame, into: &reply)
-                .map { CommandTable.standard.routing(of: frame, for: $0) }
+                .map { CommandTable.standard.routing(of: frame, for: $0, in: nil) }
         }
     }
 }

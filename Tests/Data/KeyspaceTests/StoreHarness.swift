@@ -88,7 +88,7 @@ struct StoreHarness: ~Copyable {
     private func call(_ frame: CommandFrame, into reply: inout ReplyWriter) -> KeyspaceCall? {
         guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return nil }
         var slot = HashSlot(0)!
-        switch CommandTable.standard.routing(of: frame, for: id) {
+        switch CommandTable.standard.routing(of: frame, for: id, in: nil) {
         case .anywhere: break
         case .slot(let found): slot = found
         case .crossSlot where usesOneSlot: break

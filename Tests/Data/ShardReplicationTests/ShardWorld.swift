@@ -35,7 +35,7 @@ struct TestNode {
             let table = CommandTable.standard
             guard let id = table.resolve(frame, into: &reply) else { return }
             var slot = HashSlot(0)!
-            if case .slot(let found) = table.routing(of: frame, for: id) { slot = found }
+            if case .slot(let found) = table.routing(of: frame, for: id, in: nil) { slot = found }
             keyspace.execute(
                 KeyspaceCall(id, frame, slot: slot, now: now), into: &reply)
         }

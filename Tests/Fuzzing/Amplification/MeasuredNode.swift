@@ -115,7 +115,7 @@ final class MeasuredNode: ScriptThread {
         }
         guard id.isExecutedByKeyspace else { return executeOther(id, frame, into: &reply) }
         // A connection sends a request with keys of another slot elsewhere.
-        let routing = commands.routing(of: frame, for: id)
+        let routing = commands.routing(of: frame, for: id, in: nil)
         guard routing == .anywhere || routing == .slot(Self.slot) else { return }
         let call = KeyspaceCall(
             id, frame, slot: Self.slot, now: wallMilliseconds,

@@ -149,7 +149,7 @@ import Testing
             withCommandFrame(words.map { Array($0.utf8) }) { frame in
                 var reply = ReplyWriter()
                 guard let id = table.resolve(frame, into: &reply) else { return .anywhere }
-                return table.routing(of: frame, for: id)
+                return table.routing(of: frame, for: id, in: nil)
             }
         }
         #expect(route("PING") == .anywhere)

@@ -25,7 +25,7 @@ import Testing
         withCommandFrame(line.split(separator: " ").map { Array($0.utf8) }) { frame in
             let id = CommandTable.standard.resolve(frame, into: &reply)!
             var slot = HashSlot(0)!
-            if case .slot(let found) = CommandTable.standard.routing(of: frame, for: id) {
+            if case .slot(let found) = CommandTable.standard.routing(of: frame, for: id, in: nil) {
                 slot = found
             }
             let call = KeyspaceCall(id, frame, slot: slot, now: 1_000)

@@ -23,6 +23,8 @@ package final class RoutingSnapshot: Sendable {
     package let owned: OwnedSlots
     /// ``ClusterSettings/parameters``. A thread applies them before it serves by this routing.
     package let parameters: [String: String]
+    /// The databases that clients can select. It is 1 in the keyspace `slots`.
+    package let databaseCount: Int
     /// On the way into another cluster: nothing is served.
     package let isSealed: Bool
     /// Revision at which this node became the primary of its shard; 0 while it is none.
@@ -103,6 +105,7 @@ package final class RoutingSnapshot: Sendable {
         }
         self.targets = targets
         parameters = state.settings.parameters
+        databaseCount = state.settings.keyspace == .databases ? state.settings.databaseCount : 1
         isSealed = state.seal != nil
         // ``Shard/primarySince`` may change without the revision, and nobody publishes that here.
         primarySince = isPrimary ? shard?.configEpoch ?? 0 : 0
@@ -113,8 +116,8 @@ package final class RoutingSnapshot: Sendable {
         var kept = shard.map { state.slots.slots(of: $0.id) } ?? SlotSet()
         for open in imports { kept.insert(open.slot) }
         owned = OwnedSlots(
-            number: number, cluster: state.id, revision: state.revision,
-            memberSince: member.rawValue,
+            number: number, cluster: state.id, keyspace: state.settings.keyspace,
+            revision: state.revision, memberSince: member.rawValue,
             slots: isListed ? kept : nil, generations: state.generations.importing(imports),
             expected: expected
         ) { [own = shard?.id] slot, generation in
@@ -139,6 +142,7 @@ package final class RoutingSnapshot: Sendable {
         owned = other.owned
         openRoutes = other.openRoutes
         parameters = other.parameters
+        databaseCount = other.databaseCount
         isSealed = other.isSealed
         primarySince = other.primarySince
         isReplica = other.isReplica

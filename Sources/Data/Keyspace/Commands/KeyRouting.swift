@@ -12,25 +12,29 @@ package enum KeyRouting: Hashable, Sendable {
 
 extension CommandTable {
     /// The slot of a request that ``resolve(_:into:)`` accepted.
-    package func routing(of frame: CommandFrame, for id: CommandID) -> KeyRouting {
+    ///
+    /// - Parameter database: The one that the client has selected; nil in the keyspace `slots`.
+    package func routing(
+        of frame: CommandFrame, for id: CommandID, in database: Database?
+    ) -> KeyRouting {
         let facts = facts[id.index]
         // `SUNSUBSCRIBE` may lack its first key.
         guard facts.firstKey > 0, facts.firstKey < frame.count else {
-            if facts.script != nil { return Self.routing(ofScript: frame) }
-            return id.isKeyed ? search(frame, id) : .anywhere
+            if facts.script != nil { return Self.routing(ofScript: frame, in: database) }
+            return id.isKeyed ? search(frame, id, in: database) : .anywhere
         }
-        let slot = keySlot(frame[Int(facts.firstKey)])
-        return facts.firstKey == facts.lastKey || haveSlot(slot, frame, facts)
+        let slot = keySlot(frame[Int(facts.firstKey)], in: database)
+        return facts.firstKey == facts.lastKey || database != nil || haveSlot(slot, frame, facts)
             ? .slot(slot) : .crossSlot
     }
 
     /// The keys of a script follow their number, which is its second argument.
-    private static func routing(ofScript frame: CommandFrame) -> KeyRouting {
+    private static func routing(ofScript frame: CommandFrame, in database: Database?) -> KeyRouting {
         guard let count = parseDecimal(frame[2]), count > 0, count <= frame.count - 3 else {
             return .anywhere
         }
-        let slot = keySlot(frame[3])
-        return (4..<3 + Int(count)).allSatisfy { keySlot(frame[$0]) == slot }
+        let slot = keySlot(frame[3], in: database)
+        return (4..<3 + Int(count)).allSatisfy { keySlot(frame[$0], in: database) == slot }
             ? .slot(slot) : .crossSlot
     }
 
@@ -42,12 +46,15 @@ extension CommandTable {
     }
 
     /// A request that names its keys wrongly has none. The command answers it with its own error.
-    private func search(_ frame: CommandFrame, _ id: CommandID) -> KeyRouting {
+    private func search(
+        _ frame: CommandFrame, _ id: CommandID, in database: Database?
+    ) -> KeyRouting {
         guard let keys = self[id].keyPositions(in: frame), let first = keys.first else {
             return .anywhere
         }
-        let slot = keySlot(frame[first])
-        return keys.allSatisfy { keySlot(frame[$0]) == slot } ? .slot(slot) : .crossSlot
+        let slot = keySlot(frame[first], in: database)
+        return keys.allSatisfy { keySlot(frame[$0], in: database) == slot }
+            ? .slot(slot) : .crossSlot
     }
 }
 

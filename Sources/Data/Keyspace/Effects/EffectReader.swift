@@ -153,7 +153,7 @@ package struct EffectReader: ~Copyable {
         guard let (command, frame, count) = next(body, at: 0), count == body.count else {
             return false
         }
-        guard case .slot(slot) = CommandTable.standard.routing(of: frame, for: command) else {
+        guard case .slot(slot) = CommandTable.standard.routing(of: frame, for: command, in: nil) else {
             throw .malformed
         }
         keyspace.partitions.withPartition(keyspace.layout.partition(of: slot)) { partition in
@@ -182,7 +182,7 @@ package struct EffectReader: ~Copyable {
         var position = 0
         while position < body.count {
             guard let (command, frame, count) = next(body, at: position) else { return false }
-            switch CommandTable.standard.routing(of: frame, for: command) {
+            switch CommandTable.standard.routing(of: frame, for: command, in: nil) {
             case .slot(let found) where found == slot ?? found: break
             // Of the commands without keys, only `FLUSHALL` writes.
             case .anywhere where command.isWrite && slot == nil: break
@@ -200,7 +200,7 @@ package struct EffectReader: ~Copyable {
         var position = 0
         while let (command, frame, count) = next(body, at: position) {
             position += count
-            if case .slot(let slot) = CommandTable.standard.routing(of: frame, for: command) {
+            if case .slot(let slot) = CommandTable.standard.routing(of: frame, for: command, in: nil) {
                 unit.apply(command, frame, in: slot, isOfCopy: isOfCopy, into: &reply)
                 if let refusal = refusal(of: command, in: slot) { return refusal }
             } else {
@@ -231,7 +231,7 @@ package struct EffectReader: ~Copyable {
         while let (command, frame, count) = next(body, at: position) {
             let bytes = body[position..<position + count]
             position += count
-            guard case .slot(let slot) = CommandTable.standard.routing(of: frame, for: command)
+            guard case .slot(let slot) = CommandTable.standard.routing(of: frame, for: command, in: nil)
             else {
                 (parts, removesAll) = ([], true)
                 continue

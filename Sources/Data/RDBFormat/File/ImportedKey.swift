@@ -1,3 +1,5 @@
+package import EmberCluster
+
 /// A key of the source as it was at some moment.
 package struct ImportedKey: Hashable, Sendable {
     package let name: [UInt8]
@@ -5,9 +7,17 @@ package struct ImportedKey: Hashable, Sendable {
     package let payload: [UInt8]?
     /// Unix milliseconds; 0 for a key that does not expire.
     package let expiry: Int64
+    /// The database that it goes to; nil in the keyspace `slots`.
+    package var database: Database?
 
-    package init(_ name: [UInt8], payload: [UInt8]?, expiry: Int64 = 0) {
+    /// The slot that it goes to.
+    package var slot: HashSlot { keySlot(name, in: database) }
+
+    package init(
+        _ name: [UInt8], in database: Database? = nil, payload: [UInt8]?, expiry: Int64 = 0
+    ) {
         self.name = name
+        self.database = database
         self.payload = payload
         self.expiry = expiry
     }

@@ -9,6 +9,8 @@
 //
 // Versions 5 and later end with a checksum.
 
+import EmberCluster
+
 /// Why an RDB file cannot be read. The description is written for the operator.
 package enum RDBError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The bytes are no RDB file.
@@ -43,12 +45,12 @@ package enum RDBError: Error, Hashable, Sendable, CustomStringConvertible {
 /// are complete.
 package struct RDBStream: Sendable {
     package enum Item: Hashable, Sendable {
-        /// A key of database 0.
+        /// A key of a database that is stored.
         case key(ImportedKey)
         case leftOut(LeftOut)
         /// The source of a function library.
         case library([UInt8])
-        /// The number of keys in database 0, which comes before them.
+        /// The number of keys in such a database, which comes before them.
         case keyCount(Int)
         case end
     }
@@ -64,6 +66,7 @@ package struct RDBStream: Sendable {
         case end
     }
 
+    private let databaseCount: Int?
     private var step = Step.header
     private var version: UInt16 = 0
     private var database = 0
@@ -75,7 +78,9 @@ package struct RDBStream: Sendable {
     /// No server holds more keys. Sums of such counts cannot overflow.
     package static let keyCountLimit = 1 << 40
 
-    package init() {}
+    /// - Parameter databaseCount: Nil for the keyspace `slots`, which takes database 0 only.
+    ///   Otherwise each key names its database, and those beyond the count are left out.
+    package init(databaseCount: Int? = nil) { self.databaseCount = databaseCount }
 
     /// Returns the next item, or nil when more bytes are needed.
     package mutating func next(from input: inout InputBytes) throws(RDBError) -> Item? {
@@ -159,7 +164,7 @@ package struct RDBStream: Sendable {
             let count = try reader.length()
             _ = try reader.length()
             // The count is only a hint, so servers load a file with a wrong one.
-            if database == 0, count <= Self.keyCountLimit { return .item(.keyCount(Int(count))) }
+            if storesDatabase, count <= Self.keyCountLimit { return .item(.keyCount(Int(count))) }
         case .expiryInMilliseconds: expiry = Self.expiry(at: try reader.time())
         case .expiryInSeconds: expiry = Self.expiry(at: try reader.integer(byteCount: 4) * 1_000)
         case .auxiliaryField: return skip([.string, .string])
@@ -209,7 +214,7 @@ package struct RDBStream: Sendable {
             leftOut = .otherType(RDBType.name(ofModuleType: try reader.length()))
             reader.rewind(to: start)
         }
-        if database != 0 { leftOut = .database(database) }
+        if !storesDatabase { leftOut = .database(database) }
         if let leftOut {
             expiry = 0
             return skip(type.parts(version: version), leavingOut: LeftOut(leftOut, example: name))
@@ -244,6 +249,9 @@ package struct RDBStream: Sendable {
         defer { expiry = 0 }
         step = .record
         let payload = ValuePayload.payload(of: type, value, version: version)
-        return .item(.key(ImportedKey(name, payload: payload, expiry: expiry)))
+        let own = databaseCount == nil ? nil : Database(database)
+        return .item(.key(ImportedKey(name, in: own, payload: payload, expiry: expiry)))
     }
+
+    private var storesDatabase: Bool { database < databaseCount ?? 1 }
 }

@@ -76,7 +76,7 @@ final class ScriptRun: ScriptHost {
             refuseUnresolved(frame, into: &reply)
             return .proceed
         }
-        let routing = commands.routing(of: frame, for: id)
+        let routing = commands.routing(of: frame, for: id, in: nil)
         let isMessage = !id.isExecutedByKeyspace && commands[id].channels == .first
         guard allows(id, frame, isMessage: isMessage, into: &reply),
             admit(id, frame, at: routing, into: &reply)

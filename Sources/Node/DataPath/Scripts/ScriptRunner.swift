@@ -62,7 +62,7 @@ package final class ScriptRunner {
         let traits = ScriptTraits(
             flags: target.flags, isReadOnlyCommand: commands.flags(of: id).contains(.readOnly))
         let run = ScriptRun(traits, self, thread)
-        let routing = commands.routing(of: frame, for: id)
+        let routing = commands.routing(of: frame, for: id, in: nil)
         unit.begin(
             with: UnitBudget(requestByteCount: frame.byteCount, effectByteLimit: effectByteLimit))
         watch.begin(frame, isFunction: naming == .function, on: thread)

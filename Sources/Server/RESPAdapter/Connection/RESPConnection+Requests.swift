@@ -213,7 +213,7 @@ extension RESPConnection {
 
     @inline(__always)
     func executeKeyed(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
-        guard case .slot(let slot) = thread.commands.routing(of: frame, for: id) else {
+        guard case .slot(let slot) = thread.commands.routing(of: frame, for: id, in: nil) else {
             return admitAndExecute(id, frame, at: nil, into: &reply)
         }
         thread.timedSlot = slot
@@ -232,7 +232,7 @@ extension RESPConnection {
     private func admitAndExecute(
         _ id: CommandID, _ frame: CommandFrame, at known: KeyRouting?, into reply: inout ReplyWriter
     ) {
-        let routing = known ?? thread.commands.routing(of: frame, for: id)
+        let routing = known ?? thread.commands.routing(of: frame, for: id, in: nil)
         let verdict = thread.gate.admit(
             ServingGate.Request(id, frame, at: routing, readsCopies: options.readsCopies))
         var call = makeCall(

@@ -76,7 +76,7 @@ extension RESPConnection {
         }
         // Otherwise only a restart could end a pause that was too long by mistake.
         if id == .unpause || ServerCommand.table[id].flags.contains(.noAuth) { return false }
-        let route = transaction?.routing ?? ServerCommand.table.routing(of: frame, for: id)
+        let route = transaction?.routing ?? ServerCommand.table.routing(of: frame, for: id, in: nil)
         let request = ServingGate.Request(
             route, isWrite: isWrite, readsCopies: options.readsCopies)
         guard case .slot = route, case .refuse = thread.gate.admit(request) else {

@@ -20,7 +20,7 @@ extension Client: ScriptThread {
     func runScript(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
         renewPublishBudgets()
         scriptRunner.execute(id, frame, self, into: &reply)
-        chargeTime(to: commands.routing(of: frame, for: id))
+        chargeTime(to: commands.routing(of: frame, for: id, in: nil))
     }
 
     // MARK: The reply

@@ -19,7 +19,7 @@ struct SimIOThread: CommandThread {
     func dependOnKeys() {}
 
     func verdict(on id: CommandID, _ frame: CommandFrame) -> ServingGate.Verdict {
-        let routing = commands.routing(of: frame, for: id)
+        let routing = commands.routing(of: frame, for: id, in: nil)
         return gate.admit(ServingGate.Request(id, frame, at: routing, readsCopies: readsCopies))
     }
 
@@ -28,7 +28,7 @@ struct SimIOThread: CommandThread {
         waiter: Waiter? = nil, into reply: inout ReplyWriter
     ) {
         var call = KeyspaceCall(
-            id, frame, slot: commands.routing(of: frame, for: id).slot ?? History.watchedSlots[0],
+            id, frame, slot: commands.routing(of: frame, for: id, in: nil).slot ?? History.watchedSlots[0],
             now: wallMilliseconds, diskByteLimit: gate.diskByteLimit(for: id))
         call.waiter = waiter.map { .passUnretained($0) }
         let reason = gate.execute(call, by: verdict, asking: asking, in: keyspace, into: &reply)

@@ -1,0 +1,62 @@
+/// How a cluster decides the slot of a key (DESIGN D29). It is chosen when the cluster is formed.
+///
+/// The raw values are in the log, on the bus and in files.
+public enum KeyspaceKind: UInt8, Hashable, Sendable, CaseIterable {
+    /// The hash of the key decides, as in Redis Cluster.
+    case slots = 0
+    /// The client's `SELECT` decides, as in a standalone Redis. One shard has all keys.
+    case databases = 1
+
+    /// The database that is this slot; nil in ``slots``.
+    @inlinable
+    public func database(of slot: HashSlot) -> Database? {
+        self == .databases ? Database(slot) : nil
+    }
+
+    /// The database of a client that has selected none; nil in ``slots``.
+    @inlinable public var firstDatabase: Database? { self == .databases ? .zero : nil }
+}
+
+/// A database of the keyspace ``KeyspaceKind/databases``. Database n is slot n.
+///
+/// Where one is optional, nil stands for the keyspace ``KeyspaceKind/slots``.
+public struct Database: Hashable, Comparable, Sendable {
+    /// The slot that holds all its keys.
+    public let slot: HashSlot
+
+    /// The database of a new connection.
+    @inlinable public static var zero: Database { Database(HashSlot(unchecked: 0)) }
+
+    /// The database that is this slot.
+    @inlinable
+    public init(_ slot: HashSlot) { self.slot = slot }
+
+    /// A number from outside. Nil when it is not in 0...16383; a cluster may have fewer.
+    @inlinable
+    public init?(_ number: Int) {
+        guard let slot = HashSlot(number) else { return nil }
+        self.slot = slot
+    }
+
+    /// Its number, as `SELECT` takes it.
+    @inlinable public var index: Int { slot.index }
+
+    @inlinable
+    public static func < (left: Database, right: Database) -> Bool { left.slot < right.slot }
+}
+
+extension Database: CustomStringConvertible {
+    /// The decimal number.
+    public var description: String { slot.description }
+}
+
+/// The slot of a key in either keyspace: its database, or without one the slot of its hash.
+@inlinable @inline(__always)
+public func keySlot(_ key: UnsafeRawBufferPointer, in database: Database?) -> HashSlot {
+    database?.slot ?? keySlot(key)
+}
+
+/// The same for a key given as bytes.
+public func keySlot(_ key: [UInt8], in database: Database?) -> HashSlot {
+    key.withUnsafeBytes { keySlot($0, in: database) }
+}
