@@ -78,16 +78,18 @@ class Cluster(Group):
     `settings` are those of each `Node`. With `has_hosts`, each node has a network namespace of its
     own, and the calling thread has one more. Without `is_formed`, the nodes stay blank.
     Most tests shape their cluster by hand, so only with `has_spec` the bootstrap writes its spec.
+    The `keyspace` "databases" has one shard; the nodes of further `shards` are spares.
     """
 
     def __init__(self, shards=SHARDS, replicas=0, *, durability=None, ports=None, has_hosts=False,
-                 is_formed=True, has_spec=False, **settings):
+                 is_formed=True, has_spec=False, keyspace="slots", **settings):
         self.ports = ports or free_ports(shards * (replicas + 1))
         self.replicas_per_shard = replicas
         self.durability = durability
         self.has_hosts = has_hosts
         self.is_formed = is_formed
         self.has_spec = has_spec
+        self.keyspace = keyspace
         self.settings = settings
 
     def launch(self):
@@ -107,6 +109,8 @@ class Cluster(Group):
     def bootstrap(self):
         manifest = {"nodes": [{"address": node.address} for node in self.nodes],
                     "replicas_per_shard": self.replicas_per_shard}
+        if self.keyspace != "slots":
+            manifest["keyspace"] = self.keyspace
         # Older releases write no spec, and refuse the field.
         if not self.has_spec and b'"write_spec"' in self.nodes[0].read("/openapi.json"):
             manifest["write_spec"] = False

@@ -95,7 +95,7 @@ extension BusRequest: WireCodable {
         case .query(.preview(let order)): writer.kind(40, order)
         case .report: writer.uint8(30)
         case .formation(let status, let cluster):
-            writer.kind(38, status)
+            writer.kind(status.messageKind, status)
             writer.optional(cluster)
         case .query(.weights(let measure)): writer.kind(11, measure)
         case .query(.moves): writer.uint8(12)
@@ -121,7 +121,9 @@ extension BusRequest: WireCodable {
         case 9: self = .quiesce(try reader.value())
         case 10: self = .resume(try reader.value())
         case 30: self = .report
-        case 38: self = .formation(try reader.value(), joining: try reader.optional("cluster"))
+        case let kind where kind == 38 || kind == 49:
+            let status = try FormationStatus(kind: kind, from: &reader)
+            self = .formation(status, joining: try reader.optional("cluster"))
         case 11: self = .query(.weights(try reader.value()))
         case 12: self = .query(.moves)
         case 13: self = .query(.room)
@@ -163,7 +165,7 @@ extension BusReply: WireCodable {
         case .quiesced(let member): writer.kind(12, member)
         case .report(let report): writer.kind(30, report)
         case .formation(let status, let enrollment):
-            writer.kind(38, status)
+            writer.kind(status.messageKind, status)
             writer.optional(enrollment)
         case .queried(.weights(let weights)): writer.kind(13, weights)
         case .queried(.moves(let moves)):
@@ -200,7 +202,9 @@ extension BusReply: WireCodable {
         case 11: self = .withdrawn(nonce: try reader.uint64("nonce"))
         case 12: self = .quiesced(try reader.value())
         case 30: self = .report(try reader.value())
-        case 38: self = .formation(try reader.value(), try reader.optional("enrollment"))
+        case let kind where kind == 38 || kind == 49:
+            let status = try FormationStatus(kind: kind, from: &reader)
+            self = .formation(status, try reader.optional("enrollment"))
         case 13: self = .queried(.weights(try reader.value()))
         case 14: self = .queried(.moves(try reader.records("moves", limit: MoveStatus.countLimit)))
         // A primary speaks for its own shard only.
@@ -227,8 +231,11 @@ extension Introduction: WireCodable {
         writer.list(others)
         if credentials != 0 || isClosedByFile || hasAllTypes { writer.uint64(credentials) }
         if isClosedByFile || hasAllTypes { writer.uint64(isClosedByFile ? 1 : 0) }
-        if hasAllTypes { writer.uint64(1) }
-        if hasAllTypes, functions != 0 { writer.uint64(functions) }
+        guard hasAllTypes else { return }
+        writer.uint64(keyspace == .slots ? 1 : 3)
+        if functions != 0 || keyspace != .slots { writer.uint64(functions) }
+        // Older nodes take an unknown bit only if a field follows that they do not know.
+        if keyspace != .slots { writer.uint8(keyspace.rawValue) }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -257,6 +264,9 @@ extension Introduction: WireCodable {
         guard reader.remaining >= 8 else { return }
         functions = try reader.uint64("functions")
         try reader.refuseDefaults("functions", functions == 0 || hasUnknownBits)
+        guard features & 3 == 3 else { return }
+        keyspace = try reader.choice("keyspace")
+        try reader.refuseDefaults("keyspace", keyspace == .slots || features != 3 || flags > 1)
     }
 }
 

@@ -160,6 +160,7 @@ package struct Introduction: Hashable, Sendable {
     package var hasAllTypes = false
     /// ``FunctionTable/digest``; 0 without libraries.
     package var functions: UInt64 = 0
+    package var keyspace = KeyspaceKind.slots
 
     /// The number of members that may fail at the same time, plus one.
     package static let otherLimit = 3

@@ -1,7 +1,8 @@
 package import EmberCluster
 
 // FormationStatus  stage u8, u64 digest, varint founders, varint replicas, bool is founder,
-//                  bool is closed by file, bool has leader, optional attempt
+//                  bool is closed by file, bool has leader, optional attempt. The kind of
+//                  its message says the keyspace, so older nodes hear no founder of databases
 // Enrollment       0 granted, or 1 and an error
 
 /// Nodes and founders exchange this status while they form a cluster (DESIGN D18).
@@ -35,6 +36,8 @@ package struct FormationStatus: Hashable, Sendable {
     /// 0 for a node that has no list.
     package var founderCount = 0
     package var replicasPerShard = 0
+    /// The one that it would found.
+    package var keyspace = KeyspaceKind.slots
     /// Whether it has found itself in its list.
     package var isFounder = false
     /// See ``Introduction/isClosedByFile``.
@@ -76,6 +79,16 @@ extension FormationStatus: WireCodable {
         isClosedByFile = try reader.bool("is closed by file")
         hasLeader = try reader.bool("has leader")
         promise = try reader.optional("promise")
+    }
+}
+
+extension FormationStatus {
+    /// The kind of a request or a reply that has this status.
+    var messageKind: UInt8 { keyspace == .databases ? 49 : 38 }
+
+    init(kind: UInt8, from reader: inout WireReader) throws(WireError) {
+        try self.init(from: &reader)
+        if kind != messageKind { keyspace = .databases }
     }
 }
 

@@ -11,7 +11,7 @@ extension ClusterCommand {
         case .expireLeases, .automate(.specify), .automate(.resume(.autopilot)): .seventh
         case .createJob(let job) where job.createdBy == Job.autopilot || job.hasStepPurpose:
             .seventh
-        case .rejoinNode, .changeArchive: .seventh
+        case .rejoinNode, .changeArchive, .formation(.layOutDatabases): .seventh
         case .configure(let change): change.level
         case .createJob(let job): job.kind.order.level
         case .updateJob(_, let update): update.content.level

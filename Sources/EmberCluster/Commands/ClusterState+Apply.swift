@@ -29,6 +29,7 @@ extension ClusterState {
         if let seal, !command.isAllowedWhileSealed {
             return .refused(.joining(target: seal.target))
         }
+        if hasDatabases, let refusal = refusal(inDatabases: command) { return .refused(refusal) }
         switch command {
         case .form(let founder, let address): return form(.primary(founder, at: address), index)
         case .addNode(let admission):
@@ -171,11 +172,14 @@ extension ClusterState {
         let served = slots.slots(of: shard.id)
         if !served.isEmpty {
             // With replicas, the advice is that of the next blocker.
-            let advice = "; move them first, with POST /v1/drains"
+            let advice =
+                hasDatabases
+                ? "; give it a replica, and make that the primary with POST /v1/failovers"
+                : "; move them first, with POST /v1/drains"
             blockers.append(
                 Blocker(
                     code: .servesSlots, subject: "node:\(node.id)",
-                    message: "it serves \(served.count) slots"
+                    message: "it serves \(hasDatabases ? "all databases" : "\(served.count) slots")"
                         + (shard.replicas.isEmpty ? advice : "")))
         }
         if let blocker = blockerOfReplicas(in: shard.id) { blockers.append(blocker) }

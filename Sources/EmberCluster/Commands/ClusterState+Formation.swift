@@ -53,7 +53,8 @@ extension ClusterState {
         case .decide(let attempt):
             guard isBlank, formation.promise == attempt else { return .refused(.notBlank) }
             formation.decision = attempt
-        case .layOut(let groups): return layOut(groups, index)
+        case .layOut(let groups): return awaitsFounders ? layOut(groups, index) : .unchanged
+        case .layOutDatabases(let members): return layOutDatabases(members, index)
         case .enroll(let newcomer): return enroll(newcomer)
         case .finish(let id): formation.newcomers[id] = nil
         }
@@ -61,8 +62,7 @@ extension ClusterState {
     }
 
     /// All or nothing, so that no crash leaves half a layout.
-    private mutating func layOut(_ groups: [[NodeID]], _ index: Revision) -> ApplyOutcome {
-        guard awaitsFounders else { return .unchanged }
+    mutating func layOut(_ groups: [[NodeID]], _ index: Revision) -> ApplyOutcome {
         let members = groups.joined()
         guard (1...HashSlot.count).contains(groups.count), groups.allSatisfy({ !$0.isEmpty }),
             Set(members).count == members.count

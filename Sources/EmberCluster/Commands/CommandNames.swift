@@ -22,6 +22,7 @@ extension ClusterCommand {
         case .formation(.promise): "promise_founding"
         case .formation(.decide): "decide_founding"
         case .formation(.layOut): "lay_out_shards"
+        case .formation(.layOutDatabases): "lay_out_databases"
         case .formation(.enroll): "enroll_newcomer"
         case .formation(.finish): "finish_newcomer"
         case .preferVoting: "prefer_voting"

@@ -13,19 +13,29 @@ public struct BootstrapManifest: Hashable, Sendable {
     /// ``replicasPerShard``. It needs feature level 7.
     public let writesSpec: Bool
 
+    /// With ``KeyspaceKind/databases`` there is one shard, and the nodes beyond its members are
+    /// spares. That needs feature level 7.
+    public let keyspace: KeyspaceKind
+
     /// More nodes than this are better added one by one. 1,000 is the practical size of a Redis
     /// Cluster by its specification.
     public static let nodeLimit = 1_000
 
     /// `layout` must have one set for each node and no slot twice, or be empty for an even split.
-    /// With replicas or a spec it must be empty, and the nodes must make whole shards.
+    /// With replicas or a spec it must be empty, and the nodes must make whole shards. With
+    /// databases they must be enough for one shard, and a layout gives all slots to a single node.
     public init(
         nodes: [JoinTarget], layout: [SlotSet] = [], replicasPerShard: Int = 0,
-        writesSpec: Bool = false
+        writesSpec: Bool = false, keyspace: KeyspaceKind = .slots
     ) {
         precondition(!writesSpec || layout.isEmpty, "a spec with a layout of \(layout.count) sets")
         precondition(
-            replicasPerShard == 0 || layout.isEmpty && nodes.count % (replicasPerShard + 1) == 0,
+            keyspace == .slots || layout.isEmpty || layout == [.all], "databases in \(layout)")
+        let areEnough =
+            keyspace == .databases
+            ? nodes.count > replicasPerShard : nodes.count.isMultiple(of: replicasPerShard + 1)
+        precondition(
+            areEnough && (replicasPerShard == 0 || layout.isEmpty),
             "\(nodes.count) nodes with \(replicasPerShard) replicas for each shard")
         precondition(
             layout.isEmpty || layout.count == nodes.count,
@@ -34,10 +44,11 @@ public struct BootstrapManifest: Hashable, Sendable {
         self.layout = layout
         self.replicasPerShard = replicasPerShard
         self.writesSpec = writesSpec
+        self.keyspace = keyspace
     }
 
     /// How many of the nodes become primaries.
-    public var shardCount: Int { nodes.count / (replicasPerShard + 1) }
+    public var shardCount: Int { keyspace == .databases ? 1 : nodes.count / (replicasPerShard + 1) }
 
     /// The slots for the shards, one set for each.
     public var slots: [SlotSet] {
@@ -116,6 +127,7 @@ extension BootstrapManifest {
         precondition(hosts.count == nodes.count, "\(hosts.count) hosts, \(nodes.count) nodes")
         var table = SiteTable()
         let sites = zip(zones, hosts).map { table.site(zone: $0, host: $1) }
+        guard keyspace == .slots else { return [onlyShard(among: sites)] }
         var shards = stripes(of: sites, nameCount: table.nameCount)
         // The planner would do the same with handovers, so a new cluster needs none.
         for _ in 0..<shardCount {
@@ -125,6 +137,19 @@ extension BootstrapManifest {
             if !hasChanged { break }
         }
         return shards.sorted { $0[0] < $1[0] }
+    }
+
+    /// The first node, and then each time the one that shares least with those before it.
+    private func onlyShard(among sites: [Site]) -> [Int] {
+        guard sites.count > replicasPerShard + 1 else { return Array(sites.indices) }
+        var (members, others) = ([0], Array(sites.indices.dropFirst()))
+        while members.count <= replicasPerShard {
+            let chosen = members.map { sites[$0] }
+            let overlaps = others.map { sites[$0].overlap(with: chosen) }
+            let best = overlaps.indices.min { overlaps[$0] < overlaps[$1] } ?? 0
+            members.append(others.remove(at: best))
+        }
+        return members
     }
 
     /// Deals the nodes of each zone and host out to different shards. The first member of a shard
@@ -163,9 +188,13 @@ extension BootstrapManifest {
 }
 
 extension BootstrapManifest: JobOrder {
-    package var level: FeatureLevel { writesSpec ? .seventh : .sixth }
+    package var level: FeatureLevel { writesSpec || keyspace == .databases ? .seventh : .sixth }
     package var requiredRole: AccessRole { .operator }
     package var outlivesCluster: Bool { true }
+
+    package func refusal(in state: ClusterState) -> ClusterError? {
+        state.refusal(ofChoosing: keyspace)
+    }
 
     /// A cluster is bootstrapped once.
     package func isExcluded(by other: Job) -> Bool {

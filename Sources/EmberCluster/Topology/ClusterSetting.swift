@@ -32,6 +32,8 @@ package struct ClusterSetting: Sendable {
     package let level: FeatureLevel
     /// Whether a restore takes it over from a backup.
     package let isRestored: Bool
+    /// Whether a replacement of all settings that leaves it out gives it its default.
+    package let isResettable: Bool
     fileprivate let field: Field
 
     /// ``all``, in the order of the log.
@@ -39,7 +41,7 @@ package struct ClusterSetting: Sendable {
 
     init(
         _ tag: UInt8, _ name: String, _ field: Field, redis redisName: StaticString? = nil,
-        level: FeatureLevel = .oldest, isRestored: Bool = true
+        level: FeatureLevel = .oldest, isRestored: Bool = true, isResettable: Bool = true
     ) {
         self.tag = tag
         self.name = name
@@ -47,6 +49,7 @@ package struct ClusterSetting: Sendable {
         self.redisName = redisName
         self.level = level
         self.isRestored = isRestored
+        self.isResettable = isResettable
     }
 
     /// What its number means.
@@ -179,6 +182,7 @@ extension ClusterState {
         guard change.assignments.allSatisfy({ $0.setting.range.contains($0.value) }),
             changed.hasValidParameters
         else { return .refused(.wrongSettings) }
+        if let refusal = refusal(ofKeyspaceIn: changed) { return .refused(refusal) }
         guard changed != settings else { return .unchanged }
         changed.noteLeases(of: settings, at: index)
         settings = changed

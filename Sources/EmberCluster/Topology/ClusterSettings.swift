@@ -21,7 +21,7 @@ public struct ClusterSettings: Hashable, Sendable {
     /// Default: ``KeyspaceKind/slots``. It is chosen when the cluster is formed.
     public var keyspace = KeyspaceKind.slots
     /// The databases that clients can select in ``KeyspaceKind/databases``. Default 16. An empty
-    /// one costs nothing.
+    /// one costs nothing. Once the cluster is formed it can only rise.
     public var databaseCount = 16
     /// Default: ``Durability/async``.
     public var durability = Durability.async
@@ -99,5 +99,12 @@ extension ClusterSetting {
         ClusterSetting(
             10, "archive_window_ms", .milliseconds(\.archiveWindow, 1_000...35 * 86_400_000),
             level: .seventh, isRestored: false),
+        // A restore goes into a cluster of either keyspace.
+        ClusterSetting(
+            11, "keyspace", .choice(\.keyspace), level: .seventh, isRestored: false,
+            isResettable: false),
+        ClusterSetting(
+            12, "databases", .number(\.databaseCount, 1...1_024), level: .seventh,
+            isRestored: false, isResettable: false),
     ]
 }

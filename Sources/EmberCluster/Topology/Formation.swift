@@ -55,6 +55,10 @@ public enum FormationStep: Hashable, Sendable {
     case decide(FoundingAttempt)
     /// Makes one shard of each group, whose first node is the primary, and assigns all slots.
     case layOut([[NodeID]])
+    /// Makes one shard of these nodes, of which the first is the primary, gives it all slots, and
+    /// chooses ``KeyspaceKind/databases``. A bootstrap does that too. Refused if the cluster has
+    /// ever had slots.
+    case layOutDatabases([NodeID])
     /// The node may join, and take the address of its predecessors over.
     case enroll(Newcomer)
     /// The newcomer has its role.

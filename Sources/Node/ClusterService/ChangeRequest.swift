@@ -63,13 +63,14 @@ extension ClusterService {
     }
 
     /// Gives the defaults to the settings that are not named, and removes such parameters. The
-    /// length of leases has no default, and stays.
+    /// length of leases, the keyspace and the number of databases stay.
     package func replaceSettings(
         with given: SettingsChange
     ) async throws(ClusterError) -> PlannedChange<Void> {
         let (present, defaults) = (try await viewToPlanOn().state.settings, ClusterSettings())
         var wanted = try published.normalized(given)
         for setting in ClusterSetting.all where present[setting] != defaults[setting] {
+            guard setting.isResettable else { continue }
             wanted[setting] = wanted[setting] ?? defaults[setting]
         }
         // Some parameters need an admin. An operator may send them back as they are.

@@ -40,7 +40,7 @@ extension ClusterService {
         try Self.check(manifestNodes: manifest.nodes)
         // A node that has just started may not know its level yet.
         var state = view.state
-        if manifest.writesSpec, !state.permitsSpec { state = try await stableState() }
+        if manifest.level > state.featureLevel { state = try await stableState() }
         return try await start(
             .bootstrap(state.effective(manifest)), createdBy: createdBy,
             idempotencyKey: idempotencyKey)
@@ -61,21 +61,27 @@ extension ClusterService {
 
     /// The manifest for an even split of the slots.
     ///
+    /// - Parameter replicasPerShard: Nil for none, or with databases for all other nodes.
     /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` unless the nodes make whole
-    ///   shards.
+    ///   shards, or with databases at least one.
     package static func manifest(
-        of nodes: [JoinTarget], replicasPerShard replicas: Int, writesSpec: Bool
+        of nodes: [JoinTarget], replicasPerShard: Int?, writesSpec: Bool,
+        keyspace: KeyspaceKind = .slots
     ) throws(ClusterError) -> BootstrapManifest {
+        let replicas = replicasPerShard ?? (keyspace == .databases ? nodes.count - 1 : 0)
         guard (0...Shard.replicaLimit).contains(replicas) else {
             throw .invalidArgument(
                 pointer: "/replicas_per_shard", message: "must be 0 to \(Shard.replicaLimit)")
         }
-        guard nodes.count.isMultiple(of: replicas + 1) else {
+        let isSharded = keyspace == .slots
+        guard isSharded ? nodes.count.isMultiple(of: replicas + 1) : nodes.count > replicas else {
             throw .invalidArgument(
                 pointer: "/nodes",
-                message: "a shard takes \(replicas + 1) nodes, so name a multiple of that")
+                message: "a shard takes \(replicas + 1) nodes, so name "
+                    + (isSharded ? "a multiple of that" : "at least as many"))
         }
-        return BootstrapManifest(nodes: nodes, replicasPerShard: replicas, writesSpec: writesSpec)
+        return BootstrapManifest(
+            nodes: nodes, replicasPerShard: replicas, writesSpec: writesSpec, keyspace: keyspace)
     }
 
     /// Whether the node is no member, and does not answer a request for its report.
@@ -95,9 +101,9 @@ extension ClusterService {
         return zones
     }
 
-    /// The manifest that gives a new cluster the layout of an old one: each shard that served slots
-    /// has one of the nodes as its primary. It writes no spec, which would refuse the replicas
-    /// that an operator adds next.
+    /// The manifest that gives a new cluster the keyspace and the layout of an old one: each shard
+    /// that served slots has one of the nodes as its primary. It writes no spec, which would refuse
+    /// the replicas that an operator adds next.
     ///
     /// - Throws: That the backup takes another number of nodes.
     package static func manifest(
@@ -109,7 +115,11 @@ extension ClusterService {
                 pointer: "/nodes",
                 message: "the snapshot has \(layout.count) shards with slots; name as many nodes")
         }
-        return BootstrapManifest(nodes: nodes, layout: layout)
+        guard !backup.hasDatabases || layout == [.all] else {
+            throw .invalidArgument(
+                pointer: "/snapshot", message: "has databases, and no shard with all slots")
+        }
+        return BootstrapManifest(nodes: nodes, layout: layout, keyspace: backup.settings.keyspace)
     }
 
     /// - Throws: ``ClusterError/unknownJob(_:)``, also for a text that is no UUID.
@@ -223,7 +233,7 @@ extension ClusterState {
     func effective(_ manifest: BootstrapManifest) -> BootstrapManifest {
         let plain = BootstrapManifest(
             nodes: manifest.nodes, layout: manifest.layout,
-            replicasPerShard: manifest.replicasPerShard)
+            replicasPerShard: manifest.replicasPerShard, keyspace: manifest.keyspace)
         let isRepeated = jobs.contains { $0.formsCluster && $0.kind == .bootstrap(plain) }
         return permitsSpec && !isRepeated ? manifest : plain
     }
@@ -234,7 +244,7 @@ extension ClusterState {
         guard case .bootstrap(let manifest) = job.kind else { return nil }
         return jobs.first { other in
             guard case .bootstrap(let found) = other.kind else { return false }
-            return Set(found.nodes) == Set(manifest.nodes)
+            return Set(found.nodes) == Set(manifest.nodes) && found.keyspace == manifest.keyspace
         }
     }
 }

@@ -18,6 +18,8 @@ public struct ClusterDocument: Codable, Hashable, Sendable {
     public var is_stale: Bool
     /// The level that every binary must know; see ``FeatureLevelDocument``.
     public var feature_level: Int
+    /// `slots` or `databases`. Releases before 0.7.0 leave it out, and have `slots`.
+    public var keyspace: String?
     /// `async` or `sync`.
     public var durability: String
     /// All members, whatever their health.
@@ -186,18 +188,23 @@ public struct FeatureLevelRequestDocument: Codable, Hashable, Sendable {
 public struct ClusterManifestDocument: Codable, Hashable, Sendable {
     /// At least one, and none twice. The slots are split evenly over their shards.
     public var nodes: [NodeTargetDocument]
-    /// Nil for none. The number of nodes must be a multiple of one more than this.
+    /// Nil for none. The number of nodes must be a multiple of one more than this. With
+    /// databases: nil for all other nodes; those that are left over become spares.
     public var replicas_per_shard: Int?
     /// Whether the cluster gets its first spec. Nil for true.
     public var write_spec: Bool?
+    /// `slots` or `databases`. Nil for `slots`.
+    public var keyspace: String?
 
     /// The body of `POST /v1/cluster/bootstrap`.
     public init(
-        nodes: [NodeTargetDocument], replicas_per_shard: Int? = nil, write_spec: Bool? = nil
+        nodes: [NodeTargetDocument], replicas_per_shard: Int? = nil, write_spec: Bool? = nil,
+        keyspace: String? = nil
     ) {
         self.nodes = nodes
         self.replicas_per_shard = replicas_per_shard
         self.write_spec = write_spec
+        self.keyspace = keyspace
     }
 }
 

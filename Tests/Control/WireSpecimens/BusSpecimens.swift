@@ -18,6 +18,7 @@ extension Draw {
             others: list(0...Introduction.otherLimit) { $0.address() })
         introduction.credentials = bool() ? generator.next() : 0
         if bool() { (introduction.hasAllTypes, introduction.functions) = (true, generator.next()) }
+        if introduction.functions % 2 == 1 { introduction.keyspace = .databases }
         return introduction
     }
 

@@ -27,6 +27,7 @@ extension Draw {
         status.digest = generator.next()
         (status.founderCount, status.replicasPerShard) = (int(0...128), int(0...3))
         (status.isFounder, status.isClosedByFile, status.hasLeader) = (bool(), bool(), bool())
+        if status.digest % 2 == 1 { status.keyspace = .databases }
         status.promise = optional { $0.attempt() }
         return status
     }

@@ -3,16 +3,19 @@ import TestKit
 /// What several tests ask of a cluster.
 enum Cluster {
     /// By default it has no spec, because most tests shape their cluster by hand.
-    static func manifest(_ clients: [NodeClient], hasSpec: Bool = false) -> String {
+    static func manifest(_ clients: [NodeClient], hasSpec: Bool = false, keyspace: String? = nil)
+        -> String
+    {
         let nodes = clients.map { #"{"address":"\#($0.address)"}"# }
-        let option = hasSpec ? "" : #","write_spec":false"#
+        var option = hasSpec ? "" : #","write_spec":false"#
+        if let keyspace { option += #","keyspace":"\#(keyspace)""# }
         return #"{"nodes":[\#(nodes.joined(separator: ","))]\#(option)}"#
     }
 
     /// Joins the nodes to the first and spreads the slots.
-    static func bootstrap(_ clients: [NodeClient]) async throws {
+    static func bootstrap(_ clients: [NodeClient], keyspace: String? = nil) async throws {
         let reply = try await clients[0].send(
-            "POST", "/v1/cluster/bootstrap?wait=30s", manifest(clients))
+            "POST", "/v1/cluster/bootstrap?wait=30s", manifest(clients, keyspace: keyspace))
         let state = try reply.json["state"].string
         guard reply.status == 200 || reply.status == 202 else {
             throw TestFailure("bootstrap: \(reply.status) \(reply.text)")

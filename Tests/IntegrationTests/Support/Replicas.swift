@@ -26,12 +26,26 @@ func withShard(
             try await add(client, through: clients[0])
         }
         try await Cluster.waitUntilHealthy(clients)
-        for client in clients { try await waitUntilReady(client) }
-        try await eventually(
-            "one node may fail",
-            holds: { try await clients[0].get("/v1/cluster").json["failure_tolerance"].int == 1 })
+        try await waitUntilOneMayFail(clients)
         try await body(nodes)
     }
+}
+
+/// The keyspace `databases` without a spec: the primary, then two replicas in sync. All vote.
+func withDatabases(options: [String] = [], _ body: ([TestNode]) async throws -> Void) async throws {
+    try await withNodes(3, options: options) { nodes in
+        let clients = nodes.map(\.client)
+        try await Cluster.bootstrap(clients, keyspace: "databases")
+        try await waitUntilOneMayFail(clients)
+        try await body(nodes)
+    }
+}
+
+private func waitUntilOneMayFail(_ clients: [NodeClient]) async throws {
+    for client in clients { try await waitUntilReady(client) }
+    try await eventually(
+        "one node may fail",
+        holds: { try await clients[0].get("/v1/cluster").json["failure_tolerance"].int == 1 })
 }
 
 private func add(_ client: NodeClient, through member: NodeClient) async throws {

@@ -103,6 +103,8 @@ extension ClusterEngine {
             proposeInternally(.replicate(node, shard, expecting: nil), at: now)
         case .specify(let entry): proposeInternally(entry, at: now)
         case .assign(let assignments): proposeInternally(.assignSlots(assignments), at: now)
+        case .layOutDatabases(let primary):
+            proposeInternally(.formation(.layOutDatabases([primary])), at: now)
         case .end(let status):
             proposeInternally(.endJob(job.id, status, at: clock.wallTime(at: now)), at: now)
         }

@@ -11,6 +11,8 @@ enum JobStep: Equatable, Sendable {
     /// Commit the entry of the first spec.
     case specify(ClusterCommand)
     case assign([SlotAssignment])
+    /// Choose the keyspace `databases`, and give all slots to the shard of this primary.
+    case layOutDatabases(NodeID)
     case end(Job.Status)
 }
 
@@ -147,6 +149,7 @@ struct JobController: Sendable {
     private func slotSteps(
         of manifest: BootstrapManifest, for nodes: [NodeID], in state: ClusterState
     ) -> [JobStep]? {
+        if let error = manifest.refusal(in: state) { return [.end(.failed(error))] }
         let wanted = manifest.slots.reduce(0) { $0 + $1.count }
         guard state.slots.assignedCount < wanted else { return nil }
         if let run = state.slots.runs.first {
@@ -166,6 +169,9 @@ struct JobController: Sendable {
             let entry = state.firstSpec(replicasPerShard: manifest.replicasPerShard)
         {
             return [.specify(entry)]
+        }
+        guard manifest.keyspace == .slots else {
+            return [.setPhase("assigning slots"), .layOutDatabases(groups[0][0].id)]
         }
         let assignments = zip(shards, manifest.slots).filter { !$1.isEmpty }.map {
             SlotAssignment(shard: $0, slots: $1)

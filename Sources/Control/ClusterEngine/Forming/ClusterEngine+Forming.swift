@@ -52,6 +52,7 @@ extension ClusterEngine {
         status.digest = founders.digest
         status.founderCount = settings.forming.founders.count
         status.replicasPerShard = settings.forming.replicasPerShard
+        status.keyspace = settings.forming.keyspace
         status.isFounder = !founders.ownPositions(local.id, at: now).isEmpty
         status.isClosedByFile = local.posture == .closedByFile
         status.hasLeader = state.nodes[local.id] != nil && !isLost(at: now)
@@ -230,6 +231,9 @@ extension ClusterEngine {
             if let mismatch = status.mismatch(with: own) {
                 return .unsupported("\(local.address.respAuthority) \(mismatch)")
             }
+        } else if status.keyspace != state.settings.keyspace {
+            let keyspace = state.settings.keyspace
+            return .unsupported("the cluster has another keyspace; give --keyspace \(keyspace)")
         }
         // Such a node would serve the cluster's keys to anybody.
         if own.isClosedByFile, !status.isClosedByFile {

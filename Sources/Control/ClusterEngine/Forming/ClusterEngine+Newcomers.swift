@@ -14,7 +14,7 @@ extension ClusterEngine {
         guard !state.formation.newcomers.isEmpty || state.awaitsFounders else { return false }
         clock.wake(by: now.advanced(by: EngineClock.idleInterval.lowerBound))
         var commands = newcomerPlan.commands
-        if let layout { commands.append(firstSpec ?? .formation(.layOut(layout))) }
+        if let layout { commands.append(firstSpec ?? .formation(layout)) }
         // A removal that waits for the autopilot must not hold up the other controllers.
         for command in commands where !mustYieldVote(command, at: now) {
             proposeInternally(command, at: now)
@@ -40,10 +40,11 @@ extension ClusterEngine {
         return state.firstSpec(replicasPerShard: settings.forming.replicasPerShard)
     }
 
-    /// The members of each shard, as a bootstrap places them; nil unless they are due.
-    private var layout: [[NodeID]]? {
+    /// Makes the shards as a bootstrap does; nil unless they are due.
+    private var layout: FormationStep? {
         let forming = settings.forming
-        guard forming.isOn, state.awaitsFounders else { return nil }
+        guard forming.isOn, state.awaitsFounders, state.refusal(ofChoosing: forming.keyspace) == nil
+        else { return nil }
         let nodes = Array(gatheredFounders.prefix(forming.founders.count))
         // The cluster takes keys only when it survives as many losses as its size allows.
         let voterCount = min(
@@ -57,13 +58,18 @@ extension ClusterEngine {
         }
         var zones = nodes.map(\.zone)
         if Mutant.layoutIgnoresZones.isPlanted { zones = nodes.map { _ in "" } }
-        return BootstrapManifest(nodes: targets, replicasPerShard: forming.replicasPerShard)
-            .placement(zones: zones, hosts: nodes.map(\.host))
+        let manifest = BootstrapManifest(
+            nodes: targets, replicasPerShard: forming.replicasPerShard, keyspace: forming.keyspace)
+        let groups = manifest.placement(zones: zones, hosts: nodes.map(\.host))
             .map { group in group.map { nodes[$0].id } }
+        return forming.keyspace == .slots ? .layOut(groups) : .layOutDatabases(groups[0])
     }
 
     /// Says why the cluster has no layout yet, as a clause.
     var gatheringObstacle: String {
+        if let refusal = state.refusal(ofChoosing: settings.forming.keyspace) {
+            return "the founders cannot form their cluster: \(refusal)"
+        }
         let present = gatheredFounders.map(\.address)
         let all = settings.forming.founders
         guard present.count < all.count else { return "all founders have joined; shards come next" }

@@ -2,12 +2,15 @@ package import EmberCluster
 
 /// How a node forms or joins its cluster without an operator (DESIGN D18).
 package struct FormingSettings: Sendable {
-    /// At most ``FormationStep/founderLimit`` different nodes, which make whole shards. Default
-    /// empty: the node does nothing by itself.
+    /// At most ``FormationStep/founderLimit`` different nodes, which make whole shards, or with
+    /// databases at least one. Default empty: the node does nothing by itself.
     package var founders: [JoinTarget] = []
 
     /// Default 0.
     package var replicasPerShard = 0
+
+    /// Default: `slots`. With `databases` the founders make one shard, and the others are spares.
+    package var keyspace = KeyspaceKind.slots
 
     /// Whether the founders give their cluster its first spec. Default true. The value of the
     /// founder that leads then counts.

@@ -139,6 +139,9 @@ extension FormationStatus {
             return "has another --founders (\(other.founderCount) there, \(founderCount) here); "
                 + "give all the same names and ports"
         }
+        if other.keyspace != keyspace {
+            return "has another --keyspace (\(other.keyspace) there, \(keyspace) here)"
+        }
         if other.replicasPerShard != replicasPerShard {
             return "has another --replicas-per-shard (\(other.replicasPerShard) there, "
                 + "\(replicasPerShard) here)"

@@ -7,7 +7,7 @@
 ///   node is the primary there. The predecessor is removed when the newcomer is in sync. If the
 ///   predecessor is the primary of a shard without slots, its replicas come to the newcomer.
 /// - Another one becomes a replica of a shard that lacks one. If none does, it stays the primary of
-///   its empty shard, which the next newcomers complete.
+///   its empty shard, which the next newcomers complete. With databases it stays a spare.
 ///
 /// With a spec, only the planner chooses a shard for a node. A newcomer takes the place of its
 /// predecessor if that place is still free, and is a spare otherwise.
@@ -61,7 +61,9 @@ struct NewcomerPlan {
         return hasCopy
             ? "\(text); a replica must take shard \(shard.id) over first"
             : "\(text); no other node is known to have all keys of shard \(shard.id), so bring "
-                + "the disk back, force a failover, or take the slots from that shard"
+                + (state.hasDatabases
+                    ? "the disk back, or make a spare its replica and force an unsafe failover"
+                    : "the disk back, force a failover, or take the slots from that shard")
     }
 
     // MARK: Replacing
@@ -141,8 +143,8 @@ struct NewcomerPlan {
         of spares: [(node: ClusterNode, replicasPerShard: Int)]
     ) -> ClusterCommand? {
         let shards = state.shards.filter { shard in
-            isOpen(shard)
-                && (serving.contains(shard.id) || state.formation.newcomers[shard.primary] == nil)
+            let mayGetSlots = !state.hasDatabases && state.formation.newcomers[shard.primary] == nil
+            return isOpen(shard) && (serving.contains(shard.id) || mayGetSlots)
         }
         let pairs = spares.flatMap { spare in
             shards.filter { $0.replicas.count < spare.replicasPerShard }

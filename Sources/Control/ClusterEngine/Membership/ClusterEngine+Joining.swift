@@ -54,6 +54,7 @@ extension ClusterEngine {
         introduction.functions = state.functions.digest
         introduction.isClosedByFile = local.posture == .closedByFile
         introduction.hasAllTypes = true
+        introduction.keyspace = state.settings.keyspace
         return introduction
     }
 
@@ -101,11 +102,23 @@ extension ClusterEngine {
             return refusal
         }
         if isBusTooOpen(for: introduction) { return .joinNeedsProtectedBus }
+        let own = self.introduction(introduction.intent, at: now)
+        let joins = JoinRule.verdict(left: introduction, right: own) == .rightJoins
+        if hasOtherKeyspace(than: introduction, joining: joins) { return .joinsDatabases }
         guard introduction.intent == .confirm else {
-            let own = self.introduction(introduction.intent, at: now)
             return local.posture.accepts(introduction, as: own) ? nil : .closedToMeeting
         }
         return obstacle(to: introduction.identity).map { .joinRefused($0) }
+    }
+
+    /// Whether a cluster with databases would join another one, or get more than a blank node. Only
+    /// a node itself knows that it has had slots, so both sides check.
+    ///
+    /// - Parameter joining: Whether this node is the one that would join.
+    func hasOtherKeyspace(than other: Introduction, joining: Bool) -> Bool {
+        guard other.identity.cluster != local.cluster else { return false }
+        if other.keyspace == .databases { return state.hasHadSlots || state.nodes.count > 1 }
+        return state.hasDatabases && (joining || other.nodeCount > 1 || !other.slots.isEmpty)
     }
 
     private func isBusTooOpen(for other: Introduction) -> Bool {

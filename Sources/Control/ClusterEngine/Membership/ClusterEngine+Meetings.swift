@@ -51,7 +51,12 @@ extension ClusterEngine {
             return endMeeting(id, .failure(.clusterTooOld))
         }
         meetings.update(id) { $0.introduced(introduction) }
-        switch JoinRule.verdict(left: self.introduction(intent, at: now), right: introduction) {
+        let verdict = JoinRule.verdict(
+            left: self.introduction(intent, at: now), right: introduction)
+        if hasOtherKeyspace(than: introduction, joining: verdict == .leftJoins) {
+            return endMeeting(id, .failure(.joinsDatabases))
+        }
+        switch verdict {
         case .leftJoins: confirm(with: introduction.identity, at: now)
         case .rightJoins: expect(introduction.identity, in: id)
         case .alreadyTogether: break

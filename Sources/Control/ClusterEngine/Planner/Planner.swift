@@ -50,7 +50,7 @@ struct Planner {
         guard view.state.slots.isComplete else { return awaitSlots() }
         if spec.shapeMode != .off { planShape() }
         if spec.primariesMode != .off { spreadPrimaries() }
-        if spec.loadMode != .off { balanceLoad() }
+        if spec.loadMode != .off, !view.state.hasDatabases { balanceLoad() }
         if let goal = plan.differences.first?.goal ?? plan.steps.first?.goal {
             applyBrakes(to: goal)
         }

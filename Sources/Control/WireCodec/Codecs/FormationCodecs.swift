@@ -3,7 +3,7 @@ package import EmberCluster
 // FoundingAttempt  varint round, cluster
 // Newcomer         node, address, varint replicas, list of nodes
 // FormationStep    0 promise: attempt; 1 decide: attempt; 2 lay out: list of lists of nodes;
-//                  3 enroll: newcomer; 4 finish: node
+//                  3 enroll: newcomer; 4 finish: node; 5 lay out databases: list of nodes
 // Formation        optional promise, optional decision, bool is laid out, records of Newcomer
 
 extension FoundingAttempt: WireCodable {
@@ -43,6 +43,7 @@ extension FormationStep: WireCodable {
             writer.list(groups) { $0.list($1) }
         case .enroll(let newcomer): writer.kind(3, newcomer)
         case .finish(let node): writer.kind(4, node)
+        case .layOutDatabases(let members): writer.kind(5, list: members)
         }
     }
 
@@ -59,6 +60,8 @@ extension FormationStep: WireCodable {
             self = .layOut(groups)
         case 3: self = .enroll(try reader.value())
         case 4: self = .finish(try reader.value())
+        case 5:
+            self = .layOutDatabases(try reader.list("members", limit: Shard.replicaLimit + 1))
         case let kind: throw reader.error("formation step", .unknownKind(UInt64(kind)))
         }
     }

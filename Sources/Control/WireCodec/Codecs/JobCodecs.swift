@@ -67,6 +67,12 @@ extension Job: WireCodable {
 extension Job.Kind: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch self {
+        case .bootstrap(let manifest) where manifest.keyspace == .databases:
+            writer.uint8(65)
+            writer.list(manifest.nodes)
+            writer.varint(UInt64(manifest.replicasPerShard))
+            writer.bool(manifest.writesSpec)
+            writer.bool(!manifest.layout.isEmpty)
         case .bootstrap(let manifest) where manifest.replicasPerShard > 0 || manifest.writesSpec:
             writer.uint8(manifest.writesSpec ? 64 : 63)
             writer.list(manifest.nodes)
@@ -133,6 +139,7 @@ extension Job.Kind: WireCodable {
             self = .join(kind == 21 ? target.takingOverAddress : target)
         case 63: self = .bootstrap(try reader.manifest(writesSpec: false))
         case 64: self = .bootstrap(try reader.manifest(writesSpec: true))
+        case 65: self = .bootstrap(try reader.manifestOfDatabases())
         case let kind: throw reader.error("job kind", .unknownKind(UInt64(kind)))
         }
     }
@@ -147,6 +154,19 @@ extension WireReader {
             throw error("replicas", .malformed("the nodes make no whole shards"))
         }
         return BootstrapManifest(nodes: nodes, replicasPerShard: replicas, writesSpec: writesSpec)
+    }
+
+    fileprivate mutating func manifestOfDatabases() throws(WireError) -> BootstrapManifest {
+        let nodes: [JoinTarget] = try list("nodes", limit: BootstrapManifest.nodeLimit)
+        let replicas = try number("replicas", limit: Shard.replicaLimit)
+        let writesSpec = try bool("writes spec")
+        let hasLayout = try bool("has layout")
+        guard nodes.count > replicas, !hasLayout || nodes.count == 1 && !writesSpec else {
+            throw error("replicas", .malformed("the nodes make no shard"))
+        }
+        return BootstrapManifest(
+            nodes: nodes, layout: hasLayout ? [.all] : [], replicasPerShard: replicas,
+            writesSpec: writesSpec, keyspace: .databases)
     }
 }
 

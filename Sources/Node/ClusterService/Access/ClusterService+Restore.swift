@@ -2,8 +2,9 @@ import ClusterEngine
 package import EmberCluster
 
 extension ClusterService {
-    /// Takes over the functions, users and tokens of a backup, and then forms the cluster. Once
-    /// that job is there, a repeated request changes none: a deleted one must not come back.
+    /// Takes over the functions, users, tokens and the number of databases of a backup, and then
+    /// forms the cluster. Once that job is there, a repeated request changes none: a deleted one
+    /// must not come back.
     ///
     /// - Parameter timeout: How long to wait for the job's end.
     /// - Throws: ``ClusterError/blocked(_:)`` if the backup has credentials, and this node has no
@@ -42,6 +43,10 @@ extension ClusterService {
 
     private func takeovers(of backup: ClusterState) async throws(ClusterError) -> [ClusterCommand] {
         var commands: [ClusterCommand] = []
+        if backup.hasDatabases {
+            commands.append(
+                .configure(SettingsChange(\.databaseCount, backup.settings.databaseCount)))
+        }
         let sources = backup.functions.libraries.map(\.code)
         if !sources.isEmpty {
             let libraries = try await compile(sources, .replace, for: stableState().functions)

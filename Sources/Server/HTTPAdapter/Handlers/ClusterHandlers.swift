@@ -62,10 +62,12 @@ extension FeatureLevelDocument {
 extension ClusterManifestDocument {
     fileprivate func manifest(_ service: ClusterService) throws(Problem) -> BootstrapManifest {
         let targets = try nodes.targets(service)
+        guard let kind = KeyspaceKind.allCases.first(where: { "\($0)" == keyspace ?? "slots" })
+        else { throw Problem(fault: "must be one of slots, databases", at: "/keyspace") }
         return try validated(
             ClusterService.manifest(
-                of: targets, replicasPerShard: replicas_per_shard ?? 0,
-                writesSpec: write_spec ?? true))
+                of: targets, replicasPerShard: replicas_per_shard, writesSpec: write_spec ?? true,
+                keyspace: kind))
     }
 }
 
@@ -116,6 +118,7 @@ extension ClusterDocument {
             pauses: view.state.automation.pauses.filter { $0.expiresAt > now }.map {
                 PauseDocument($0)
             })
+        keyspace = "\(view.state.settings.keyspace)"
         archive = ArchiveSummaryDocument(view.state.archive)
     }
 }
@@ -134,8 +137,10 @@ extension BootstrapManifest: DocumentedJob {
     func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
         let body = ClusterManifestDocument(
             nodes: nodes.map(NodeTargetDocument.init),
-            replicas_per_shard: replicasPerShard > 0 ? replicasPerShard : nil,
-            write_spec: writesSpec ? nil : false)
+            replicas_per_shard: replicasPerShard > 0 || keyspace == .databases
+                ? replicasPerShard : nil,
+            write_spec: writesSpec ? nil : false, keyspace: keyspace == .slots ? nil : "\(keyspace)"
+        )
         if layout.isEmpty {
             document.request?.bootstrap = body
         } else {

@@ -147,7 +147,12 @@ struct SettingsReader {
         if settings.engine.forming.replicasPerShard > 0 {
             require("founders", for: "replicas-per-shard")
         }
+        let hasDatabases = settings.engine.forming.keyspace == .databases
+        if hasDatabases { require("founders", for: "keyspace") }
         guard !settings.founders.isEmpty else { return }
+        if hasDatabases, sources.values["replicas-per-shard"] == nil {
+            settings.engine.forming.replicasPerShard = settings.founders.count - 1
+        }
         let own = (
             resp: settings.announcePort ?? settings.port,
             bus: settings.announceBusPort ?? settings.busPort
@@ -168,7 +173,14 @@ struct SettingsReader {
         if count > FormationStep.founderLimit {
             found.append("name at most \(FormationStep.founderLimit); further nodes join them")
         }
-        if !count.isMultiple(of: size) {
+        if hasDatabases {
+            if count < size {
+                found.append(
+                    "\(count) nodes make no shard of \(size); name more, or lower "
+                        + "--replicas-per-shard")
+            }
+            if count < 3 { warnings.append("fewer than three founders survive no failure") }
+        } else if !count.isMultiple(of: size) {
             found.append(
                 "\(count) nodes make no whole shards of \(size); name a multiple of \(size), or "
                     + "change --replicas-per-shard")

@@ -123,7 +123,15 @@ extension Setting {
                 "replicas-per-shard", \.engine.forming.replicasPerShard,
                 .number(0...FormationStep.founderLimit - 1),
                 help: "replicas of each shard that the founders make, and of their spec; without "
-                    + "a spec, later nodes fill shards up to this number"),
+                    + "a spec, later nodes fill shards up to this number. With --keyspace "
+                    + "databases the default is all other founders"),
+            Setting(
+                "keyspace", \.engine.forming.keyspace,
+                .choice(
+                    KeyspaceKind.allCases.map { ("\($0)", $0) },
+                    refusal: "is not slots or databases"),
+                help: "what the founders make: shards for clients of Redis Cluster, or one shard "
+                    + "with databases for all other clients; the same on all nodes"),
             Setting(
                 "write-spec", \.engine.forming.writesSpec, .flag,
                 help: "the founders give their new cluster a spec, so that it repairs itself from "

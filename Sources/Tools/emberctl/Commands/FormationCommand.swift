@@ -19,8 +19,14 @@ struct FormationCommand: ParsableCommand {
         @Argument(help: ArgumentHelp("The Redis address of each node.", valueName: "address"))
         var addresses: [NodeAddressArgument]
 
-        @Option(help: ArgumentHelp("Replicas of each primary.", valueName: "count"))
-        var replicasPerShard = 0
+        @Option(
+            help: ArgumentHelp(
+                "Replicas of each primary; by default 0, or with databases all other nodes.",
+                valueName: "count"))
+        var replicasPerShard: Int?
+
+        @Option(help: KeyspaceArgument.help)
+        var keyspace = KeyspaceArgument.slots
 
         @Flag(help: "Gives the cluster no spec, so that only your orders change its shape.")
         var noSpec = false
@@ -33,8 +39,8 @@ struct FormationCommand: ParsableCommand {
             let client = try options.client(fallback: addresses[0].api)
             let manifest = ClusterManifestDocument(
                 nodes: addresses.map { NodeTargetDocument(address: $0.text, bus_port: $0.busPort) },
-                replicas_per_shard: replicasPerShard == 0 ? nil : replicasPerShard,
-                write_spec: noSpec ? false : nil)
+                replicas_per_shard: replicasPerShard,
+                write_spec: noSpec ? false : nil, keyspace: keyspace.member)
             var creation = Change(try APIRequest("POST", "/v1/cluster/bootstrap", json: manifest))
             creation.whenEmpty = "These nodes are a cluster already."
             creation.describe = { plan, topology in
@@ -87,4 +93,16 @@ struct NodeAddressArgument: ExpressibleByArgument {
         text = Endpoint.authority(address.host, address.port)
         api = Endpoint.authority(address.host, address.port &+ 1_000)
     }
+}
+
+/// The value of `--keyspace`.
+enum KeyspaceArgument: String, CaseIterable, ExpressibleByArgument {
+    case slots, databases
+
+    static var help: ArgumentHelp {
+        "Shards for clients of Redis Cluster, or one shard with databases for all others."
+    }
+
+    /// For the body of a bootstrap. Older releases refuse the member, so the default has none.
+    var member: String? { self == .slots ? nil : rawValue }
 }

@@ -1,0 +1,95 @@
+// The log's rules for the keyspace `databases` (DESIGN D29). One entry chooses it and gives all
+// slots to one shard. No later entry takes a slot from that shard, or changes the keyspace.
+
+extension ClusterState {
+    /// Whether the cluster is in ``KeyspaceKind/databases``. One shard has all slots then.
+    package var hasDatabases: Bool { settings.keyspace == .databases }
+
+    /// Whether a slot has or had an owner. Until then no node has keys of this cluster.
+    package var hasHadSlots: Bool { slots.assignedCount > 0 || !generations.runs.isEmpty }
+
+    /// Why the cluster cannot be formed in this keyspace; nil if it can, or has been.
+    package func refusal(ofChoosing keyspace: KeyspaceKind) -> ClusterError? {
+        guard keyspace != settings.keyspace else { return nil }
+        guard !hasHadSlots else { return .fixedKeyspace(settings.keyspace) }
+        let entry = ClusterCommand.formation(.layOutDatabases([]))
+        return permits(entry) ? automation.spec?.refusalInDatabases : .needs(entry.level)
+    }
+
+    /// Makes one shard of the members, and chooses the keyspace together with its slots.
+    mutating func layOutDatabases(_ members: [NodeID], _ index: Revision) -> ApplyOutcome {
+        guard !hasDatabases else { return .unchanged }
+        if let refusal = refusal(ofChoosing: .databases) { return .refused(refusal) }
+        let outcome = layOut([members], index)
+        guard outcome == .changed else { return outcome }
+        settings.keyspace = .databases
+        settings.revision = index
+        return .changed
+    }
+
+    /// Why a cluster with databases does not take the entry; nil if it does.
+    func refusal(inDatabases command: ClusterCommand) -> ClusterError? {
+        switch command {
+        case .assignSlots, .unassignSlots, .openSlot: return .oneShard
+        case .createJob(let job):
+            // The drain of a replica or a spare is a migration without moves.
+            guard case .migration(let plan) = job.kind else { return nil }
+            return plan.moves.isEmpty ? nil : .oneShard
+        case .automate(.specify(let spec)): return spec?.refusalInDatabases
+        case .addNode(let admission), .admitNode(let admission):
+            return admission.slots.isEmpty ? nil : .joinsDatabases
+        // The other cluster would get the slots, and not the keyspace.
+        case .seal: return .joinsDatabases
+        default: return nil
+        }
+    }
+
+    /// Why a change of settings must not lead to this keyspace, or to this number of databases.
+    func refusal(ofKeyspaceIn changed: ClusterSettings) -> ClusterError? {
+        guard changed.keyspace == settings.keyspace else {
+            return hasHadSlots
+                ? .fixedKeyspace(settings.keyspace)
+                : .unsupported("choose the keyspace with POST /v1/cluster/bootstrap")
+        }
+        guard hasHadSlots, changed.databaseCount != settings.databaseCount else { return nil }
+        guard hasDatabases else {
+            return .invalidArgument(
+                pointer: "/databases",
+                message: "cannot change in the keyspace slots, which has only database 0")
+        }
+        guard changed.databaseCount < settings.databaseCount else { return nil }
+        return .invalidArgument(
+            pointer: "/databases",
+            message: "can only rise from \(settings.databaseCount), because each may have keys")
+    }
+}
+
+extension ClusterSpec {
+    /// Why a cluster with databases cannot have this spec; nil if it can.
+    fileprivate var refusalInDatabases: ClusterError? {
+        if let shardCount, shardCount > 1 { return .oneShard }
+        guard loadMode == .auto else { return nil }
+        return .unsupported(
+            "the keyspace databases has one shard, so there is no load to balance; set the "
+                + "spec's mode for the load to off")
+    }
+}
+
+extension ClusterError {
+    /// The refusal of whatever moves slots in the keyspace `databases`.
+    package static let oneShard = ClusterError.unsupported(
+        "in the keyspace databases one shard has all keys, and they stay there; to grow, restore "
+            + "a backup of database 0 into a cluster with the keyspace slots")
+
+    /// The refusal of a join in which a cluster with databases meets more than a blank node.
+    package static let joinsDatabases = ClusterError.unsupported(
+        "a cluster with the keyspace databases joins no other, and takes in only single nodes "
+            + "that have never had slots or keys; start the new node with an empty data "
+            + "directory, and add it through a member of that cluster")
+
+    fileprivate static func fixedKeyspace(_ keyspace: KeyspaceKind) -> ClusterError {
+        .unsupported(
+            "the cluster has the keyspace \(keyspace), which cannot change; form another cluster "
+                + "of nodes with empty data directories, and restore a backup there")
+    }
+}
