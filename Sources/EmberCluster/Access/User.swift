@@ -78,7 +78,7 @@ public struct User: Identifiable, Hashable, Sendable {
         user.rules = [
             "~*", "+@write", "-migrate", "+exists", "+dbsize", "+info", "+wait",
             "+cluster|getkeysinslot", "+client|setname", "+client|kill", "+pexpiretime", "+multi",
-            "+exec",
+            "+exec", "+select", "+scan",
         ]
         return user
     }

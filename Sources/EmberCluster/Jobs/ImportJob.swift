@@ -10,6 +10,16 @@ public struct ImportOrder: Hashable, Sendable {
         case file(String)
         /// Files that a client sends to the node that runs the job.
         case upload(ImportUpload)
+        /// The server that sentinels name as the primary, at any time.
+        case sentinels(ImportSentinels)
+
+        /// Whether the keys are those of running servers, whose changes are followed.
+        public var isServer: Bool {
+            switch self {
+            case .server, .sentinels: true
+            case .file, .upload: false
+            }
+        }
     }
 
     /// Stays the same when the job moves to another process.
@@ -30,6 +40,11 @@ public struct ImportOrder: Hashable, Sendable {
     /// Nil unless a client sends the keys.
     public var upload: ImportUpload? {
         if case .upload(let upload) = source { upload } else { nil }
+    }
+
+    /// Nil unless sentinels name the source.
+    public var sentinels: ImportSentinels? {
+        if case .sentinels(let sentinels) = source { sentinels } else { nil }
     }
 
     /// The phase in which the job takes the last changes from a server. An operator sets it.
@@ -83,6 +98,42 @@ public struct ImportUpload: Hashable, Sendable {
     }
 }
 
+/// The sentinels that watch the source of an import. Their password is not part of it.
+public struct ImportSentinels: Hashable, Sendable {
+    /// Where a sentinel listens.
+    public struct Address: Hashable, Sendable {
+        /// A name or a numeric address.
+        public let host: String
+        /// Its TCP port.
+        public let port: UInt16
+
+        /// Checks nothing.
+        public init(host: String, port: UInt16) {
+            self.host = host
+            self.port = port
+        }
+    }
+
+    /// Under which they watch the primary.
+    public let name: String
+    /// 1 to ``addressLimit``.
+    public let addresses: [Address]
+    /// Whether the sentinels are reached with TLS. ``ImportOrder/usesTLS`` is for the primary.
+    public let usesTLS: Bool
+
+    /// Each of them is asked once a second.
+    public static let addressLimit = 16
+    /// Bytes in a name.
+    public static let nameByteLimit = 128
+
+    /// Checks nothing. The job fails if no sentinel knows the name.
+    public init(name: String, addresses: [Address], usesTLS: Bool = false) {
+        self.name = name
+        self.addresses = addresses
+        self.usesTLS = usesTLS
+    }
+}
+
 /// A change of an import that holds only while a certain process runs it.
 public enum ImportStep: Hashable, Sendable {
     /// The job enters this phase.
@@ -103,6 +154,9 @@ package struct ImportAccess: Hashable, Sendable, CustomStringConvertible {
     package let nodes: [ImportOrder.Source]
     /// The replication ID of a stand-alone source. It shows which replica has taken its place.
     package let history: String?
+    /// For the login at the sentinels. The user counts only with a password.
+    package var sentinelUsername: String?
+    package var sentinelPassword: String?
 
     /// One node that answers is enough to find the others.
     package static let nodeLimit = 16
@@ -133,18 +187,19 @@ extension Job {
 }
 
 extension ImportOrder.Source: CustomStringConvertible {
-    /// `host:port`, or the name of the file or the upload.
+    /// `host:port`, or the name of the file, the upload or the watched primary.
     public var description: String {
         switch self {
         case .server(let host, let port): NodeAddress.authority(host, port)
         case .file(let name): name
         case .upload(let upload): upload.name
+        case .sentinels(let sentinels): sentinels.name
         }
     }
 }
 
 extension ImportOrder: JobOrder {
-    package var level: FeatureLevel { .sixth }
+    package var level: FeatureLevel { sentinels == nil ? .sixth : .seventh }
     package var requiredRole: AccessRole { .admin }
 
     package func refusal(in state: ClusterState) -> ClusterError? {

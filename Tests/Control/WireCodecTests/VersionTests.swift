@@ -89,6 +89,18 @@ import WireSpecimens
         #expect(try messages(in: bytes, readAt: 7).skipped == 0)
     }
 
+    @Test func `an import through sentinels is one of level 7`() throws {
+        let sentinels = ImportSentinels(
+            name: "main", addresses: [.init(host: "h", port: 26_379)], usesTLS: true)
+        let order = ImportOrder(from: .sentinels(sentinels), by: peer.node, boot: 1)
+        #expect(try ImportOrder(wireBytes: order.wireBytes) == order)
+        #expect(order.level == .seventh)
+        var access = ImportAccess(
+            of: JobID(high: 1, low: 2), username: nil, password: nil, nodes: [])
+        (access.sentinelUsername, access.sentinelPassword) = ("user", "secret")
+        #expect(try ImportAccess(wireBytes: access.wireBytes) == access)
+    }
+
     @Test func `fields at the end of a record are skipped`() throws {
         let raise = ClusterCommand.raiseLevel(.seventh, seen: 1, lease: .seconds(1))
         var bytes = raise.wireBytes + [1, 2, 3]

@@ -15,7 +15,7 @@ extension ClusterEngine {
             return proposeInternally(.endJob(job.id, .cancelled, at: time), at: now)
         }
         // A new process empties the cluster first, and has none of the former one's files.
-        if case .server = order.source, !order.merges, job.hasBegun {
+        if order.source.isServer, !order.merges, job.hasBegun {
             let step = ImportStep.move(to: local.id, local.boot)
             return proposeInternally(
                 .steerImport(job.id, runner: order.node, order.boot, step), at: now)

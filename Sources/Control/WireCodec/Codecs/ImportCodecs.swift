@@ -1,10 +1,12 @@
 import EmberCluster
 
 // An import stands in a record, so a later version can add fields at its end:
-//   source  uint8 kind, its host or name, uint16 port; an upload: varint bytes, varint keys, slots
+//   source  uint8 kind, its host or name, uint16 port; an upload: varint bytes, varint keys, slots;
+//           sentinels: uses TLS, list of host and uint16 port
 //   import  source, node, varint boot, merges, uint8 (1: is partial, 2: uses TLS)
 //   step    uint8 kind; 0: phase; 1: status, signed varint time; 2: node, varint boot
-//   access  job id, optional user, optional password, optional history, list of sources
+//   access  job id, optional user, optional password, optional history, list of sources;
+//           only with a password for sentinels: optional user, password
 
 private let nameByteLimit = 4_096
 
@@ -26,6 +28,12 @@ extension ImportOrder.Source: WireCodable {
             writer.varint(UInt64(upload.byteCount))
             writer.varint(UInt64(upload.keyCount))
             writer.value(upload.slots)
+        case .sentinels(let sentinels):
+            writer.uint8(3)
+            writer.text(sentinels.name)
+            writer.uint16(0)
+            writer.bool(sentinels.usesTLS)
+            writer.list(sentinels.addresses)
         }
     }
 
@@ -43,8 +51,26 @@ extension ImportOrder.Source: WireCodable {
                     name: name, byteCount: try reader.number("upload bytes", limit: limit),
                     keyCount: try reader.number("upload keys", limit: limit),
                     slots: try reader.value()))
+        case (3, 0):
+            let usesTLS = try reader.bool("sentinel TLS")
+            let addresses: [ImportSentinels.Address] = try reader.list(
+                "sentinels", limit: ImportSentinels.addressLimit)
+            self = .sentinels(ImportSentinels(name: name, addresses: addresses, usesTLS: usesTLS))
         default: throw reader.error("import source", .unknownKind(UInt64(kind)))
         }
+    }
+}
+
+extension ImportSentinels.Address: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.text(host)
+        writer.uint16(port)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            host: try reader.text("sentinel host", limit: nameByteLimit),
+            port: try reader.uint16("sentinel port"))
     }
 }
 
@@ -96,6 +122,9 @@ extension ImportAccess: WireCodable {
         writer.value(job)
         for text in [username, password, history] { writer.optionalText(text) }
         writer.list(nodes)
+        guard let sentinelPassword else { return }
+        writer.optionalText(sentinelUsername)
+        writer.text(sentinelPassword)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -106,5 +135,9 @@ extension ImportAccess: WireCodable {
         self.init(
             of: job, username: user, password: password,
             nodes: try reader.list("source nodes", limit: Self.nodeLimit), history: history)
+        // These two fields have at least two bytes.
+        guard reader.remaining >= 2 else { return }
+        sentinelUsername = try reader.optionalText("sentinel user", limit: nameByteLimit)
+        sentinelPassword = try reader.text("sentinel password", limit: nameByteLimit)
     }
 }

@@ -57,7 +57,7 @@ extension ImportedKey {
     /// The same key without what modules have attached to it; nil if they have attached nothing.
     package var withoutMetadata: ImportedKey? {
         payload.flatMap(ValuePayload.removingMetadata).map {
-            ImportedKey(name, payload: $0, expiry: expiry)
+            ImportedKey(name, in: database, payload: $0, expiry: expiry)
         }
     }
 }

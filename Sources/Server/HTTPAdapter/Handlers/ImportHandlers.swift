@@ -35,6 +35,7 @@ extension ImportRequestDocument {
         switch order.source {
         case .server: source = order.source.description
         case .file(let name): file = name
+        case .sentinels: break
         case .upload(let order):
             upload = UploadDocument(
                 name: order.name, byte_count: order.byteCount, key_count: order.keyCount,
@@ -156,7 +157,7 @@ extension BlockerDocument {
 extension ImportOrder.Source {
     var subject: String {
         switch self {
-        case .server: "address:\(self)"
+        case .server, .sentinels: "address:\(self)"
         case .file: "file:\(self)"
         case .upload: "upload:\(self)"
         }

@@ -101,7 +101,7 @@ final class ImportRunner: KeyImports {
                         .survey(ImportAddress(host: host, port: port))
                 case .file(let name): survey = try await SourceFile(name, on: disk).survey()
                 // Its bytes are not here yet.
-                case .upload: break
+                case .upload, .sentinels: break
                 }
             } catch {
                 survey.blockers.append(error)
