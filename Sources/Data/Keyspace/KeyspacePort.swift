@@ -51,6 +51,12 @@ public struct KeyspaceCall {
         self.diskByteLimit = diskByteLimit
     }
 
+    /// The database to which a command without keys confines itself. Nil if it may concern all
+    /// slots, as `FLUSHALL` does.
+    package var soleDatabase: Database? {
+        database != nil && command.staysInDatabase ? database : nil
+    }
+
     /// Whether the command comes from another store or from the disk. Such a call has no time.
     var isEffect: Bool { time == .min }
 }
@@ -92,6 +98,14 @@ extension CommandID {
     package var diskUse: DiskUse {
         isKeyspaceWrite ? CommandTable.standard[self].diskUse : .grows
     }
+
+    /// Whether the command names no key and concerns only the selected database, if there is one.
+    /// So a unit needs to hold only that slot.
+    package var staysInDatabase: Bool { Self.withinDatabase.contains(self) }
+
+    private static let withinDatabase = CommandTable.standard.all.filter {
+        ["dbsize", "scan", "keys", "randomkey", "flushdb"].contains($0.fullName)
+    }.map(\.id)
 
     /// Whether the command reads or writes keys without naming them. Such a command needs a lease,
     /// like commands that name keys. Redis differs: there a primary that is cut off still answers

@@ -24,6 +24,8 @@ package struct ReplicaRequest: Hashable, Sendable {
     /// The position of the replica's data in the stream; nil if it has none, or only a part of a
     /// copy.
     package let position: HistoryPosition?
+    /// Of the replica's cluster. It is the request's last byte, and left out for `slots`.
+    package var keyspace = KeyspaceKind.slots
 }
 
 /// A message of the replication protocol. Buffers in it are valid only while it is handled.
@@ -173,9 +175,11 @@ extension [UInt8] {
         add(request.shard)
         add(request.since)
         add(request.position == nil ? 0 : 1 as UInt8)
-        guard let position = request.position else { return }
-        add(position.history)
-        add(position.offset)
+        if let position = request.position {
+            add(position.history)
+            add(position.offset)
+        }
+        if request.keyspace != .slots { add(request.keyspace.rawValue) }
     }
 
     /// Appends the id of a node, shard or cluster: 8, 8 and 4 bytes.
@@ -301,8 +305,12 @@ package struct BodyReader {
         let hasPosition = try next(UInt8.self) != 0
         let position =
             hasPosition ? HistoryPosition(history: try history(), offset: try next()) : nil
+        guard let keyspace = KeyspaceKind(rawValue: rest.first ?? 0) else {
+            throw .refused("the replica has a keyspace that this version does not know")
+        }
         return ReplicaRequest(
-            node: node, boot: boot, shard: shard, since: since, position: position)
+            node: node, boot: boot, shard: shard, since: since, position: position,
+            keyspace: keyspace)
     }
 
     mutating func histories() throws(LinkEnd) -> HistoryChain {

@@ -28,6 +28,12 @@ extension ReplicatedStore {
             + "shard waits for another member that has the keys, or for a start with --repair-keys"
     }
 
+    var otherKeyspaceMessage: String {
+        "the cluster has the keyspace '\(keyspaceKind)', and the key files were written in the "
+            + "other one; move the folder 'keys' away, and put this cluster's own in its place or "
+            + "restore a backup"
+    }
+
     /// Empties the store and drops its journal, so that the files can be read again.
     package func beginRecovery() {
         forget()

@@ -23,6 +23,8 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     package internal(set) var keptBoot = Boot.none
     /// The process that has the store. Its ``Replicator`` sets this.
     package var boot = Boot.none
+    /// The keyspace of the node's cluster. The ``Replicator`` sets this.
+    package var keyspaceKind = KeyspaceKind.slots
     /// The only nodes that may follow this store; nil: any node may.
     package var followers: [NodeID]?
     /// Clients of a partition wait while about so many bytes of its keys are copied: for a replica,
@@ -101,6 +103,11 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     ///   only, if there is one. A later replica then needs a copy first.
     package func lead(_ history: History, isFollowed: Bool) {
         if isDamaged, !isFollowed, let disk { return disk.fail(Self.loneDamageMessage) }
+        if isRecovered, histories?.current.shard == history.shard, let disk,
+            keyspace.hasKeys(outside: keyspaceKind)
+        {
+            return disk.fail(otherKeyspaceMessage)
+        }
         let wasIntact = !isDamaged && completeData(of: history.shard) != nil
         let isEmptied = replacePartialCopy(in: history.shard)
         // The node was chosen for whole files. The next process reports what is left of them.

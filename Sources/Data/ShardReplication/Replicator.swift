@@ -20,8 +20,13 @@ package struct ReplicationAssignment: Hashable, Sendable {
     package let since: Revision
     /// The process of this node, as the others know it. A node that is readmitted gets another one.
     package let boot: Boot
+    package let keyspace: KeyspaceKind
 
-    package init(_ role: Role, of shard: ShardID, since: Revision, as boot: Boot) {
+    package init(
+        _ role: Role, of shard: ShardID, since: Revision, as boot: Boot,
+        in keyspace: KeyspaceKind = .slots
+    ) {
+        self.keyspace = keyspace
         self.role = role
         self.shard = shard
         self.since = since
@@ -114,7 +119,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     package func follow(_ assignment: ReplicationAssignment, at now: Instant) {
         guard assignment != self.assignment else { return }
         self.assignment = assignment
-        store.boot = assignment.boot
+        (store.boot, store.keyspaceKind) = (assignment.boot, assignment.keyspace)
         // The links end before the new history begins, so that they carry nothing of it.
         endAll(.roleChanged, at: now)
         (failures, nextAttempt, pause) = (0, now, nil)
@@ -145,7 +150,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         }
         let request = ReplicaRequest(
             node: node, boot: boot, shard: assignment.shard, since: assignment.since,
-            position: store.positionToContinue(in: assignment.shard))
+            position: store.positionToContinue(in: assignment.shard), keyspace: assignment.keyspace)
         lastLink += 1
         primary = ReplicaLink(
             id: lastLink, to: target, asking: request, keptThrough: store.journaled, at: now)

@@ -58,7 +58,9 @@ extension BacklogAccess {
 
     package func markFlush(at time: Int64, revision: Revision) {
         withBacklog { backlog in
-            guard backlog.marks.last?.time != time else { return }
+            guard backlog.marks.last?.time != time || backlog.marks.last?.kind != .flush else {
+                return
+            }
             _ = backlog.mark(.flush, at: time, revision: revision)
         }
     }

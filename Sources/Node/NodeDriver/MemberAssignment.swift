@@ -44,7 +44,9 @@ package struct MemberAssignment: Hashable, Sendable {
         let role: ReplicationAssignment.Role =
             isPrimary ? .primary(isFollowed: !shard.replicas.isEmpty) : .replica(of: shard.primary)
         self.init(
-            ReplicationAssignment(role, of: shard.id, since: shard.primarySince, as: view.boot),
+            ReplicationAssignment(
+                role, of: shard.id, since: shard.primarySince, as: view.boot,
+                in: view.state.settings.keyspace),
             inSync: shard.inSync.filter { $0.node != shard.primary }, view.state.settings)
         unpromotable = shard.replicas.filter { view.state.nodes[$0]?.promotion == .mustNot }
         failoverPauseEnd = view.state.pause(of: .failover, at: 0)?.expiresAt ?? 0

@@ -16,7 +16,7 @@ private final class NotificationTape: KeyEventSink, @unchecked Sendable {
 
     func append(_ events: KeyEvents) {
         events.forEach { event, key in
-            guard case .notification(let name) = event else { return }
+            guard case .notification(let name, _) = event else { return }
             lines.append("\(name) \(String(decoding: key, as: UTF8.self))")
         }
     }

@@ -24,7 +24,7 @@ private final class EventList: KeyEventSink, @unchecked Sendable {
     func append(_ events: KeyEvents) {
         events.forEach { event, key in
             let name = String(decoding: key, as: UTF8.self)
-            if case .notification(let word) = event { lines.append("\(word) \(name)") }
+            if case .notification(let word, _) = event { lines.append("\(word) \(name)") }
             if case .change = event { lines.append("change \(name)") }
         }
     }

@@ -166,7 +166,7 @@ extension StorePartition {
         events?.beginUnit()
         endCommand(in: slot)
         serveWaiters()
-        effects?.endUnit(slot: slot)
+        effects?.endUnit(slot: slot, in: keyspace(of: slot))
         events?.endUnit()
     }
 
@@ -240,12 +240,18 @@ extension StorePartition {
         (reply.version, reply.byteLimit) = (request.version, request.replyByteLimit)
         reply.spareByteCount = request.spareByteCount
         let readyCount = waiters.ready.count
+        let keyspace = keyspace(of: request.slot)
+        beginEvents(in: request.slot)
         request.withFrame { frame in
-            var call = KeyspaceCall(request.command, frame, slot: request.slot, now: time)
+            var call = KeyspaceCall(
+                request.command, frame, slot: request.slot,
+                in: keyspace.database(of: request.slot), now: time)
             call.waiter = .passUnretained(waiter)
             dispatch(call, into: &reply)
         }
-        if Mutant.servedPopNotRecorded.isPlanted { effects?.handOver(slot: request.slot) }
+        if Mutant.servedPopNotRecorded.isPlanted {
+            effects?.handOver(slot: request.slot, in: keyspace)
+        }
         endCommand(in: request.slot)
         // Of the blocking commands on lists, only the moves need memory.
         let isPop = request.type != .stream && !request.command.mayNeedMemory

@@ -26,7 +26,7 @@ extension Command {
     private static let keyspace = [
         Command(
             "dbsize", 1, [.readOnly, .fast], .keyspace, tips: [.requestAllShards, .responseSum],
-            touchesKeys: false, onKeyspace: { $2.integer($0.totalKeyCount()) }),
+            touchesKeys: false, onKeyspace: { $2.integer($0.keyCount(of: $1.database)) }),
         Command(
             "scan", -2, [.readOnly], .keyspace, tips: [.nondeterministicOutput, .requestSpecial],
             onKeyspace: { $0.scan($1, into: &$2) }),

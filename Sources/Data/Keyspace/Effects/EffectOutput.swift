@@ -21,7 +21,13 @@ final class EffectOutput {
     private var depth = 0
     /// A unit of another store that is being executed here. It goes on as it came.
     private var original: UnsafeRawBufferPointer?
-    /// The mark for the unit's first removal of all keys, and where ``composed`` has that removal.
+    /// Whether the unit holds all slots, so that its commands must name their databases.
+    private var spansSlots = false
+    /// The database of the last `SELECT` in ``composed``.
+    private var selected: Database?
+    /// While such a unit has effects on one database only: that one, and the end of its `SELECT`.
+    private var sole: (database: Database, start: Int)?
+    /// The mark for the unit's first flush, and where ``composed`` has that flush.
     private var flush: (position: Int, time: Int64, revision: Revision)?
     /// ``EmbeddedKeyspace/lastFlushMarkTime``.
     var flushMarkTime: Int64?
@@ -33,8 +39,8 @@ final class EffectOutput {
     /// Begins a unit of several commands.
     ///
     /// - Parameter original: The unit's effects, if they came from another store.
-    func beginUnit(original: UnsafeRawBufferPointer? = nil) {
-        if depth == 0 { self.original = original }
+    func beginUnit(original: UnsafeRawBufferPointer? = nil, spansSlots: Bool = false) {
+        if depth == 0 { (self.original, self.spansSlots) = (original, spansSlots) }
         depth += 1
     }
 
@@ -42,12 +48,13 @@ final class EffectOutput {
     func discardOriginal() { original = nil }
 
     /// - Parameter slot: Of all keys; nil for several slots.
-    func endUnit(slot: HashSlot?) {
+    func endUnit(slot: HashSlot?, in keyspace: KeyspaceKind) {
         depth -= 1
-        if slot == nil, depth == 0, let flush = flush.take() {
-            sink.markFlush(at: flush.time, revision: flush.revision)
-        }
-        handOver(slot: slot)
+        guard depth == 0 else { return handOver(slot: slot, in: keyspace) }
+        if let flush = flush.take() { sink.markFlush(at: flush.time, revision: flush.revision) }
+        selected = nil
+        guard let sole = sole.take() else { return handOver(slot: slot, in: keyspace) }
+        appendComposed(from: sole.start, slot: sole.database.slot, in: .databases)
     }
 
     /// The size of the unit's effects, between two of its commands.
@@ -56,7 +63,8 @@ final class EffectOutput {
     /// Drops the effects since ``composedByteCount`` was `mark`, between two commands of a unit.
     func truncate(to mark: Int) {
         composed.truncate(to: mark)
-        commandStart = mark
+        (commandStart, selected) = (mark, nil)
+        if mark == 0 { sole = nil }
         if flush?.position ?? .min >= mark { flush = nil }
     }
 
@@ -70,9 +78,10 @@ final class EffectOutput {
 
     /// Hands the effects of one command over, unless it is part of a unit. Commands call
     /// ``StorePartition/endCommand(in:)``.
-    func handOver(slot: HashSlot?) {
+    func handOver(slot: HashSlot?, in keyspace: KeyspaceKind) {
         guard depth == 0 else {
             copyRequest()
+            if spansSlots, let database = slot.flatMap(keyspace.database) { select(database) }
             commandStart = composed.count
             return
         }
@@ -80,10 +89,28 @@ final class EffectOutput {
             self.original = nil
             return append(original)
         }
-        let parts = (composed.bytes, request ?? UnsafeRawBufferPointer(start: nil, count: 0))
+        appendComposed(from: 0, slot: slot, in: keyspace)
+    }
+
+    /// Puts a `SELECT` before the effects of the present command, if they need one.
+    private func select(_ database: Database) {
+        let end = composed.count
+        guard database != selected, end > commandStart else { return }
+        composed.select(database)
+        composed.bringForward(from: end, to: commandStart)
+        selected = database
+        sole = commandStart == 0 ? (database, composed.count - end) : nil
+    }
+
+    @inline(__always)
+    private func appendComposed(from start: Int, slot: HashSlot?, in keyspace: KeyspaceKind) {
+        let parts = (
+            UnsafeRawBufferPointer(rebasing: composed.bytes[start...]),
+            request ?? UnsafeRawBufferPointer(start: nil, count: 0)
+        )
         let byteCount = parts.0.count + parts.1.count
         guard byteCount > 0 else { return }
-        let head = EffectHead(.commands, slot: slot, bodyByteCount: byteCount)
+        let head = EffectHead(.commands, slot: slot, in: keyspace, bodyByteCount: byteCount)
         sink.append(EffectUnit(head: head, parts: parts))
         composed.removeAll()
         (request, commandStart) = (nil, 0)
@@ -158,23 +185,35 @@ final class EffectOutput {
     }
 
     func addRemovalOfAll(at now: Int64, revision: Revision) {
+        addFlush("FLUSHALL", at: now, revision: revision)
+        (commandStart, sole) = (composed.count, nil)
+    }
+
+    /// The database is that of the command, as for an effect on keys.
+    func addRemovalOfDatabase(at now: Int64, revision: Revision) {
+        addFlush("FLUSHDB", at: now, revision: revision)
+    }
+
+    private func addFlush(_ name: StaticString, at now: Int64, revision: Revision) {
         guard begin() else { return }
         flush = flush ?? sink.flushMarkTime(at: now).map { (composed.count, $0, revision) }
         flushMarkTime = flush?.time
         composed.array(1)
-        composed.bulk("FLUSHALL")
-        commandStart = composed.count
+        composed.bulk(name)
     }
 
     /// A unit of its own. Never within another one, because topologies do not change there.
-    func addGeneration(_ generation: Revision?, of slot: HashSlot, isEmptied: Bool) {
+    func addGeneration(
+        _ generation: Revision?, of slot: HashSlot, in keyspace: KeyspaceKind, isEmptied: Bool
+    ) {
         count += 1
         guard original == nil else { return }
         precondition(depth == 0, "the generation of slot \(slot) changes in a unit")
         withUnsafeBytes(of: (generation ?? 0).littleEndian) { bytes in
             let body = UnsafeRawBufferPointer(rebasing: bytes[..<(generation == nil ? 0 : 8)])
             let head = EffectHead(
-                isEmptied ? .slotEmptied : .slotKept, slot: slot, bodyByteCount: body.count)
+                isEmptied ? .slotEmptied : .slotKept, slot: slot, in: keyspace,
+                bodyByteCount: body.count)
             let nothing = UnsafeRawBufferPointer(start: nil, count: 0)
             sink.append(EffectUnit(head: head, parts: (body, nothing)))
         }
@@ -182,6 +221,12 @@ final class EffectOutput {
 }
 
 extension ReplyWriter {
+    mutating func select(_ database: Database) {
+        array(2)
+        bulk("SELECT")
+        bulk(decimal: UInt64(database.index))
+    }
+
     mutating func command(_ frame: CommandFrame) {
         array(frame.count)
         for position in 0..<frame.count { bulk(frame[position]) }

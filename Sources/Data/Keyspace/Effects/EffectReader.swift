@@ -51,6 +51,22 @@ package struct SkippedEffects: Hashable, Sendable {
 ///
 /// Owner: who reads the stream.
 package struct EffectReader: ~Copyable {
+    /// A command of a unit.
+    private enum Effect {
+        case onKeys(CommandID, CommandFrame, HashSlot)
+        /// `SELECT`. It only changes the ``Cursor``.
+        case selection
+        /// The keys of a database are removed, or without one all keys.
+        case flush(Database?)
+    }
+
+    /// How far the body of a unit is read.
+    private struct Cursor {
+        var position = 0
+        /// Of the next commands.
+        var database: Database?
+    }
+
     /// A copied value has some bytes more than the largest one of a client.
     static let limits = {
         var limits = RequestLimits()
@@ -94,7 +110,8 @@ package struct EffectReader: ~Copyable {
                 fetched = position + prefetch.fetch(rest, in: keyspace)
             }
             if let arriving {
-                guard head.kind == .commands, let slot = head.slot, arriving.contains(slot)
+                guard head.kind == .commands, head.database == nil, let slot = head.slot,
+                    arriving.contains(slot)
                 else { throw .malformed }
             }
             let isArriving = arriving != nil
@@ -112,7 +129,7 @@ package struct EffectReader: ~Copyable {
     ) throws(EffectError) {
         let body = UnsafeRawBufferPointer(rebasing: unit[EffectHead.byteCount...])
         if head.kind == .commands, !isArriving, let slot = head.slot,
-            try applyAlone(body, of: unit, in: slot, to: keyspace)
+            try applyAlone(body, of: unit, in: slot, database: head.database, to: keyspace)
         {
             return
         }
@@ -121,7 +138,7 @@ package struct EffectReader: ~Copyable {
             return
         }
         let hasCommands = head.kind == .commands || head.kind == .copyPart
-        guard hasCommands ? isValid(body, in: head.slot) : [0, 8].contains(body.count)
+        guard hasCommands ? isValid(body, behind: head) : [0, 8].contains(body.count)
         else { throw .malformed }
         let scope = head.slot.map(UnitScope.slot) ?? .allSlots
         var refusal: String?
@@ -130,13 +147,13 @@ package struct EffectReader: ~Copyable {
                 refusal = "slot \(slot) takes no keys from another shard now"
             } else if let slot = head.slot, head.kind == .copyPart || head.kind == .copyEnd {
                 held.setPartial(hasCommands, slot)
-                if hasCommands { refusal = execute(body, isOfCopy: true, in: held) }
+                if hasCommands { refusal = execute(body, behind: head, in: held) }
             } else if let slot = head.slot, !hasCommands {
                 let generation =
                     body.isEmpty ? nil : UInt64(littleEndian: body.loadUnaligned(as: UInt64.self))
                 held.apply(generation: generation, of: slot, isEmptied: head.kind == .slotEmptied)
             } else {
-                refusal = execute(body, isOfCopy: false, in: held)
+                refusal = execute(body, behind: head, in: held)
             }
             if isArriving, refusal != nil { held.discardOriginal() }
         }
@@ -145,21 +162,19 @@ package struct EffectReader: ~Copyable {
 
     /// Executes a unit of one command. Nearly all units are of this kind.
     ///
-    /// - Returns: False, and nothing is done, if the unit is not exactly one readable command.
+    /// - Returns: False, and nothing is done, if the unit is not exactly one command on keys.
     private mutating func applyAlone<Partitions>(
         _ body: UnsafeRawBufferPointer, of unit: UnsafeRawBufferPointer, in slot: HashSlot,
-        to keyspace: EmbeddedKeyspace<Partitions>
+        database: Database?, to keyspace: EmbeddedKeyspace<Partitions>
     ) throws(EffectError) -> Bool {
-        guard let (command, frame, count) = next(body, at: 0), count == body.count else {
-            return false
-        }
-        guard case .slot(slot) = CommandTable.standard.routing(of: frame, for: command, in: nil) else {
-            throw .malformed
-        }
+        var cursor = Cursor(database: database)
+        guard case .onKeys(let command, let frame, slot)? = next(in: body, &cursor),
+            cursor.position == body.count
+        else { return false }
         keyspace.partitions.withPartition(keyspace.layout.partition(of: slot)) { partition in
             partition.effects?.beginUnit(original: unit)
-            partition.apply(command, frame, in: slot, into: &reply)
-            partition.effects?.endUnit(slot: slot)
+            partition.apply(command, frame, in: slot, database: database, into: &reply)
+            partition.effects?.endUnit(slot: slot, in: partition.keyspace(of: slot))
         }
         if let refusal = refusal(of: command, in: slot) { throw .refused(refusal) }
         return true
@@ -177,34 +192,36 @@ package struct EffectReader: ~Copyable {
         return nil
     }
 
-    /// Whether all commands can be read, and are of this slot.
-    private mutating func isValid(_ body: UnsafeRawBufferPointer, in slot: HashSlot?) -> Bool {
-        var position = 0
-        while position < body.count {
-            guard let (command, frame, count) = next(body, at: position) else { return false }
-            switch CommandTable.standard.routing(of: frame, for: command, in: nil) {
-            case .slot(let found) where found == slot ?? found: break
-            // Of the commands without keys, only `FLUSHALL` writes.
-            case .anywhere where command.isWrite && slot == nil: break
-            default: return false
-            }
-            position += count
+    /// Whether all commands can be read, and are of the head's slot.
+    private mutating func isValid(_ body: UnsafeRawBufferPointer, behind head: EffectHead) -> Bool {
+        var cursor = Cursor(database: head.database)
+        while cursor.position < body.count {
+            let isValid =
+                switch next(in: body, &cursor) {
+                case .onKeys(_, _, let slot)?: slot == head.slot ?? slot
+                case .selection?, .flush(nil)?: head.slot == nil
+                case .flush?: head.kind == .commands
+                case nil: false
+                }
+            guard isValid else { return false }
         }
         return true
     }
 
     /// The first refusal, if there is one.
     private mutating func execute(
-        _ body: UnsafeRawBufferPointer, isOfCopy: Bool, in unit: borrowing KeyspaceUnit
+        _ body: UnsafeRawBufferPointer, behind head: EffectHead, in unit: borrowing KeyspaceUnit
     ) -> String? {
-        var position = 0
-        while let (command, frame, count) = next(body, at: position) {
-            position += count
-            if case .slot(let slot) = CommandTable.standard.routing(of: frame, for: command, in: nil) {
-                unit.apply(command, frame, in: slot, isOfCopy: isOfCopy, into: &reply)
+        var cursor = Cursor(database: head.database)
+        while let effect = next(in: body, &cursor) {
+            switch effect {
+            case .onKeys(let command, let frame, let slot):
+                unit.apply(
+                    command, frame, in: slot, database: cursor.database,
+                    isOfCopy: head.kind == .copyPart, into: &reply)
                 if let refusal = refusal(of: command, in: slot) { return refusal }
-            } else {
-                unit.removeAll()
+            case .selection: break
+            case .flush(let database): unit.removeAll(of: database)
             }
         }
         return nil
@@ -225,38 +242,58 @@ package struct EffectReader: ~Copyable {
     package mutating func divideAfterFlush(
         _ body: UnsafeRawBufferPointer, over slots: SlotSet
     ) -> (units: [UInt8], removesAll: Bool) {
-        var parts: [(slot: HashSlot, commands: [UInt8])] = []
+        var parts: [(slot: HashSlot, keyspace: KeyspaceKind, commands: [UInt8])] = []
         var removesAll = false
-        var position = 0
-        while let (command, frame, count) = next(body, at: position) {
-            let bytes = body[position..<position + count]
-            position += count
-            guard case .slot(let slot) = CommandTable.standard.routing(of: frame, for: command, in: nil)
-            else {
+        var cursor = Cursor()
+        while case let start = cursor.position, let effect = next(in: body, &cursor) {
+            let slot: HashSlot
+            switch effect {
+            case .onKeys(_, _, let own): slot = own
+            case .flush(let database?): slot = database.slot
+            case .selection: continue
+            case .flush(nil):
                 (parts, removesAll) = ([], true)
                 continue
             }
             guard slots.contains(slot) else { continue }
+            let bytes = body[start..<cursor.position]
             if let index = parts.firstIndex(where: { $0.slot == slot }) {
                 parts[index].commands += bytes
             } else {
-                parts.append((slot, Array(bytes)))
+                parts.append((slot, cursor.database == nil ? .slots : .databases, Array(bytes)))
             }
         }
         let units = parts.reduce(into: [UInt8]()) {
-            $0.addUnit(.commands, in: $1.slot, $1.commands)
+            $0.addUnit(.commands, in: $1.slot, of: $1.keyspace, $1.commands)
         }
         return (units, removesAll)
     }
 
-    private mutating func next(
-        _ body: UnsafeRawBufferPointer, at position: Int
-    ) -> (command: CommandID, frame: CommandFrame, byteCount: Int)? {
+    /// Nil at the end of the body, and for bytes that are no effect.
+    @inline(__always)
+    private mutating func next(in body: UnsafeRawBufferPointer, _ cursor: inout Cursor) -> Effect? {
         reply.removeAll()
-        let rest = UnsafeRawBufferPointer(rebasing: body[position...])
-        guard case .request(let frame, let count) = parser.next(rest),
-            let command = CommandTable.standard.resolve(frame, into: &reply)
-        else { return nil }
-        return (command, frame, count)
+        let rest = UnsafeRawBufferPointer(rebasing: body[cursor.position...])
+        guard case .request(let frame, let count) = parser.next(rest) else { return nil }
+        cursor.position += count
+        guard let command = CommandTable.standard.resolve(frame, into: &reply) else {
+            cursor.database = frame.selectedDatabase
+            return cursor.database == nil ? nil : .selection
+        }
+        switch CommandTable.standard.routing(of: frame, for: command, in: cursor.database) {
+        case .slot(let slot): return .onKeys(command, frame, slot)
+        // Of the commands without keys, only the flushes write.
+        case .anywhere where command.isWrite && !command.isKeyed:
+            return .flush(command.staysInDatabase ? cursor.database : nil)
+        case .anywhere, .crossSlot: return nil
+        }
+    }
+}
+
+extension CommandFrame {
+    /// Nil unless this is the `SELECT` of a unit of effects.
+    var selectedDatabase: Database? {
+        guard count == 2, equalsIgnoringCase(self[0], "select") else { return nil }
+        return parseDecimal(self[1]).flatMap { Database(Int($0)) }
     }
 }

@@ -3,12 +3,15 @@
 // applied whole or not at all. It holds the effects of one command or of one `EXEC`:
 //
 //     0  bits 0-39    UInt64   number of bytes that follow, little-endian
-//        bits 40-55            slot of all keys; 0xFFFF: several slots, or all
+//        bits 40-55            slot of all keys; 0x4000 + n: database n; 0xFFFF: several, or all
 //        bits 56-63            kind
 //     8  commands as clients send them, `*3\r\n$3\r\nSET\r\n…`, one after the other
 //
 // The commands depend on nothing but the keys that are there: expiry times are absolute, `INCR`
 // becomes the value that it made, an expired key becomes a `DEL`.
+//
+// The keys of a database do not show their slot (DESIGN D29). So in a unit of several databases,
+// or of `FLUSHALL` and a database, `SELECT n` stands before the commands on database n.
 //
 // Two kinds hold no commands, because no client can ask for them. They carry the generation of a
 // slot (DESIGN D3) as a UInt64, or nothing for keys from a cluster that the node has left. Two more
@@ -35,18 +38,22 @@ package struct EffectHead: Hashable, Sendable {
 
     package static let byteCount = 8
     private static let severalSlots: UInt64 = 0xFFFF
+    private static let databaseBit: UInt64 = 0x4000
 
     package let kind: Kind
     /// Nil for several slots, or all.
     package let slot: HashSlot?
+    /// Set if that slot is a database.
+    package let database: Database?
     /// Number of bytes behind the head.
     package let bodyByteCount: Int
     package var unitByteCount: Int { Self.byteCount + bodyByteCount }
 
-    init(_ kind: Kind, slot: HashSlot?, bodyByteCount: Int) {
+    init(_ kind: Kind, slot: HashSlot?, in keyspace: KeyspaceKind = .slots, bodyByteCount: Int) {
         precondition(bodyByteCount < 1 << 40, "\(bodyByteCount) bytes of effects in one unit")
         self.kind = kind
         self.slot = slot
+        database = slot.flatMap(keyspace.database)
         self.bodyByteCount = bodyByteCount
     }
 
@@ -56,7 +63,8 @@ package struct EffectHead: Hashable, Sendable {
         let word = UInt64(littleEndian: bytes.loadUnaligned(as: UInt64.self))
         let number = word &>> 40 & 0xFFFF
         guard let kind = Kind(rawValue: UInt8(word &>> 56)) else { return nil }
-        slot = HashSlot(Int(number))
+        slot = HashSlot(Int(number & ~Self.databaseBit))
+        database = number & Self.databaseBit == 0 ? nil : slot.map { Database($0) }
         let needsSlot = kind != .commands && kind != .mark
         guard slot != nil || number == Self.severalSlots && !needsSlot else { return nil }
         self.kind = kind
@@ -89,7 +97,8 @@ package struct EffectHead: Hashable, Sendable {
     }
 
     var word: UInt64 {
-        let number = slot.map { UInt64($0.rawValue) } ?? Self.severalSlots
+        var number = slot.map { UInt64($0.rawValue) } ?? Self.severalSlots
+        if database != nil { number |= Self.databaseBit }
         return (UInt64(bodyByteCount) | number &<< 40 | UInt64(kind.rawValue) &<< 56).littleEndian
     }
 }
@@ -153,8 +162,9 @@ package protocol EffectSink: AnyObject, Sendable {
     /// The generations of all slots are of this cluster. A call with a lower number may come later.
     func enter(_ cluster: EnteredCluster)
 
-    /// The time of the ``TimeMark`` before a unit that removes all keys; nil if the stream has no
-    /// marks. It holds for as long as the caller holds all partitions.
+    /// The time of the ``TimeMark`` before a unit that removes all keys, or those of a database;
+    /// nil if the stream has no marks. Unless the caller holds all partitions, other marks can come
+    /// first, and this one gets a later time.
     ///
     /// - Parameter now: In Unix milliseconds.
     func flushMarkTime(at now: Int64) -> Int64?

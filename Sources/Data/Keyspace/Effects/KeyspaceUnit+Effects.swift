@@ -15,7 +15,7 @@ extension KeyspaceUnit {
             }
         }
         for index in held.indices { held[index].partition?.pointee.deferServing() }
-        output?.beginUnit(original: original)
+        output?.beginUnit(original: original, spansSlots: scope == .allSlots)
         beginEvents()
     }
 
@@ -23,29 +23,36 @@ extension KeyspaceUnit {
         defer { endEvents() }
         for index in held.indices { held[index].partition?.pointee.resumeServing() }
         switch scope {
-        case .slot(let slot): output?.endUnit(slot: slot)
+        case .slot(let slot):
+            output?.endUnit(slot: slot, in: partition(of: slot).pointee.keyspace(of: slot))
         case .allSlots:
-            output?.endUnit(slot: nil)
+            output?.endUnit(slot: nil, in: .slots)
             for index in held.indices {
                 held[index].partition!.pointee.effects = held[index].effects
             }
         }
     }
 
+    /// The unit must hold it.
+    func partition(of slot: HashSlot) -> UnsafeMutablePointer<StorePartition> {
+        held[keyspace.layout.partition(of: slot)].partition!
+    }
+
     private var output: EffectOutput? {
         switch scope {
-        case .slot(let slot): held[keyspace.layout.partition(of: slot)].partition!.pointee.effects
+        case .slot(let slot): partition(of: slot).pointee.effects
         case .allSlots: held[0].partition!.pointee.effects
         }
     }
 
     /// Executes a command from the effect stream of another store.
     func apply(
-        _ command: CommandID, _ arguments: CommandFrame, in slot: HashSlot, isOfCopy: Bool,
-        into reply: inout ReplyWriter
+        _ command: CommandID, _ arguments: CommandFrame, in slot: HashSlot, database: Database?,
+        isOfCopy: Bool, into reply: inout ReplyWriter
     ) {
         keyspace.withPartition(of: slot) {
-            $0.apply(command, arguments, in: slot, isOfCopy: isOfCopy, into: &reply)
+            $0.apply(
+                command, arguments, in: slot, database: database, isOfCopy: isOfCopy, into: &reply)
         }
     }
 
@@ -63,7 +70,11 @@ extension KeyspaceUnit {
     /// The unit is refused. Replicas and the disk do not get it, because it would fail there too.
     func discardOriginal() { output?.discardOriginal() }
 
-    func removeAll() { keyspace.removeAll() }
+    /// Executes the effect `FLUSHDB`, or without a database `FLUSHALL`.
+    func removeAll(of database: Database?) {
+        guard let database else { return keyspace.removeAll() }
+        partition(of: database.slot).pointee.removeKeys(of: database, at: 0)
+    }
 
     /// Whether all partitions take writes. The unit must hold all of them.
     var takesWrites: Bool { held.allSatisfy { $0.partition!.pointee.authority.takesWrites } }

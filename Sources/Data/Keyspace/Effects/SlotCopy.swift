@@ -134,13 +134,14 @@ extension StorePartition {
         let pieces = nextPieces(of: snapshot)
         cursor.isAtEnd = snapshot.isAtEnd && snapshot.catchUp?.effects.isEmpty != false
         if Mutant.catchUpCut.isPlanted { cursor.isAtEnd = snapshot.isAtEnd }
+        let keyspace = keyspace(of: slot)
         let isMarked = withGeneration && (cursor.hasBegun || !cursor.isAtEnd)
         for piece in pieces where isMarked || !piece.isEmpty {
-            stream.addUnit(isMarked ? .copyPart : .commands, in: slot, piece)
+            stream.addUnit(isMarked ? .copyPart : .commands, in: slot, of: keyspace, piece)
         }
         cursor.hasBegun = true
         guard cursor.isAtEnd else { return }
-        if isMarked { stream.addUnit(.copyEnd, in: slot, []) }
+        if isMarked { stream.addUnit(.copyEnd, in: slot, of: keyspace, []) }
         end(snapshot)
         cursor.snapshot = nil
     }
@@ -164,7 +165,7 @@ extension StorePartition {
         let generation = keeping.records[tableIndex].generation
         guard generation != 0 || contents.tables[tableIndex].hasHadKeys || isDue else { return }
         let body = generation.map { withUnsafeBytes(of: $0.littleEndian, Array.init) }
-        stream.addUnit(.slotEmptied, in: slot, body ?? [])
+        stream.addUnit(.slotEmptied, in: slot, of: keyspace(of: slot), body ?? [])
     }
 
     /// Keeps effects on the slot for the copies that are running.
@@ -195,8 +196,11 @@ extension StorePartition {
 }
 
 extension [UInt8] {
-    mutating func addUnit(_ kind: EffectHead.Kind, in slot: HashSlot, _ body: [UInt8]) {
-        let head = EffectHead(kind, slot: slot, bodyByteCount: body.count)
+    mutating func addUnit(
+        _ kind: EffectHead.Kind, in slot: HashSlot, of keyspace: KeyspaceKind = .slots,
+        _ body: [UInt8]
+    ) {
+        let head = EffectHead(kind, slot: slot, in: keyspace, bodyByteCount: body.count)
         Swift.withUnsafeBytes(of: head.word) { self += $0 }
         self += body
     }

@@ -42,6 +42,7 @@ extension StorePartition {
         if !samplers.isEmpty { sample(call) }
         if hasWaiters { beginSignalling(for: call) }
         events?.author = call.tracker.client
+        beginEvents(in: call.slot)
         let changesBefore = changes
         let effectsBefore = effects?.count ?? 0
         dispatch(call, into: &reply)
@@ -65,7 +66,7 @@ extension StorePartition {
         defer { events?.handOver() }
         guard let effects else { return }
         if !snapshots.isEmpty { record(effects.ofCommand, in: slot) }
-        effects.handOver(slot: slot)
+        effects.handOver(slot: slot, in: keyspace(of: slot))
     }
 
     /// Propagates the generation that the slot's record has now.
@@ -73,7 +74,7 @@ extension StorePartition {
         effects?.addGeneration(
             keeping.records[tableIndex].generation,
             of: layout.slot(partition: index, tableIndex: tableIndex),
-            isEmptied: isEmptied)
+            in: keeping.keyspaces[tableIndex], isEmptied: isEmptied)
     }
 
     // MARK: Effects of a primary
@@ -83,15 +84,19 @@ extension StorePartition {
     ///
     /// - Parameter isOfCopy: Whether the command is in a unit of the kind `copyPart`.
     mutating func apply(
-        _ command: CommandID, _ arguments: CommandFrame, in slot: HashSlot, isOfCopy: Bool = false,
-        into reply: inout ReplyWriter
+        _ command: CommandID, _ arguments: CommandFrame, in slot: HashSlot, database: Database?,
+        isOfCopy: Bool = false, into reply: inout ReplyWriter
     ) {
         if Mutant.partialSlotTakesEffects.isPlanted { partialSlot = nil }
         guard partialSlot != slot || isOfCopy else { return }
+        // A replica and a recovery may have no topology yet, or an old one.
+        keeping.keyspaces[layout.tableIndex(of: slot)] = database == nil ? .slots : .databases
+        beginEvents(in: slot)
         events?.isMuted =
             role != .replica || isOfCopy
             || keeping.records[layout.tableIndex(of: slot)].generation == SlotKeeping.arriving
-        dispatch(KeyspaceCall(command, arguments, slot: slot, now: .min), into: &reply)
+        dispatch(
+            KeyspaceCall(command, arguments, slot: slot, in: database, now: .min), into: &reply)
         events?.isMuted = false
         events?.handOver()
         guard !snapshots.isEmpty, reply.bytes.first != UInt8(ascii: "-") else { return }

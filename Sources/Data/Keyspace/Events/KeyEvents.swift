@@ -25,8 +25,8 @@ public struct Tracker: Hashable, Sendable {
 
 /// One thing that has happened in a store.
 package enum KeyEvent: Sendable {
-    /// A keyspace notification with this name.
-    case notification(StaticString)
+    /// A keyspace notification with this name. The database is nil in the keyspace `slots`.
+    case notification(StaticString, in: Database?)
     /// The client has read the key, and may cache it.
     case read(TrackedKey, by: UInt64)
     /// The key has changed. The client is 0 unless it uses tracking.

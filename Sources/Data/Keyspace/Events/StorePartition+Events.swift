@@ -15,6 +15,8 @@ final class KeyEventOutput {
     private var depth = 0
     /// ``Tracker/client`` of the present command.
     var author: UInt64 = 0
+    /// Of the present command, or of the key that expires or is evicted.
+    fileprivate var database: Database?
     /// Set while keys arrive from another store or from the disk. They have not changed.
     var isMuted = false
 
@@ -49,15 +51,20 @@ final class KeyEventOutput {
 extension StorePartition {
     // MARK: Notifications
 
+    /// The next notifications concern keys of this slot.
+    @inline(__always)
+    func beginEvents(in slot: HashSlot) { events?.database = keyspace(of: slot).database(of: slot) }
+
     /// Records a keyspace notification, if its class is switched on.
     @inline(__always)
     func notify(_ kind: NotificationClasses, _ name: StaticString, _ key: UnsafeRawBufferPointer) {
         guard (events?.classes.rawValue ?? 0) & kind.rawValue != 0 else { return }
-        events?.add(.notification(name), key)
+        events?.add(.notification(name, in: events?.database), key)
     }
 
     /// Removes a key for which ``isExpired(_:now:)`` holds, and propagates a `DEL`.
     mutating func removeExpired(_ entry: Entry, now: Int64) {
+        beginEvents(in: HashSlot(Int(entry.slot))!)
         if let when = contents.expiries.when(entry), now > when {
             notify(.expired, "expired", entry.key)
         } else {
@@ -110,7 +117,12 @@ extension StorePartition {
     /// Reports that all keys are gone or have a new source. That happens to all partitions
     /// together, so the first one reports it.
     func trackLossOfAll() {
-        guard tracksKeys, index == 0 else { return }
+        if index == 0 { trackFlush() }
+    }
+
+    /// As in Redis, a flush of one database empties the caches of all clients.
+    func trackFlush() {
+        guard tracksKeys else { return }
         events?.add(.allLost)
         events?.handOver()
     }

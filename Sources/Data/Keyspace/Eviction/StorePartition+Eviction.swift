@@ -117,6 +117,7 @@ extension StorePartition {
             discard(entry)
             return byteCount
         }
+        beginEvents(in: candidate.slot)
         notify(.evicted, "evicted", entry.key)
         remove(entry)
         endCommand(in: candidate.slot)

@@ -4,13 +4,16 @@
 //      bits 0-13   rank of the slot in that order
 //      bits 14-45  cursor within the table
 //
-// 0 is both the start and the end.
+// 0 is both the start and the end. In a database, a cursor is only that of its table.
 
 import EmberCluster
 import RESPCodec
 
 extension EmbeddedKeyspace {
     func scan(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        if let slot = call.database?.slot {
+            return withPartition(of: slot) { $0.scan(slot, call, into: &reply) }
+        }
         guard let cursor = ScanOptions.cursor(call.arguments[1], into: &reply),
             var options = reply.parse(try ScanOptions(call.arguments, over: nil))
         else { return }
@@ -213,9 +216,13 @@ extension StorePartition {
 
     /// Writes some key that has not expired; false when none was found. A primary removes expired
     /// ones it meets, a hundred at most, so that it cannot take long.
-    mutating func writeRandomKey(now: Int64, into reply: inout ReplyWriter) -> Bool {
+    ///
+    /// - Parameter slot: Nil for any served slot.
+    mutating func writeRandomKey(
+        in slot: HashSlot? = nil, now: Int64, into reply: inout ReplyWriter
+    ) -> Bool {
         for _ in 0..<100 {
-            guard let entry = randomEntry() else { return false }
+            guard let entry = randomEntry(in: slot) else { return false }
             if !isExpired(entry, now: now) {
                 reply.bulk(entry.key)
                 return true
@@ -228,7 +235,10 @@ extension StorePartition {
         return false
     }
 
-    private mutating func randomEntry() -> Entry? {
+    private mutating func randomEntry(in slot: HashSlot?) -> Entry? {
+        if let slot {
+            return contents.tables[layout.tableIndex(of: slot)].random(using: &generator)
+        }
         let keyCount = servedKeyCount
         guard keyCount > 0 else { return nil }
         var rest = generator.next(upperBound: UInt64(keyCount))

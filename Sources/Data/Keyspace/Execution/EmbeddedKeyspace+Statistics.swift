@@ -1,5 +1,7 @@
 // What `INFO`, `MEMORY STATS` and the metrics say about the store.
 
+package import EmberCluster
+
 /// Totals since the start of the process. They never fall.
 package struct KeyspaceCounters: Hashable, Sendable {
     /// Keys that reads have found, and have not found.
@@ -40,7 +42,48 @@ package struct ExpiryEstimate: Hashable, Sendable {
     package let staleShare: Double
 }
 
+/// A line of `INFO keyspace`. The counts include expired keys that are not removed yet.
+package struct DatabaseStatistics: Hashable, Sendable {
+    package let database: Database
+    package let keyCount: Int
+    package let expiringKeyCount: Int
+    /// An estimate of the mean time to live, in milliseconds; 0 if no sample has one.
+    package let meanMilliseconds: Int64
+}
+
+extension StorePartition {
+    fileprivate func statistics(at tableIndex: Int, now: Int64) -> DatabaseStatistics {
+        let slot = layout.slot(partition: index, tableIndex: tableIndex)
+        var (count, milliseconds) = (0.0, 0.0)
+        contents.expiries.sample(16) { when, entry in
+            guard entry.slot == slot.rawValue, when >= now else { return }
+            count += 1
+            milliseconds += Double(when) - Double(now)
+        }
+        let expiringCount = Int(contents.tables[tableIndex].expiringCount)
+        return DatabaseStatistics(
+            database: Database(slot), keyCount: keyCount(in: slot), expiringKeyCount: expiringCount,
+            meanMilliseconds: expiringCount == 0
+                ? 0 : Int64(min(milliseconds / max(count, 1), 9e18)))
+    }
+}
+
 extension EmbeddedKeyspace {
+    /// The served databases that have keys, in ascending order. For the keyspace `databases` only.
+    ///
+    /// - Parameter now: In Unix milliseconds.
+    package func databaseStatistics(now: Int64) -> [DatabaseStatistics] {
+        var all: [DatabaseStatistics] = []
+        forEachPartition { partition in
+            var next = partition.nextServed(from: 0)
+            while let tableIndex = next {
+                all.append(partition.statistics(at: tableIndex, now: now))
+                next = partition.nextServed(from: tableIndex + 1)
+            }
+        }
+        return all.sorted { $0.database < $1.database }
+    }
+
     package func counters() -> KeyspaceCounters {
         var sum = KeyspaceCounters()
         forEachPartition {
@@ -80,7 +123,7 @@ extension EmbeddedKeyspace {
         var (live, stale, milliseconds) = (0.0, 0.0, 0.0)
         forEachPartition { partition in
             let weight = max(1, Double(partition.contents.expiries.count) / Double(limit))
-            partition.contents.expiries.sample(limit) { when in
+            partition.contents.expiries.sample(limit) { when, _ in
                 guard when >= now else {
                     stale += weight
                     return

@@ -45,7 +45,8 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
 
     @usableFromInline
     func executeSpanning(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard partitions.withPartition(0, { $0.role.isReadable }) else {
+        let index = call.soleDatabase.map { layout.partition(of: $0.slot) } ?? 0
+        guard partitions.withPartition(index, { $0.role.isReadable }) else {
             return reply.refuseWhileLoading()
         }
         let keyspace = EmbeddedKeyspace<AnyPartitions>(AnyPartitions(base: partitions))
@@ -113,6 +114,19 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
     /// so the sum is not of one moment.
     public func totalKeyCount() -> Int {
         sum { $0.servedKeyCount }
+    }
+
+    /// The same for one database; nil stands for all slots.
+    func keyCount(of database: Database?) -> Int {
+        guard let slot = database?.slot else { return totalKeyCount() }
+        return withPartition(of: slot) {
+            $0.keeping.isServed(layout.tableIndex(of: slot)) ? $0.keyCount(in: slot) : 0
+        }
+    }
+
+    /// Whether the store has keys of its cluster that were written in another keyspace.
+    package func hasKeys(outside keyspace: KeyspaceKind) -> Bool {
+        sum { $0.hasKeys(outside: keyspace) ? 1 : 0 } > 0
     }
 
     /// Keys in all slots, served or not.
@@ -285,6 +299,9 @@ extension EmbeddedKeyspace: Sendable where Partitions: Sendable {}
 extension EmbeddedKeyspace {
     /// `KEYS pattern`. Each partition is seen at one moment, the whole is not.
     func keys(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        if let slot = call.database?.slot {
+            return withPartition(of: slot) { $0.writeKeys(of: slot, call, into: &reply) }
+        }
         let mark = reply.count
         var matcher = GlobMatcher()
         let count = sum {
@@ -295,6 +312,11 @@ extension EmbeddedKeyspace {
 
     /// A key drawn from a partition that is drawn by its share of all keys.
     func randomKey(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        if let slot = call.database?.slot {
+            return withPartition(of: slot) {
+                if !$0.writeRandomKey(in: slot, now: call.time, into: &reply) { reply.null() }
+            }
+        }
         let counts = (0..<layout.partitionCount).map { index in
             partitions.withPartition(index) { $0.servedKeyCount }
         }
@@ -318,7 +340,7 @@ extension EmbeddedKeyspace {
     }
 
     /// `FLUSHALL`, `FLUSHDB`: removes all stored keys, served or not. Otherwise a slot that comes
-    /// back would bring old values into an emptied store.
+    /// back would bring old values into an emptied store. In a database, `FLUSHDB` empties that.
     func flush(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let arguments = call.arguments
         guard
@@ -327,6 +349,11 @@ extension EmbeddedKeyspace {
                     && (equalsIgnoringCase(arguments[1], "async")
                         || equalsIgnoringCase(arguments[1], "sync"))
         else { return reply.error("ERR syntax error") }
+        if let database = call.soleDatabase {
+            return withUnit(.slot(database.slot)) {
+                $0.partition(of: database.slot).pointee.flush(database, by: call, into: &reply)
+            }
+        }
         // The keys are freed here, when the partitions serve others again.
         let removed = withUnit(.allSlots) { unit -> DetachedContents? in
             guard unit.takesWrites else { return nil }

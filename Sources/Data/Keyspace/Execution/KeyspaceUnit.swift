@@ -90,12 +90,13 @@ package struct KeyspaceUnit: ~Copyable {
         keyspace = EmbeddedKeyspace(held)
     }
 
-    /// Executes a command of the keyspace. In a unit of one slot its keys must be in that slot. The
-    /// caller has asked ``EmbeddedKeyspace/makeRoom(for:in:)`` before.
+    /// Executes a command of the keyspace. In a unit of one slot its keys must be in that slot, or
+    /// that must be its ``KeyspaceCall/soleDatabase``. The caller has
+    /// asked ``EmbeddedKeyspace/makeRoom(for:in:)`` before.
     package func execute(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         if case .slot(let slot) = scope {
             precondition(
-                call.command.isKeyed && call.slot == slot,
+                call.command.isKeyed ? call.slot == slot : call.soleDatabase?.slot == slot,
                 "\(call.command) in slot \(call.slot), in a unit of slot \(slot)")
         }
         if call.command.isKeyed {

@@ -1,5 +1,5 @@
 // A script holds the partition of one slot, and must not wait for another one. So `KEYS`, `SCAN`,
-// `DBSIZE` and `RANDOMKEY` see only its slot (DESIGN D21).
+// `DBSIZE` and `RANDOMKEY` see only its slot (DESIGN D21). A database is such a view too.
 
 import EmberCluster
 import RESPCodec
@@ -27,7 +27,7 @@ extension EmbeddedKeyspace {
 }
 
 extension StorePartition {
-    fileprivate func writeKeys(
+    func writeKeys(
         of slot: HashSlot, _ call: KeyspaceCall, into reply: inout ReplyWriter
     ) {
         let mark = reply.count
@@ -42,13 +42,17 @@ extension StorePartition {
     }
 
     /// The cursors are those of the whole store, so a scan may begin before the script has a slot.
-    fileprivate func scan(_ slot: HashSlot, _ call: KeyspaceCall, into reply: inout ReplyWriter) {
+    /// A database has those of its table.
+    func scan(_ slot: HashSlot, _ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let cursor = ScanOptions.cursor(call.arguments[1], into: &reply),
             var options = reply.parse(try ScanOptions(call.arguments, over: nil))
         else { return }
         let (mark, tableIndex) = (reply.count, layout.tableIndex(of: slot))
         let rank = index * layout.slotsPerPartition + tableIndex
         var position = ScanPosition(cursor: cursor)
+        if call.database != nil {
+            position = ScanPosition(rank: rank, tableCursor: UInt32(truncatingIfNeeded: cursor))
+        }
         if position.rank < rank { position = ScanPosition(rank: rank, tableCursor: 0) }
         var (budget, count) = (ScanBudget(keys: options.count), 0)
         while position.rank == rank, !budget.isSpent {
@@ -62,7 +66,8 @@ extension StorePartition {
             budget.spend(keys: seen)
             if position.tableCursor == 0 { position.rank += 1 }
         }
-        let next = position.rank == rank ? position.cursor : 0
+        var next = position.rank == rank ? position.cursor : 0
+        if call.database != nil { next /= UInt64(HashSlot.count) }
         options.finishReply(since: mark, cursor: next, count: count, into: &reply)
     }
 

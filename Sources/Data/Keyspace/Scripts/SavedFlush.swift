@@ -48,3 +48,29 @@ final class SavedFlush {
         }
     }
 }
+
+/// The running copies of a database that a unit has flushed, until the unit ends. Its keys wait in
+/// the contents of its partition.
+struct SavedDatabase {
+    let slot: HashSlot
+    private let snapshots: [SlotSnapshot]
+
+    /// Empties the database.
+    init(_ slot: HashSlot, of partition: inout StorePartition) {
+        self.slot = slot
+        snapshots = partition.snapshots.filter { $0.slot == slot }
+        partition.snapshots.removeAll { $0.slot == slot }
+        partition.contents.save(partition.layout.tableIndex(of: slot))
+    }
+
+    func commit(in partition: inout StorePartition) {
+        for snapshot in snapshots { partition.end(snapshot, as: .emptied) }
+        partition.contents.dropSaved()
+    }
+
+    /// A later `FLUSHALL` must be undone before.
+    func undo(in partition: inout StorePartition) {
+        partition.snapshots += snapshots
+        partition.contents.restoreSaved()
+    }
+}

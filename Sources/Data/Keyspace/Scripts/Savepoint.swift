@@ -69,6 +69,9 @@ package final class Savepoint {
     /// The changes stay.
     package func commit(in unit: borrowing KeyspaceUnit) {
         log.flush.take()?.commit(unit.keyspace.partitions.held)
+        for saved in log.flushedDatabases {
+            saved.commit(in: &unit.partition(of: saved.slot).pointee)
+        }
         end(in: unit, undoing: false)
     }
 
@@ -76,6 +79,9 @@ package final class Savepoint {
     package func undo(in unit: borrowing KeyspaceUnit) {
         guard isLogging else { return }
         log.flush.take()?.undo(unit.keyspace.partitions.held)
+        for saved in log.flushedDatabases {
+            saved.undo(in: &unit.partition(of: saved.slot).pointee)
+        }
         for (snapshot, byteCount) in copyMarks { snapshot.catchUp?.truncate(to: byteCount) }
         unit.forEachPartitionInScope {
             $0.undoLog = nil
@@ -102,14 +108,13 @@ package final class Savepoint {
             partition.contents.pins.removeUndoPins()
             log.removeAll(freeing: partition.lazyFree)
         }
+        while let saved = log.flushedDatabases.popLast() {
+            unit.partition(of: saved.slot).pointee.contents.freeFlushed()
+        }
     }
 }
 
 extension KeyspaceUnit {
-    fileprivate func partition(of slot: HashSlot) -> UnsafeMutablePointer<StorePartition> {
-        keyspace.partitions.held[keyspace.layout.partition(of: slot)].partition!
-    }
-
     /// Leaves out the partitions that the unit holds only for watched keys.
     fileprivate func forEachPartitionInScope(_ body: (inout StorePartition) -> Void) {
         guard case .slot(let slot) = scope else { return keyspace.forEachPartition(body) }

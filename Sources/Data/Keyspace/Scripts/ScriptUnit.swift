@@ -91,22 +91,26 @@ package final class ScriptUnit {
         withUnit { savepoint.execute(call, in: $0, into: &reply) }
         if Mutant.scriptSplitsUnit.isPlanted, case .slot(let slot) = scope {
             let effects = held[layout.partition(of: slot)].partition!.pointee.effects
-            effects?.endUnit(slot: slot)
+            effects?.endUnit(slot: slot, in: call.database == nil ? .slots : .databases)
             effects?.beginUnit()
             savepoint.effectMark = 0
         }
     }
 
-    /// Executes a command that names no key. In a unit of one slot it sees only that slot.
+    /// Executes a command that names no key. In a unit of one slot it sees only that slot, and
+    /// in one of a database it must concern that database.
     package func executeWithoutKeys(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         switch scope {
         case nil: EmbeddedKeyspace(AnyPartitions(base: partitions)).execute(call, into: &reply)
         case .allSlots: execute(call, into: &reply)
         case .slot(let slot) where call.command.isKeyed:
             // The request has a wrong number of keys, and gets the error of its command.
-            execute(
-                KeyspaceCall(call.command, call.arguments, slot: slot, now: call.time), into: &reply
-            )
+            let own = KeyspaceCall(
+                call.command, call.arguments, slot: slot, in: call.database, now: call.time)
+            execute(own, into: &reply)
+        case .slot(let slot) where call.soleDatabase?.slot == slot: execute(call, into: &reply)
+        case .slot where call.database != nil:
+            reply.error("ERR Script attempted to access keys of another database")
         case .slot(let slot):
             withUnit { $0.keyspace.execute(call, within: slot, into: &reply) }
         }

@@ -36,6 +36,8 @@ final class UndoLog {
 
     /// Set by the unit's first `FLUSHALL`. Later writes change only new keys, so none is saved.
     var flush: SavedFlush?
+    /// The same for the first `FLUSHDB` of each database, before any `FLUSHALL`.
+    var flushedDatabases: [SavedDatabase] = []
     private var objectByteCount = 0
     private var records: [Record] = []
     private var lastRecords: [UInt32: Int] = [:]
@@ -59,21 +61,28 @@ final class UndoLog {
         bytes.removeAll(keepingCapacity: keepsMemory)
     }
 
+    /// False once a flush has saved all keys of the slot.
+    func savesKeys(of slot: HashSlot) -> Bool {
+        flush == nil && !flushedDatabases.contains { $0.slot == slot }
+    }
+
     /// Does nothing for a key that is saved already.
     ///
     /// - Parameter isNew: Whether the key is being created.
     func save(_ entry: Entry, isNew: Bool, expiry: Int64?, pins: inout EntryPins) {
-        guard flush == nil else { return }
+        let slot = HashSlot(Int(entry.slot))!
+        guard savesKeys(of: slot) else { return }
         let previous = lastRecords[entry.hash]
         var next = previous
         while let position = next {
-            if bytes[records[position].key].elementsEqual(entry.key) { return }
+            let isSame = bytes[records[position].key].elementsEqual(entry.key)
+            if isSame, records[position].slot == slot { return }
             next = records[position].previous
         }
         lastRecords[entry.hash] = records.count
         records.append(
             Record(
-                slot: HashSlot(Int(entry.slot))!, key: keep(entry.key),
+                slot: slot, key: keep(entry.key),
                 value: isNew ? .absent : value(of: entry, &pins), expiry: expiry, previous: previous
             ))
     }

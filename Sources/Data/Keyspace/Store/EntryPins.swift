@@ -17,7 +17,7 @@ struct EntryPins {
     /// Those of readers. Almost always empty, and never long.
     private var pins: [Pin] = [] { didSet { isEmpty = pins.isEmpty && undoPins.isEmpty } }
     private var undoPins: Set<UnsafeMutableRawPointer> = []
-    private var isEmpty = true
+    private(set) var isEmpty = true
     /// Entries with an undo pin that have left their table.
     private var removed: Set<UnsafeMutableRawPointer> = []
     /// Where bytes were overwritten, and how many. The old bytes lie in `patchedBytes`.

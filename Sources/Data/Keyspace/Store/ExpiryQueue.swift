@@ -26,11 +26,14 @@ struct ExpiryQueue: ~Copyable {
         return (items[0].when, items[0].entry)
     }
 
-    /// Calls `body` with up to `limit` expiry times, from evenly spaced indices of the heap.
-    func sample(_ limit: Int, _ body: (Int64) -> Void) {
+    /// Calls `body` with up to `limit` times and keys, from evenly spaced indices of the heap.
+    func sample(_ limit: Int, _ body: (Int64, Entry) -> Void) {
         guard let items else { return }
         let size = min(limit, count)
-        for index in 0..<size { body(items[(2 * index + 1) * count / (2 * size)].when) }
+        for index in 0..<size {
+            let item = items[(2 * index + 1) * count / (2 * size)]
+            body(item.when, item.entry)
+        }
     }
 
     /// - Parameter position: In `0..<count`.

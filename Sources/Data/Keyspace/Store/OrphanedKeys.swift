@@ -25,7 +25,7 @@ extension StorePartition {
 
     private func orphans(at tableIndex: Int) -> SetAsideKeys {
         var keys = SetAsideKeys()
-        contents.tables[tableIndex].forEach { keys.add($0, expiry: contents.expiries.when($0)) }
+        contents.tables[tableIndex].forEach { keys.add($0, of: self) }
         return keys
     }
 
@@ -70,7 +70,7 @@ extension StorePartition {
         let next = contents.tables[slot.tableIndex].list(from: position) {
             keys.byteCount >= Self.orphanPieceByteCount
         } _: {
-            keys.add($0, expiry: contents.expiries.when($0))
+            keys.add($0, of: self)
         }
         return (keys, next)
     }

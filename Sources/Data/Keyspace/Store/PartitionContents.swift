@@ -2,6 +2,9 @@
 ///
 /// Like a partition, it has one owner and shares no memory. So another thread may free it.
 package struct PartitionContents: ~Copyable, @unchecked Sendable {
+    /// Freeing so many keys takes a fraction of a millisecond.
+    private static let flushedKeyLimit = 1_024
+
     let tables: UnsafeMutablePointer<SlotTable>
     private let slotCount: Int
     /// One bit for each table that is not empty.
@@ -18,6 +21,9 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
     /// Tables that no command can reach and that must still be freed. Their keys may still be in
     /// ``expiries``.
     private var dropped: [SlotTable] = []
+    /// Tables that the present unit has dropped, and gets back if it is undone. The index of
+    /// expiring hashes forgets their keys meanwhile, so it is kept too.
+    private var saved: [(tableIndex: Int, table: SlotTable, expiringHashes: ExpiryIndex?)] = []
     /// The sum of ``ValueObject/copyOverhead(keyByteCount:)``.
     var copyOverhead = 0
     var pins = EntryPins()
@@ -44,7 +50,7 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
             tables[found].freeBuckets()
             tableIndex = nextOccupied(from: found + 1)
         }
-        for var table in dropped {
+        for var table in dropped + saved.map(\.table) {
             table.forEach { $0.free() }
             table.freeBuckets()
         }
@@ -146,15 +152,59 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
 
     /// Drops the keys of a slot in constant time. They are freed later.
     mutating func drop(_ tableIndex: Int) {
-        guard tables[tableIndex].count > 0 else {
-            tables[tableIndex] = SlotTable()
+        let table = replace(tableIndex, by: SlotTable())
+        if table.count > 0 { dropped.append(table) }
+    }
+
+    /// Like ``drop(_:)``, but the keys stay until ``dropSaved()`` or ``restoreSaved()``.
+    mutating func save(_ tableIndex: Int) {
+        let table = replace(tableIndex, by: SlotTable())
+        saved.append((tableIndex, table, expiringHashes))
+    }
+
+    mutating func dropSaved() {
+        dropped += exchange(&saved, with: []).map(\.table).filter { $0.count > 0 }
+    }
+
+    /// Drops the keys that the slots have got since.
+    mutating func restoreSaved() {
+        while let last = saved.popLast() {
+            drop(last.tableIndex)
+            _ = replace(last.tableIndex, by: last.table)
+            expiringHashes = last.expiringHashes
+        }
+    }
+
+    /// The memory and the expiry times of both tables stay counted.
+    private mutating func replace(_ tableIndex: Int, by table: SlotTable) -> SlotTable {
+        let old = exchange(&tables[tableIndex], with: table)
+        count &+= Int(table.count) &- Int(old.count)
+        expiringCount &+= Int(table.expiringCount) &- Int(old.expiringCount)
+        let bit: UInt64 = 1 &<< UInt64(tableIndex % 64)
+        occupied[tableIndex / 64] &= ~bit
+        if table.count > 0 { occupied[tableIndex / 64] |= bit }
+        return old
+    }
+
+    /// Frees the keys that a flush has dropped, in a bounded time. Many go to another thread if no
+    /// other key shares their queue of expiries. What is left is freed in steps later.
+    mutating func freeFlushed() {
+        let droppedCount = dropped.reduce(0) { $0 + Int($1.count) }
+        guard droppedCount > Self.flushedKeyLimit, count == 0, pins.isEmpty, let lazyFree else {
+            _ = freeDropped(Self.flushedKeyLimit)
             return
         }
-        count &-= Int(tables[tableIndex].count)
-        expiringCount &-= Int(tables[tableIndex].expiringCount)
-        dropped.append(tables[tableIndex])
-        tables[tableIndex] = SlotTable()
-        occupied[tableIndex / 64] &= ~(1 &<< UInt64(tableIndex % 64))
+        (byteCount, copyOverhead) = (tablesByteCount, 0)
+        // Nothing else reaches this memory.
+        nonisolated(unsafe) let rest = UnsafeMutablePointer<Self>.allocate(capacity: 1)
+        rest.initialize(to: PartitionContents(slotCount: 0))
+        swap(&rest.pointee.dropped, &dropped)
+        swap(&rest.pointee.expiries, &expiries)
+        swap(&rest.pointee.expiringHashes, &expiringHashes)
+        lazyFree(droppedCount) {
+            rest.deinitialize(count: 1)
+            rest.deallocate()
+        }
     }
 
     /// Whether the entry is in the slot's table. The entry must exist in this partition.

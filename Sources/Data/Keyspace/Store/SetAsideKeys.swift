@@ -10,6 +10,7 @@ import RESPCodec
 struct SetAsideKeys {
     private struct Key {
         let name: [UInt8]
+        let database: Database?
         let expiry: Int64?
         let value: DetachedValue
         let seed: HashSeed
@@ -26,25 +27,34 @@ struct SetAsideKeys {
     /// About the size of the commands.
     private(set) var byteCount = 0
 
-    mutating func add(_ entry: Entry, expiry: Int64?) {
+    mutating func add(_ entry: Entry, of partition: borrowing StorePartition) {
+        let (slot, expiry) = (HashSlot(Int(entry.slot))!, partition.contents.expiries.when(entry))
+        let database = partition.keyspace(of: slot).database(of: slot)
         let isShared = entry.isObject && entry.byteCount > Self.dumpedByteLimit
         if !isShared { digest += SlotDigest(of: entry, expiry: expiry) }
         byteCount += entry.byteCount + 64
         keys.append(
             Key(
-                name: Array(entry.key), expiry: expiry,
+                name: Array(entry.key), database: database, expiry: expiry,
                 value: isShared
                     ? .object(entry.object().copy()) : .dumped(ValuePayload.dump(entry)),
                 seed: SlotDigest.seed(of: entry, expiry: expiry)))
     }
 
-    /// Appends the commands.
+    /// Appends the commands. A `SELECT` stands before the keys of a database.
     ///
     /// - Returns: A checksum that does not depend on the order of the keys.
     @discardableResult
     func write(to bytes: inout [UInt8]) -> UInt64 {
         var sum = digest.sum
+        var selected: Database?
         for key in keys {
+            if let database = key.database, database != selected {
+                var command = ReplyWriter(capacity: 32)
+                command.select(database)
+                bytes += command.bytes
+                selected = database
+            }
             if case .object(let object) = key.value {
                 let hash = ValueOutput(.digest, seed: key.seed)
                 hash.write(object)
@@ -69,7 +79,7 @@ struct SetAsideKeys {
     }
 
     private static func pieces(of key: Key, _ payload: [UInt8]) -> [UInt8] {
-        let staging = StagingKey.name(in: keySlot(key.name), of: "set-aside")
+        let staging = StagingKey.name(in: keySlot(key.name, in: key.database), of: "set-aside")
         let output = staging.withUnsafeBytes { ValueOutput(.commands, key: $0) }
         output.command("DEL") { _ in }
         var bytes = output.take()
@@ -92,23 +102,36 @@ struct SetAsideKeys {
 /// Their effects are relative, like `LPOP`, or they remove keys. On other data they would destroy
 /// newer writes, so they are kept as text for people.
 package struct DivergedWrites {
-    /// One line for each effect: the number of its unit, and its words as `MONITOR` shows them.
+    fileprivate struct Key: Hashable {
+        let name: [UInt8]
+        let slot: HashSlot
+    }
+
+    /// One line for each effect: the number of its unit, and its words as `MONITOR` shows them. A
+    /// line with `SELECT` names the database of those that follow.
     package private(set) var text: [UInt8] = []
     /// The keys that the effects name, each once.
-    fileprivate var keys: [[UInt8]] = []
+    fileprivate var keys: [Key] = []
 
     /// - Parameter units: Of the store's stream.
     package init(_ units: UnsafeRawBufferPointer) {
         var parser = RequestParser(limits: EffectReader.limits)
-        var seen: Set<[UInt8]> = []
+        var seen: Set<Key> = []
+        var selected: Database?
         var number = 0
         EffectHead.forEachUnit(in: units) { head, body in
             guard head.kind == .commands else { return }
             number += 1
-            var rest = body
+            if let database = head.database, database != selected {
+                text += "\(number) \"SELECT\" \"\(database)\"\n".utf8
+            }
+            var (rest, database) = (body, head.database)
             while case .request(let frame, let count) = parser.next(rest) {
                 addLine(for: frame, inUnit: number)
-                keys += Self.keys(of: frame).filter { seen.insert($0).inserted }
+                database = frame.selectedDatabase ?? database
+                selected = database ?? selected
+                keys += Self.keys(of: frame).map { Key(name: $0, slot: keySlot($0, in: database)) }
+                    .filter { seen.insert($0).inserted }
                 rest = UnsafeRawBufferPointer(rebasing: rest[count...])
             }
         }
@@ -142,8 +165,8 @@ extension EmbeddedKeyspace {
     ) -> (commands: [UInt8], hasAll: Bool) {
         var keys = SetAsideKeys()
         var hasAll = true
-        for name in writes.keys {
-            let slot = keySlot(name)
+        for key in writes.keys {
+            let (name, slot) = (key.name, key.slot)
             withPartition(of: slot) { partition in
                 let found = name.withUnsafeBytes { partition.storedEntry(of: $0, in: slot) }
                 guard let entry = found else { return }
@@ -151,7 +174,7 @@ extension EmbeddedKeyspace {
                     hasAll = false
                     return
                 }
-                keys.add(entry, expiry: partition.contents.expiries.when(entry))
+                keys.add(entry, of: partition)
             }
         }
         var commands: [UInt8] = []

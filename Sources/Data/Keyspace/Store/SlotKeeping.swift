@@ -24,6 +24,9 @@ struct SlotKeeping {
 
     /// One for each slot of the partition.
     var records: [Record]
+    /// For each slot, how its keys came there (DESIGN D29). A node that changes its cluster has
+    /// keys of both keyspaces for a while.
+    var keyspaces: [KeyspaceKind]
     /// One bit for each slot of the partition.
     private(set) var served: [UInt64]
     /// The current topology, and since when; nil before the first one.
@@ -42,6 +45,7 @@ struct SlotKeeping {
     /// Without a topology, a store serves every slot.
     init(slotCount: Int) {
         records = Array(repeating: Record(), count: slotCount)
+        keyspaces = Array(repeating: .slots, count: slotCount)
         served = Array(repeating: .max, count: (slotCount + 63) / 64)
     }
 
@@ -93,6 +97,20 @@ package struct OutdatedKeys: Hashable, Sendable {
 }
 
 extension StorePartition {
+    /// The keyspace of the keys in one of this partition's slots.
+    @inline(__always)
+    func keyspace(of slot: HashSlot) -> KeyspaceKind {
+        keeping.keyspaces[layout.tableIndex(of: slot)]
+    }
+
+    /// Whether there are keys of another keyspace, other than those of a former cluster.
+    func hasKeys(outside keyspace: KeyspaceKind) -> Bool {
+        keeping.records.indices.contains {
+            keeping.keyspaces[$0] != keyspace && keeping.records[$0].generation != nil
+                && contents.tables[$0].count > 0
+        }
+    }
+
     /// Keys in slots that are served.
     package var servedKeyCount: Int {
         contents.count - contents.sum(outside: keeping.served) { Int($0.count) }
@@ -152,7 +170,8 @@ extension StorePartition {
         guard let slots = owned.slots else { return serve(tableIndex, false) }
         let slot = layout.slot(partition: index, tableIndex: tableIndex)
         let (generation, isOwned) = (owned.generations[slot], slots.contains(slot))
-        if isUpToDate(tableIndex, generation, isOwned: isOwned) { return }
+        let isOther = isOwned && role == .primary && keeping.keyspaces[tableIndex] != owned.keyspace
+        if !isOther, isUpToDate(tableIndex, generation, isOwned: isOwned) { return }
         judge(tableIndex, generation, owned, isOwned: isOwned, now)
     }
 
@@ -209,12 +228,17 @@ extension StorePartition {
             }
             guard record.generation != generation else {
                 keeping.records[tableIndex] = SlotKeeping.Record(generation: generation)
+                // Any keys can be in a database, but the keys of one have other hashes.
+                if owned.keyspace == .databases || !contents.tables[tableIndex].hasHadKeys {
+                    keeping.keyspaces[tableIndex] = owned.keyspace
+                }
                 return
             }
             if Mutant.oldKeysServed.isPlanted {
                 return setGeneration(generation, at: tableIndex, isEmptied: true)
             }
             displace(tableIndex)
+            keeping.keyspaces[tableIndex] = owned.keyspace
             return setGeneration(generation, at: tableIndex, isEmptied: true)
         }
         // If the applied state is older than the keys, it cannot show that they are outdated.

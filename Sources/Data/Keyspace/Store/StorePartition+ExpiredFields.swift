@@ -52,6 +52,7 @@ extension StorePartition {
             return 0
         }
         let expired = HashView(hash, now: now).expiredNames(limit: max(limit, batch))
+        beginEvents(in: slot)
         let removed = withView { $0.removeExpiredFields(expired, of: &hash) }
         if removed > 0 { endCommand(in: slot) }
         schedule(name, at: HashView(hash, now: now).firstExpiry)

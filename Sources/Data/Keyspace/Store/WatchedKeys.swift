@@ -207,11 +207,12 @@ extension StorePartition {
         watches.changeAll(in: slot)
     }
 
-    /// Every key that is stored goes.
-    mutating func changeWatchesOfStoredKeys() {
+    /// Every key that is stored goes, in one slot or in all.
+    mutating func changeWatchesOfStoredKeys(in slot: HashSlot? = nil) {
         guard !watches.isEmpty else { return }
         let (contents, layout) = (contents.tables, layout)
         watches.changeAll { watched in
+            guard watched.slot == slot ?? watched.slot else { return false }
             let table = contents[layout.tableIndex(of: watched.slot)]
             let isStored = watched.key.withUnsafeBytes { key in
                 table.find(key, hash: watched.hash) != nil

@@ -9,6 +9,7 @@
 //    overtakes the reply that it invalidates.
 
 import DataPath
+import EmberCluster
 import Keyspace
 import Logging
 import RESPCodec
@@ -137,11 +138,13 @@ final class KeyEventDispatcher: KeyEventSink {
     ) {
         var budget = PatternBudget()
         func publish(
-            _ payload: UnsafeRawBufferPointer, on prefix: StaticString,
+            _ payload: UnsafeRawBufferPointer, on prefix: StaticString, of database: Database?,
             _ suffix: UnsafeRawBufferPointer
         ) {
             state.channel.removeAll(keepingCapacity: state.channel.capacity <= 4 << 10)
             state.channel += bytes(of: prefix)
+            state.channel += String(database?.index ?? 0).utf8
+            state.channel += bytes(of: "__:")
             state.channel += suffix
             state.channel.withUnsafeBytes { channel in
                 let message = Message(payload, on: channel, isSharded: false)
@@ -150,12 +153,12 @@ final class KeyEventDispatcher: KeyEventSink {
         }
         let classes = state.classes
         events.forEach { event, key in
-            guard case .notification(let name) = event else { return }
+            guard case .notification(let name, let database) = event else { return }
             if classes.contains(.keyspaceChannels) {
-                publish(bytes(of: name), on: "__keyspace@0__:", key)
+                publish(bytes(of: name), on: "__keyspace@", of: database, key)
             }
             if classes.contains(.eventChannels) {
-                publish(key, on: "__keyevent@0__:", bytes(of: name))
+                publish(key, on: "__keyevent@", of: database, bytes(of: name))
             }
         }
         if budget.hasSkippedPatterns {

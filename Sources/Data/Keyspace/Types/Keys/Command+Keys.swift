@@ -68,8 +68,11 @@ extension Command {
             "copy", -3, [.write, .denyOOM],
             keys: [.at(1, [.readOnly, .access]), .at(2, [.overwrite, .update])], .keyspace
         ) { $0.copyKey($1, into: &$2) },
-        Command("move", 3, [.write, .fast], keys: .readsAndUpdates, .keyspace) { _, _, reply in
-            reply.error("ERR MOVE is not allowed in cluster mode")
+        Command("move", 3, [.write, .fast], keys: .readsAndUpdates, .keyspace) { _, call, reply in
+            reply.error(
+                call.database == nil
+                    ? "ERR MOVE is not allowed in cluster mode"
+                    : "ERR MOVE is not supported: use DUMP, SELECT and RESTORE to cross databases")
         },
         Command(
             "touch", -2, [.readOnly, .fast], keys: [.at(1, through: -1, [.readOnly])], .keyspace,

@@ -1,3 +1,4 @@
+import EmberCluster
 import RESPCodec
 
 extension PartitionView {
@@ -21,7 +22,9 @@ extension PartitionView {
 
     /// `COPY source destination [DB index] [REPLACE]`
     mutating func copyKey(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let options = reply.parse(try CopyOptions(call.arguments)) else { return }
+        guard let options = reply.parse(try CopyOptions(call.arguments, in: call.database)) else {
+            return
+        }
         guard !call.arguments[1].elementsEqual(call.arguments[2]) else {
             return reply.error("ERR source and destination objects are the same")
         }
@@ -68,15 +71,16 @@ private struct CopyOptions {
     var replaces = false
 
     /// The errors are those of a Redis Cluster with its default of 16 databases.
-    init(_ frame: CommandFrame) throws(ArgumentError) {
-        var (position, database) = (3, Int64(0))
+    init(_ frame: CommandFrame, in own: Database?) throws(ArgumentError) {
+        let ownIndex = Int64(own?.index ?? 0)
+        var (position, database) = (3, ownIndex)
         while position < frame.count {
             if equalsIgnoringCase(frame[position], "replace") {
                 replaces = true
             } else if equalsIgnoringCase(frame[position], "db"), position + 1 < frame.count {
                 position += 1
                 let index = try integerArgument(frame[position])
-                guard (0..<16).contains(index) else {
+                guard index >= 0, index < (own == nil ? 16 : HashSlot.count) else {
                     throw ArgumentError(
                         Int32(exactly: index) == nil
                             ? Self.beyondInt32 : "ERR DB index is out of range")
@@ -87,8 +91,11 @@ private struct CopyOptions {
             }
             position += 1
         }
-        guard database == 0 else {
-            throw ArgumentError("ERR Copying to another database is not allowed in cluster mode")
+        guard database == ownIndex else {
+            throw ArgumentError(
+                own == nil
+                    ? "ERR Copying to another database is not allowed in cluster mode"
+                    : "ERR COPY to another database is not supported: use DUMP, SELECT and RESTORE")
         }
     }
 }
