@@ -26,6 +26,8 @@ package enum ImportError: Error, Hashable, Sendable {
     case historyLost
     /// The source has something that this cluster does not store.
     case leavesOut(LeftOut)
+    /// The source has keys in this database, and the setting `databases` is too low for it.
+    case lacksDatabase(Int)
     /// The cluster has so many keys, and the import would mix others with them.
     case notEmpty(Int)
     /// The cluster refuses a key, with this error.
@@ -55,6 +57,9 @@ extension ImportError: CustomStringConvertible {
         case .leavesOut(let thing):
             "the source has \(thing), which this cluster does not store; "
                 + "with \"partial\": true the import leaves it out, unless it is an upload"
+        case .lacksDatabase(let number):
+            "the source has keys in database \(number), and this cluster has fewer databases; "
+                + "raise that setting with 'emberctl config set databases=\(number + 1)'"
         case .notEmpty(let count):
             "the cluster has \(count) keys already; remove them, or add others to them with "
                 + "\"merge\": true"
@@ -83,6 +88,16 @@ extension ImportError {
             self = .busy("it takes no more clients")
         } else {
             self = Self.passingErrors.contains(word) ? .busy(short) : .refused(short)
+        }
+    }
+
+    /// - Parameter takesDatabases: Whether more databases of this cluster would take more of the
+    ///   source's.
+    init(leavingOut thing: LeftOut, takesDatabases: Bool) {
+        if takesDatabases, case .database(let number) = thing.kind, (0..<1_024).contains(number) {
+            self = .lacksDatabase(number)
+        } else {
+            self = .leavesOut(thing)
         }
     }
 

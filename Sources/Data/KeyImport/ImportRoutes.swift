@@ -48,6 +48,8 @@ package struct ImportRoutes: Sendable {
     let replicaCounts: [Int]
     /// The position in ``nodes`` for each slot; nil where nobody owns it.
     let owners: [Int?]
+    /// Nil in the keyspace `slots`.
+    package let databaseCount: Int?
 
     /// For the login at these nodes; nil in a cluster without a secret, which has no users.
     package var credentials: SourceCredentials?
@@ -75,5 +77,6 @@ package struct ImportRoutes: Sendable {
         self.nodes = nodes
         self.replicaCounts = replicaCounts
         self.owners = owners
+        databaseCount = state.settings.keyspace == .databases ? state.settings.databaseCount : nil
     }
 }

@@ -17,6 +17,8 @@ package struct ImportSurvey: Hashable, Sendable {
     package var blockers: [ImportError] = []
     /// Whether some keys were not examined.
     package var isIncomplete = false
+    /// Whether the source is a Redis Cluster.
+    package var isOfCluster = false
     /// Modules may have data that belongs to no key. Only the snapshot shows that.
     package private(set) var hasModules = false
     /// Estimated memory of the keys of each slot, in bytes.
@@ -28,8 +30,9 @@ package struct ImportSurvey: Hashable, Sendable {
     package init(sources: [String]) { self.sources = sources }
 
     /// Counts a key that this cluster would store.
-    package mutating func count(_ name: [UInt8], valueByteCount: Int) {
-        let slot = keySlot(name).index
+    package mutating func count(_ name: [UInt8], in database: Database? = nil, valueByteCount: Int)
+    {
+        let slot = keySlot(name, in: database).index
         (isInSlotOrder, lastSlot) = (isInSlotOrder && slot >= lastSlot, slot)
         byteCounts[slot] +=
             Double(name.count + ImportedKey.storeOverhead) + Double(max(0, valueByteCount))
@@ -39,12 +42,14 @@ package struct ImportSurvey: Hashable, Sendable {
     package mutating func count(_ key: ImportedKey, at unixMilliseconds: Int64) {
         guard key.expiry == 0 || key.expiry >= unixMilliseconds else { return }
         let size = key.payload?.withUnsafeBytes { try? ValuePayload.storedByteCount(of: $0) }
-        if let size { return count(key.name, valueByteCount: size) }
+        if let size { return count(key.name, in: key.database, valueByteCount: size) }
         if blockers.isEmpty { blockers.append(.malformedValue) }
     }
 
     /// Notes a key that is no string, by the replies to `TYPE` and `MEMORY USAGE`.
-    package mutating func note(_ name: [UInt8], ofType type: String?, usage: Reply) {
+    package mutating func note(
+        _ name: [UInt8], in database: Database? = nil, ofType type: String?, usage: Reply
+    ) {
         // The key has expired since the scan.
         if type == "none" { return }
         guard let type else {
@@ -61,7 +66,7 @@ package struct ImportSurvey: Hashable, Sendable {
             return
         }
         // A collection takes between half and all of its memory in Redis. A blocker must be sure.
-        count(name, valueByteCount: Int(byteCount / 2))
+        count(name, in: database, valueByteCount: Int(byteCount / 2))
     }
 
     /// Takes the reply to `MODULE LIST`.
@@ -127,6 +132,7 @@ package struct ImportSurvey: Hashable, Sendable {
         blockers += other.blockers.filter { !blockers.contains($0) }
         if other.libraries.count > libraries.count { libraries = other.libraries }
         isIncomplete = isIncomplete || other.isIncomplete
+        isOfCluster = isOfCluster || other.isOfCluster
         hasModules = hasModules || other.hasModules
         byteCounts = zip(byteCounts, other.byteCounts).map(+)
     }
@@ -134,7 +140,7 @@ package struct ImportSurvey: Hashable, Sendable {
     /// Adds the blockers that follow from the order and from this cluster.
     package mutating func check(_ order: ImportOrder, _ routes: ImportRoutes, _ terms: ImportTerms)
     {
-        if !order.isPartial { blockers += leftOut.map(ImportError.leavesOut) }
+        if !order.isPartial { blockLeftOut(takesDatabases: routes.databaseCount != nil) }
         let keyCount = targets.reduce(0) { $0 + $1.keyCount }
         // An upload has a rule of its own, which knows its slots and its earlier runs.
         if !order.merges, order.upload == nil, keyCount > 0 { blockers.append(.notEmpty(keyCount)) }
@@ -153,5 +159,17 @@ package struct ImportSurvey: Hashable, Sendable {
             case .refuses, .evictsImported, .evictsOthers: blockers.append(.noMemory(shortage))
             }
         }
+    }
+
+    /// The highest database says how far to raise the setting, so it stands for the others.
+    private mutating func blockLeftOut(takesDatabases: Bool) {
+        var highest: Int?
+        for thing in leftOut {
+            switch ImportError(leavingOut: thing, takesDatabases: takesDatabases && !isOfCluster) {
+            case .lacksDatabase(let number): highest = max(highest ?? 0, number)
+            case let error: blockers.append(error)
+            }
+        }
+        if let highest { blockers.append(.lacksDatabase(highest)) }
     }
 }

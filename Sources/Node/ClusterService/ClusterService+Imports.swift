@@ -6,7 +6,7 @@ import RDBFormat
 /// An import that a client asks for. Unlike its ``ImportOrder``, it never enters the log.
 package struct ImportRequest: Sendable {
     let source: ImportOrder.Source
-    let credentials: SourceCredentials?
+    let credentials: ImportCredentials
     /// The cluster may have keys already.
     let merges: Bool
     /// What this cluster does not store is left out.
@@ -20,7 +20,7 @@ package struct ImportRequest: Sendable {
     package var settings: SettingsChange?
 
     package init(
-        from source: ImportOrder.Source, _ credentials: SourceCredentials?, merges: Bool,
+        from source: ImportOrder.Source, _ credentials: ImportCredentials, merges: Bool,
         isPartial: Bool, usesTLS: Bool = false
     ) {
         self.source = source
@@ -72,7 +72,7 @@ extension ClusterService {
     }
 
     /// Does nothing if the job runs already, or is not for this process.
-    func begin(_ job: Job, _ credentials: SourceCredentials?) {
+    func begin(_ job: Job, _ credentials: ImportCredentials) {
         guard case .keyImport(let order) = job.kind, job.status == .running,
             order.node == view.selfID, order.boot == view.boot
         else { return }
@@ -203,7 +203,7 @@ extension ClusterService {
                 else { continue }
                 if order.upload != nil {
                     // Its request may not have heard that the log has taken it.
-                    begin(job, nil)
+                    begin(job, ImportCredentials())
                 } else if job.hasBegun {
                     imports.resume(job.id, order, reportingTo: self)
                 }
@@ -300,7 +300,7 @@ extension ImportError {
         case .notReached(let address, _): .unreachable(address: "\(address)")
         case .notTaken, .historyLost, .busy, .emptied, .interrupted: .notReady("\(self)")
         case .rdb, .malformedValue, .protocolBroken, .refused, .wrongKeyCount, .leavesOut,
-            .noMemory, .notEmpty, .noFile:
+            .lacksDatabase, .noMemory, .notEmpty, .noFile:
             .unsupported("\(self)")
         }
     }

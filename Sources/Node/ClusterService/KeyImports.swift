@@ -7,7 +7,7 @@ package import KeyImport
 package protocol KeyImports: Sendable {
     /// Runs a job that names this node and this process. Beginning it twice is beginning it once.
     func begin(
-        _ job: JobID, _ order: ImportOrder, _ credentials: SourceCredentials?,
+        _ job: JobID, _ order: ImportOrder, _ credentials: ImportCredentials,
         reportingTo service: ClusterService)
 
     /// Nil unless this process runs the job, or has run it last.
@@ -26,7 +26,7 @@ package protocol KeyImports: Sendable {
     /// Tries the source and the primaries of this cluster, for some seconds, and changes nothing.
     /// The caller compares the two.
     func survey(
-        _ order: ImportOrder, _ credentials: SourceCredentials?, _ routes: ImportRoutes
+        _ order: ImportOrder, _ credentials: ImportCredentials, _ routes: ImportRoutes
     ) async -> ImportSurvey
 
     /// Opens a connection to a server that is to get keys.
@@ -57,7 +57,7 @@ package protocol KeyTarget: Sendable {
 package struct NoImports: KeyImports {
     package init() {}
     package func begin(
-        _ job: JobID, _ order: ImportOrder, _ credentials: SourceCredentials?,
+        _ job: JobID, _ order: ImportOrder, _ credentials: ImportCredentials,
         reportingTo service: ClusterService
     ) {}
     package func progress(of job: JobID) -> ImportProgress? { nil }
@@ -65,7 +65,7 @@ package struct NoImports: KeyImports {
     package func resume(_ job: JobID, _ order: ImportOrder, reportingTo service: ClusterService) {}
     package func fence(_ routes: ImportRoutes) async {}
     package func survey(
-        _ order: ImportOrder, _ credentials: SourceCredentials?, _ routes: ImportRoutes
+        _ order: ImportOrder, _ credentials: ImportCredentials, _ routes: ImportRoutes
     ) async -> ImportSurvey {
         ImportSurvey(sources: ["\(order.source)"])
     }

@@ -2,6 +2,8 @@
 public struct ImportRequestDocument: Codable, Hashable, Sendable {
     /// `host:port` of a primary, or of any node of a cluster.
     public var source: String?
+    /// The sentinels that name the primary.
+    public var sentinel: ImportSentinelDocument?
     /// Name of an RDB file in the data directory of the node that gets the request.
     public var file: String?
     /// RDB files that the client sends afterwards.
@@ -34,6 +36,32 @@ public struct ImportRequestDocument: Codable, Hashable, Sendable {
         self.password = password
         self.merge = merge
         self.partial = partial
+        self.tls = tls
+    }
+}
+
+/// The sentinels that watch the source of an import.
+public struct ImportSentinelDocument: Codable, Hashable, Sendable {
+    /// `host:port` of 1 to 16 sentinels.
+    public var addresses: [String]
+    /// Under which they watch the primary.
+    public var name: String
+    /// An ACL user of the sentinels. It needs `password`.
+    public var username: String?
+    /// Of the sentinels. It is kept like that of the source.
+    public var password: String?
+    /// The sentinels speak TLS.
+    public var tls: Bool?
+
+    /// The field `sentinel` of `POST /v1/imports`.
+    public init(
+        addresses: [String], name: String, username: String? = nil, password: String? = nil,
+        tls: Bool? = nil
+    ) {
+        self.addresses = addresses
+        self.name = name
+        self.username = username
+        self.password = password
         self.tls = tls
     }
 }

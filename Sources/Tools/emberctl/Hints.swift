@@ -35,7 +35,9 @@ extension BlockerDocument {
         case .primaryUnreachable?: "'emberctl failover --mode forced' does not ask the primary"
         case .nodeUnreachable?: "check that it runs, and that the node you ask can reach that port"
         case .sourceUnreadable? where message.contains("AUTH") || message.contains("WRONGPASS"):
-            "give its credentials with --password-file and --username"
+            message.contains("(the sentinel ")
+                ? "give its credentials with --sentinel-password-file and --sentinel-username"
+                : "give its credentials with --password-file and --username"
         case .contradictsSpec?: "with 'emberctl spec set --shape advise' such orders are accepted"
         case .archiveUnavailable?: "'emberctl archive status' shows the state of the archive"
         case .slotUnassigned?: "'emberctl cluster create' gives the slots their first owners"

@@ -65,7 +65,7 @@ import Testing
     @Test func `the longest time to live does not overflow`() throws {
         let now = ImportTime(.zero, unixMilliseconds: 5)
         var reader = ValueReader()
-        reader.add([1])
+        reader.add(KeyName([1]))
         _ = reader.takeRequests(at: .zero)
         reader.receive(Array("$1\r\nv\r\n-ERR unknown command PEXPIRETIME\r\n".utf8))
         #expect(try reader.next(at: now) == nil)

@@ -142,12 +142,13 @@ import Testing
         }
         let now = ImportTime(.zero, unixMilliseconds: 0)
         var reader = ValueReader()
-        for number in 0..<100 { reader.add(Array("\(number)".utf8)) }
+        for number in 0..<100 { reader.add(KeyName(Array("\(number)".utf8))) }
         let first = requests(&reader)
         #expect((1...20).contains(first))
         reader.receive(Array("-LOADING wait\r\n-LOADING wait\r\n".utf8))
         #expect(
-            try reader.next(at: now) == .later([0x30], reason: "the source is busy: LOADING wait"))
+            try reader.next(at: now)
+                == .later(KeyName([0x30]), reason: "the source is busy: LOADING wait"))
         let value = [UInt8](repeating: 7, count: 20 << 20)
         reader.receive(Array("$\(value.count)\r\n".utf8) + value + Array("\r\n:-1\r\n".utf8))
         #expect(try reader.next(at: now) != nil)
@@ -161,12 +162,13 @@ import Testing
 }
 
 /// A cluster of one node that owns all slots.
-func oneNode() throws -> ClusterState {
+func oneNode(_ keyspace: KeyspaceKind = .slots) throws -> ClusterState {
     var state = ClusterState(id: ClusterID(high: 1, middle: 2, low: 3))
     let node = NodeID(high: 1, middle: 0, low: 0)
     let address = NodeAddress(host: "h", respPort: 1, httpPort: 2, busPort: 3)
     _ = state.apply(.form(founder: node, address: address), at: 1)
     let slots = SlotAssignment(shard: ShardID(ofFirstPrimary: node), slots: SlotSet([.all]))
     #expect(state.apply(.assignSlots([slots]), at: 2) == .changed)
+    state.settings.keyspace = keyspace
     return state
 }

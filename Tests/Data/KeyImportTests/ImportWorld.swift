@@ -23,6 +23,7 @@ final class ImportWorld {
         /// A primary of this cluster has received `input`, and does not execute it for now.
         var isStalled = false
         var name: String?
+        var database = 0
 
         init(port: UInt16) { self.port = port }
     }
@@ -34,6 +35,10 @@ final class ImportWorld {
     /// A round of reports that is on its way.
     private var round: (reports: [SourceReport], start: Instant)?
     private let merges: Bool
+    /// Whether a sentinel names the source.
+    private let isWatched: Bool
+    /// The cluster refuses so many of the next `SELECT`.
+    var selectRefusals = 0
     /// How often the copy has begun anew.
     private(set) var restarts = 0
     /// Snapshots of this node of the source do not arrive.
@@ -55,9 +60,14 @@ final class ImportWorld {
         NodeID(high: UInt64(number), middle: 0, low: 0)
     }
 
-    init(seed: UInt64, shards: Int = 1, merges: Bool = false) {
+    /// - Parameter databaseCount: Nil for the keyspace `slots`.
+    init(
+        seed: UInt64, shards: Int = 1, merges: Bool = false, databaseCount: Int? = nil,
+        isWatched: Bool = false
+    ) {
         model = ModelSource(shardCount: shards)
         self.merges = merges
+        self.isWatched = isWatched
         random = SplitMix64(seed: seed)
         state = ClusterState(id: ClusterID(high: 1, middle: 2, low: 3))
         let address = { (port: UInt16) in
@@ -69,19 +79,31 @@ final class ImportWorld {
         _ = state.apply(.addNode(second), at: 2)
         let all = SlotAssignment(shard: Self.shards[0], slots: SlotSet([.all]))
         _ = state.apply(.assignSlots([all]), at: 3)
+        if let databaseCount {
+            (state.settings.keyspace, state.settings.databaseCount) = (.databases, databaseCount)
+        }
         if merges { cluster["{0}other"] = "kept" }
         beginSession()
     }
 
     private func beginSession() {
         var topology = SourceTopology(seeds: [ImportAddress(host: "s", port: model.shards[0].port)])
+        if isWatched { topology = SourceTopology(sentinelCount: 1) }
+        topology.update(sentinels: sentinels)
         for _ in 0..<2 { topology.update(reports(of: topology)) }
         session = ImportSession(from: topology, nil, isPartial: false, merges: merges)
         session.follow(ImportRoutes(state))
     }
 
+    private var sentinels: [SentinelReport] {
+        let port = model.shards[0].port
+        return isWatched ? [try! SentinelReport(naming: port, epoch: Int(port))] : []
+    }
+
     private func reports(of topology: SourceTopology?) -> [SourceReport] {
-        (topology?.addresses ?? []).compactMap { try? model.report(at: $0) }
+        var topology = topology
+        topology?.update(sentinels: sentinels)
+        return (topology?.addresses ?? []).compactMap { try? model.report(at: $0) }
     }
 
     var source: [String: String] { model.keys }
@@ -99,7 +121,7 @@ final class ImportWorld {
         if time % 20 == 0 { carryOut(session.tick(at: now)) }
         if time % 100 == 0 { round = (reports(of: session.topology), now.instant) }
         if time % 100 == 30, let (reports, start) = round.take() {
-            carryOut(session.observe(reports, since: start, at: now))
+            carryOut(session.observe(reports, sentinels: sentinels, since: start, at: now))
         }
         guard let link = links.randomElement(using: &random), let peer = peers[link] else { return }
         let shard = model.shard(at: peer.port)
@@ -125,7 +147,8 @@ final class ImportWorld {
     /// - Returns: Whether the cut-over has begun.
     @discardableResult
     func finish() -> Bool {
-        carryOut(session.observe(reports(of: session.topology), since: now.instant, at: now))
+        let reports = reports(of: session.topology)
+        carryOut(session.observe(reports, sentinels: sentinels, since: now.instant, at: now))
         return session.finish(paused: session.sourceAddresses, since: now.instant) == nil
     }
 
@@ -203,10 +226,12 @@ final class ImportWorld {
         let other = Self.shards[owner == Self.shards[0] ? 1 : 0]
         var slots = state.slots
         slots.assign(SlotSet([half]), to: other)
+        let settings = state.settings
         state = ClusterState(
             id: state.id, revision: state.revision + 1, nodes: Array(state.nodes),
             shards: Array(state.shards), slots: slots, quarantine: [], tombstones: [], jobs: [],
             seal: nil)
+        state.settings = settings
         // The import hears of it later.
         if random.next() % 2 == 0 { session.follow(ImportRoutes(state)) }
     }
@@ -261,11 +286,14 @@ final class ImportWorld {
             peer.output += error.utf8
             return
         }
+        let key = ModelSource.name(words.last ?? "", in: peer.database)
         switch words[0] {
+        case "SELECT": select(words, peer)
+        case "SCAN": scan(shard.keys, from: words[1], peer)
         case "ASKING": peer.output += "+OK\r\n".utf8
         case "REPLCONF": if words[1] != "ACK" { peer.output += "+OK\r\n".utf8 }
         case "DUMP":
-            guard let value = shard.keys[words[1]] else {
+            guard let value = shard.keys[key] else {
                 peer.output += "$-1\r\n".utf8
                 return
             }
@@ -274,7 +302,7 @@ final class ImportWorld {
         case "PEXPIRETIME":
             // An old server, which is asked once more for the time to live.
             peer.output += "-ERR unknown command `PEXPIRETIME`\r\n".utf8
-        case "PTTL": peer.output += (shard.keys[words[1]] == nil ? ":-2\r\n" : ":-1\r\n").utf8
+        case "PTTL": peer.output += (shard.keys[key] == nil ? ":-2\r\n" : ":-1\r\n").utf8
         case "CLUSTER": list(shard.keys, in: words[2], peer)
         case "PSYNC": synchronize(words, peer, shard)
         default: peer.output += "-ERR \(words[0])\r\n".utf8
@@ -283,6 +311,20 @@ final class ImportWorld {
 
     private func list(_ keys: [String: String], in slot: String, _ peer: Peer) {
         let names = keys.keys.sorted().filter { "\(keySlot($0))" == slot }
+        appendRequest(names.map { Array($0.utf8) }, to: &peer.output)
+    }
+
+    private func select(_ words: [String], _ peer: Peer) {
+        peer.database = Int(words[1])!
+        peer.output += "+OK\r\n".utf8
+    }
+
+    /// The cursor is the last name.
+    private func scan(_ keys: [String: String], from cursor: String, _ peer: Peer) {
+        let all = ModelSource.keys(of: peer.database, in: keys).keys.sorted()
+        let names = all.filter { $0 > cursor }.prefix(7)
+        peer.output += "*2\r\n".utf8
+        appendWord(Array((names.last ?? "0").utf8), to: &peer.output)
         appendRequest(names.map { Array($0.utf8) }, to: &peer.output)
     }
 
@@ -295,8 +337,12 @@ final class ImportWorld {
         peer.sent = shard.sentByteCount
         let mark = String(repeating: "f", count: 40)
         var sample = RDBSample()
-        for (key, value) in (shard.replicated?.keys ?? shard.keys).sorted(by: { $0.key < $1.key }) {
-            sample.addKey(key, sample.string(value))
+        for database in 0..<ModelSource.databaseCount {
+            let keys = ModelSource.keys(of: database, in: shard.replicated?.keys ?? shard.keys)
+            if database > 0, !keys.isEmpty { sample.add(0xFE, [UInt8(database)]) }
+            for (key, value) in keys.sorted(by: { $0.key < $1.key }) {
+                sample.addKey(key, sample.string(value))
+            }
         }
         let offset = ModelSource.baseOffset + shard.sentByteCount
         peer.output += "+FULLRESYNC \(shard.history) \(offset)\r\n\n\n$EOF:\(mark)\r\n".utf8
@@ -313,16 +359,25 @@ final class ImportWorld {
             peer.output += "+OK\r\n".utf8
             return
         }
+        let database = state.settings.keyspace == .slots ? nil : Database(peer.database)
+        if words[0] == "SELECT", selectRefusals > 0 {
+            selectRefusals -= 1
+            peer.output += "-BUSY with a script\r\n".utf8
+            return
+        }
+        if words[0] == "SELECT" { return select(words, peer) }
+        if words[0] == "SCAN" { return scan(cluster, from: words[1], peer) }
         if words[0] == "CLUSTER" {
+            #expect(database == nil)
             let owner = state.slots.owner(of: HashSlot(Int(words[2])!)!)
             return list(
                 owner == Self.shards[Int(peer.port) - 1] ? cluster : [:], in: words[2], peer)
         }
-        let key = words[1]
-        let slot = keySlot(key.unicodeScalars.map { UInt8($0.value) })
+        let key = ModelSource.name(words[1], in: peer.database)
+        let slot = keySlot(words[1].unicodeScalars.map { UInt8($0.value) }, in: database)
         let owner = state.slots.owner(of: slot).flatMap { state.shards[$0]?.primary }
         guard owner == Self.node(Int(peer.port)) else {
-            peer.output += "-MOVED 1 h:1\r\n".utf8
+            peer.output += (database == nil ? "-MOVED 1 h:1\r\n" : "-READONLY a replica\r\n").utf8
             return
         }
         if words[0] == "EXISTS" {
@@ -357,6 +412,13 @@ extension ImportWorld {
             run(steps: 100)
         }
         try #require(end == .finished, "\(progress)")
+    }
+}
+
+extension SentinelReport {
+    init(naming port: UInt16, epoch: Int, flags: String = "master") throws {
+        let replies = [["flags", flags, "config-epoch", "\(epoch)"], ["s", "\(port)"]]
+        try self.init(replies.map { Reply.list($0.map { .bulk(Array($0.utf8)) }) })
     }
 }
 

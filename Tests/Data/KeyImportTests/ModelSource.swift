@@ -10,6 +10,7 @@ final class ModelSource {
         var port: UInt16
         var history: String
         var formerHistory = ""
+        /// By ``ModelSource/name(_:in:)``.
         var keys: [String: String] = [:]
         /// Everything that the primary has written for replicas.
         var commands: [UInt8] = []
@@ -26,6 +27,7 @@ final class ModelSource {
         func log(_ words: String...) { appendRequest(words.map { Array($0.utf8) }, to: &commands) }
     }
 
+    static let databaseCount = 4
     static let baseOffset = 1_000
     static let tags = (0..<6).map { "{\($0)}" }
 
@@ -59,6 +61,45 @@ final class ModelSource {
         let shard = owner.keys[key] == nil ? importer ?? owner : owner
         if let value { shard.log("SET", key, value) } else { shard.log("DEL", key) }
         shard.keys[key] = value
+    }
+
+    /// Keys of all databases stand in one table.
+    static func name(_ key: String, in database: Int) -> String {
+        database == 0 ? key : "\(database)/\(key)"
+    }
+
+    /// The keys of one database, by their own names.
+    static func keys(of database: Int, in table: [String: String]) -> [String: String] {
+        let prefix = name("", in: database)
+        let own = table.filter { $0.key.hasPrefix(prefix + "{") }
+        return Dictionary(own.map { (String($0.key.dropFirst(prefix.count)), $0.value) }) { $1 }
+    }
+
+    /// A client of a stand-alone source sends a command.
+    func execute(_ command: String, in database: Int) {
+        let (shard, words) = (shards[0], command.split(separator: " ").map(String.init))
+        var all = (0..<Self.databaseCount).map { Self.keys(of: $0, in: shard.keys) }
+        switch words[0] {
+        case "SET": all[database][words[1]] = words[2]
+        case "DEL": all[database][words[1]] = nil
+        case "MOVE":
+            guard all[Int(words[2])!][words[1]] == nil else { return }
+            let value = all[database].removeValue(forKey: words[1])
+            all[Int(words[2])!][words[1]] = value
+        case "COPY":
+            guard let value = all[database][words[1]] else { return }
+            all[Int(words[4])!][words[2]] = value
+        case "SWAPDB": all.swapAt(Int(words[1])!, Int(words[2])!)
+        case "FLUSHDB": all[database] = [:]
+        case "FLUSHALL": all = []
+        default: preconditionFailure(command)
+        }
+        shard.keys = [:]
+        for (number, keys) in all.enumerated() {
+            for (key, value) in keys { shard.keys[Self.name(key, in: number)] = value }
+        }
+        shard.log("SELECT", "\(database)")
+        appendRequest(words.map { Array($0.utf8) }, to: &shard.commands)
     }
 
     func addShard() -> Shard {

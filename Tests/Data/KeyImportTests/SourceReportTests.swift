@@ -108,8 +108,9 @@ import Testing
 
     @Test func `fields and databases are found in INFO`() throws {
         let found = try report(1, "db0:keys=3,expires=0 db7:keys=2,expires=0 role:master")
-        #expect(found.otherDatabases == [7] && found.keyCount == 3 && found.isPrimary)
-        #expect(try report(1, "db0:keys=\(Int.max)").keyCount == RDBStream.keyCountLimit)
+        #expect(found.databases.map(\.number) == [0, 7] && found.isPrimary)
+        #expect([nil, 7, 8].map(found.keyCount(for:)) == [3, 3, 5])
+        #expect(try report(1, "db0:keys=\(Int.max)").keyCount(for: nil) == RDBStream.keyCountLimit)
         #expect(throws: ImportError.busy("h:1 loads its keys")) { try report(1, "loading:1") }
         for kind in ["redis_version:6.0.9", "ember_version:0.7.0", "redis_mode:sentinel"] {
             #expect(throws: ImportError.self) { try report(1, kind) }

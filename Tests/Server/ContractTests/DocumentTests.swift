@@ -36,6 +36,7 @@ private let documents: [String: any (Codable & Hashable & Sendable).Type] = [
     "MigrationSlotList": MigrationSlotListDocument.self,
     "RebalanceRequest": RebalanceRequestDocument.self,
     "RaftMemberList": RaftMemberListDocument.self, "ImportRequest": ImportRequestDocument.self,
+    "ImportSentinel": ImportSentinelDocument.self,
     "AuditRecordList": AuditRecordListDocument.self, "LogLineList": LogLineListDocument.self,
     "UserRestoreRequest": UserRestoreRequestDocument.self,
     "Function": FunctionDocument.self, "Library": LibraryDocument.self,

@@ -21,17 +21,17 @@ extension ImportSession {
     }
 
     /// Takes the last command of a stream, which changes a large key.
-    func forward(_ words: [[UInt8]], on names: [[UInt8]], of number: Int) {
+    func forward(_ words: [[UInt8]], on names: [KeyName], of number: Int) {
         let offset = sources[number].stream.position?.offset ?? 0
-        func copy(of name: [UInt8]) -> LargeKeys.Copy? {
+        func copy(of name: KeyName) -> LargeKeys.Copy? {
             largeKeys.copy(of: name).flatMap { $0.source == number ? $0 : nil }
         }
         var missing = names.filter { offset > copy(of: $0)?.offsets.lowerBound ?? .min }
-        let commands = ForwardedCommand.all(for: words) { name in
+        let commands = ForwardedCommand.all(for: words, in: names.first?.database) { name in
             copy(of: name).flatMap { offset > $0.offsets.upperBound ? $0 : nil }
         }
         for command in commands where !isFull {
-            guard let target = target(of: keySlot(command.keys[0].name)) else { continue }
+            guard let target = target(of: command.keys[0].name.slot) else { continue }
             targets[target].writer.forward(command)
             largeKeys.note(command)
             missing.removeAll { name in command.keys.contains { $0.name == name } }
@@ -47,7 +47,7 @@ extension ImportSession {
         write(key)
         // The value replaces what later commands have done to the former copy.
         if let offsets, sources[number].stream.position?.offset ?? 0 > offsets.lowerBound {
-            reread(key.name)
+            reread(key.fullName)
         }
     }
 

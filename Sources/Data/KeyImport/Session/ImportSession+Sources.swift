@@ -39,7 +39,7 @@ extension ImportSession {
     }
 
     /// - Returns: The keys to read again.
-    func disconnect(_ number: Int) -> [[UInt8]] {
+    func disconnect(_ number: Int) -> [KeyName] {
         let links = [
             sources[number].streamLink.abandon(at: time.instant),
             sources[number].valuesLink.abandon(at: time.instant),
@@ -124,7 +124,7 @@ extension ImportSession {
             progress.copiedKeyCount += 1
             progress.copyTime = firstKeyAt.duration(to: time.instant)
             guard takesFromUpload(key) else { return }
-            guard isCurrent(inSnapshot: key.name, of: number) else { return reread(key.name) }
+            guard isCurrent(inSnapshot: key.name, of: number) else { return reread(key.fullName) }
             if let offset = sources[number].stream.position?.offset {
                 largeKeys.note(key, of: number, within: offset...offset, readAt: nil)
             }
@@ -145,6 +145,8 @@ extension ImportSession {
         case .changed(let names): for name in names { reread(name, namedBy: number) }
         case .command(let words, let names): forward(words, on: names, of: number)
         case .changedAll: end(.anew("the source was emptied, or its databases were swapped"))
+        case .replaced(let databases, let areEmpty):
+            recheck(databases, areEmpty: areEmpty, at: number)
         case .trimmed(let slots): recheck(slots, mayMissDeletions: !followsEveryNode)
         case .emptied(let slots): recheck(slots, mayMissDeletions: true)
         }
@@ -156,21 +158,23 @@ extension ImportSession {
             case .key(let key, let isAsking, let sentAt, let offsets):
                 let slot = sourceSlots[keySlot(key.name).index]
                 // Otherwise a newer value of another node may have been written already.
-                guard slot.changedAt < sentAt, number == (isAsking ? slot.importer : slot.owner)
+                guard slot.changedAt < sentAt, number == (isAsking ? slot.importer : slot.owner),
+                    !isReplaced(key.database, since: sentAt)
                 else {
-                    reread(key.name)
+                    reread(key.fullName)
                     continue
                 }
                 write(try storedPart(of: key), of: number, within: offsets)
             case .ask(let name):
-                let slot = keySlot(name)
+                let slot = name.sourceSlot
                 if let importer = sourceSlots[slot.index].importer {
                     sources[importer].values.add(name, isAsking: true)
                 } else {
                     postpone(name, "the source moves slot \(slot)")
                 }
             case .later(let name, let reason): postpone(name, reason)
-            case .names(let names): for name in names { reread(name) }
+            case .names(let names): for name in names { reread(KeyName(name, in: firstDatabase)) }
+            case .scanned(let names): for name in names { reread(name) }
             }
         }
     }
@@ -182,12 +186,15 @@ extension ImportSession {
         guard let thing = (bare ?? key).leftOut else { return bare ?? key }
         try leaveOut(thing)
         // The cluster may have an older value that it could store.
-        return ImportedKey(key.name, payload: nil)
+        return key.fullName.removed
     }
 
     /// - Throws: Unless the import may leave things out.
     package func leaveOut(_ thing: LeftOut) throws(ImportError) {
-        guard isPartial else { throw .leavesOut(thing) }
+        let takesDatabases = databaseCount != nil && topology?.isCluster != true
+        guard isPartial else {
+            throw ImportError(leavingOut: thing, takesDatabases: takesDatabases)
+        }
         progress.leftOut.note(thing)
     }
 
@@ -209,9 +216,9 @@ extension ImportSession {
     /// Reads the key from the owner of its slot.
     ///
     /// - Parameter source: Counts as the owner of a slot that no node claims.
-    func reread(_ name: [UInt8], namedBy source: Int? = nil) {
+    func reread(_ name: KeyName, namedBy source: Int? = nil) {
         largeKeys.forgetCopy(of: name)
-        let slot = keySlot(name)
+        let slot = name.sourceSlot
         if sourceSlots[slot.index].owner == nil { sourceSlots[slot.index].owner = source }
         guard let owner = sourceSlots[slot.index].owner else {
             return postpone(name, "no node of the source owns slot \(slot)")
@@ -219,7 +226,7 @@ extension ImportSession {
         if !largeKeys.defers(name, at: readTime) { sources[owner].values.add(name) }
     }
 
-    private func postpone(_ name: [UInt8], _ reason: String) {
+    private func postpone(_ name: KeyName, _ reason: String) {
         progress.trouble = reason
         postponed.append(name)
     }

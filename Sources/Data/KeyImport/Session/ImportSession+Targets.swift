@@ -18,6 +18,8 @@ extension ImportSession {
     package func follow(_ routes: ImportRoutes) {
         newRoutes = routes
         targetCredentials = routes.credentials
+        databaseCount = routes.databaseCount
+        for source in sources { source.stream.databaseCount = importedDatabaseCount }
         adoptRoutes()
     }
 
@@ -47,7 +49,8 @@ extension ImportSession {
                     link: link))
             return targets.count - 1
         }
-        owners = routes.owners.map { $0.map { positions[$0] } }
+        let former = exchange(&owners, with: routes.owners.map { $0.map { positions[$0] } })
+        if former != owners { targetScans.restart() }
         upload?.targets = zip(positions, routes.replicaCounts).map {
             UploadState.Target(position: $0, replicaCount: $1)
         }
@@ -70,7 +73,7 @@ extension ImportSession {
 
     func write(_ key: ImportedKey) {
         if !awaitsTargets { (awaitsTargets, lastTaken) = (true, time.instant) }
-        guard let target = target(of: keySlot(key.name)) else { return retryLater(key) }
+        guard let target = target(of: key.slot) else { return retryLater(key) }
         targets[target].writer.write(key)
     }
 
@@ -96,8 +99,15 @@ extension ImportSession {
         case .returned(let key, let reason):
             progress.trouble = "node \(targets[number].node.short): \(reason)"
             retryLater(key)
-        case .listed(_, let names?): for name in names { reread(name) }
+        case .listed(_, let names?): for name in names { reread(KeyName(name)) }
         case .listed(let slot, nil): refusedListings.insert(slot)
+        case .scanned(let reply): take(scanned: reply)
+        case .unselected(let reason):
+            progress.trouble = "node \(targets[number].node.short): \(reason)"
+            if let link = targets[number].link.abandon(at: time.instant) {
+                actions.append(.close(link))
+            }
+            for answer in targets[number].writer.reset(reason) { take(answer, of: number) }
         case .confirmed(let keyCount): upload?.confirm(number, keyCount: keyCount)
         case .unconfirmed(let reason):
             upload?.obstacle = "node \(targets[number].node.short): \(reason)"
@@ -105,7 +115,7 @@ extension ImportSession {
     }
 
     private func retryLater(_ key: ImportedKey) {
-        largeKeys.forgetCopy(of: key.name)
+        largeKeys.forgetCopy(of: key.fullName)
         returned.append(key)
         returnedByteCount += key.byteCount
     }
@@ -115,10 +125,11 @@ extension ImportSession {
         let keys = returned
         (returned, returnedByteCount) = ([], 0)
         for key in keys {
-            if topology == nil { write(key) } else { reread(key.name) }
+            if topology == nil { write(key) } else { reread(key.fullName) }
         }
         unlisted = unlisted.union(refusedListings)
         refusedListings = SlotSet()
+        isScanRefused = false
     }
 
     /// A listing follows the earlier writes to its slot on the same connection, so it shows them.
@@ -132,6 +143,7 @@ extension ImportSession {
                 refusedListings.insert(slot)
             }
         }
+        scanTarget()
         guard time.instant < writeDeadline else { return }
         for number in targets.indices where targets[number].link.isOpen {
             send(targets[number].link.link, try targets[number].writer.takeRequests())

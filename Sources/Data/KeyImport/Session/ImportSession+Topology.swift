@@ -21,14 +21,18 @@ extension ImportSession {
     /// Takes a round of reports. To be called about once a second, with the nodes of
     /// ``SourceTopology/addresses`` that have answered.
     ///
-    /// - Parameter start: When the round began.
+    /// - Parameters:
+    ///   - sentinels: Those that have answered before these nodes were asked.
+    ///   - start: When the round began.
     package func observe(
-        _ reports: [SourceReport], since start: Instant, at now: ImportTime
+        _ reports: [SourceReport], sentinels: [SentinelReport] = [], since start: Instant,
+        at now: ImportTime
     ) -> [ImportAction] {
         step(at: now) { () throws(ImportError) in
             // A later round has overtaken this one.
             guard start >= polledAt, var topology else { return }
             let wasFollowed = followsEveryNode
+            topology.update(sentinels: sentinels)
             topology.update(reports)
             self.topology = topology
             defer { polledAt = start }
@@ -54,6 +58,7 @@ extension ImportSession {
 
     func addSource(_ address: ImportAddress) {
         sources.append(Source(sources.count, address, SourceStream(), at: time.instant))
+        sources.last?.stream.databaseCount = importedDatabaseCount
         if progress.phase == .cuttingOver { _ = goOn() }
     }
 
@@ -153,7 +158,11 @@ extension ImportSession {
         if merges, mayMissDeletions {
             return end(.anew("the source has moved or emptied slots without naming their keys"))
         }
-        if !merges { unlisted = unlisted.union(slots) }
+        if !merges, let firstDatabase {
+            targetScans.add(firstDatabase, slots: slots)
+        } else if !merges {
+            unlisted = unlisted.union(slots)
+        }
         for slot in slots.slots {
             sourceSlots[slot.index].changedAt = time.instant
             for case let number? in [

@@ -40,7 +40,7 @@ extension ImportSession {
     /// Whether the key is to be written. That is so for every key of another source.
     func takesFromUpload(_ key: ImportedKey) -> Bool {
         guard let slots = upload?.order.slots else { return true }
-        guard slots.count == HashSlot.count || slots.contains(keySlot(key.name)) else {
+        guard slots.count == HashSlot.count || slots.contains(key.slot) else {
             return false
         }
         if key.expiry == 0 {
@@ -75,7 +75,8 @@ extension ImportSession {
     private func collectConfirmations(_ upload: UploadState) {
         let open = upload.targets.filter { $0.keyCount == nil }
         for target in open where targets[target.position].writer.isIdle {
-            targets[target.position].writer.confirm(replicaCount: target.replicaCount)
+            targets[target.position].writer.confirm(
+                replicaCount: target.replicaCount, hasDatabases: databaseCount != nil)
         }
         guard open.isEmpty else { return }
         // Beside other keys the sum proves nothing, and a cache need not keep what it has taken.

@@ -29,16 +29,16 @@ struct LargeKeys {
     /// A source answers nobody while it dumps a value. So one key is read at most at this rate.
     private static let bytesPerMillisecond = 8 << 10
 
-    private var entries: [[UInt8]: Entry] = [:]
+    private var entries: [KeyName: Entry] = [:]
     /// Keys that wait for their next read.
-    private var deferred: Set<[UInt8]> = []
+    private var deferred: Set<KeyName> = []
 
     var isEmpty: Bool { entries.isEmpty }
     var backlog: Int { deferred.count }
 
-    func contains(_ name: [UInt8]) -> Bool { !entries.isEmpty && entries[name] != nil }
+    func contains(_ name: KeyName) -> Bool { !entries.isEmpty && entries[name] != nil }
 
-    func copy(of name: [UInt8]) -> Copy? { entries[name]?.copy }
+    func copy(of name: KeyName) -> Copy? { entries[name]?.copy }
 
     /// A value of a source is written to the cluster.
     ///
@@ -49,7 +49,7 @@ struct LargeKeys {
         _ key: ImportedKey, of source: Int, within offsets: ClosedRange<Int64>?, readAt: Instant?
     ) {
         guard let byteCount = key.valueByteCount(ifAbove: Self.byteCountMin) else {
-            if !entries.isEmpty { entries[key.name] = nil }
+            if !entries.isEmpty { entries[key.fullName] = nil }
             return
         }
         let copy = offsets.map {
@@ -58,7 +58,7 @@ struct LargeKeys {
                 hasExpiringFields: key.hasExpiringFields)
         }
         let pause = Duration.milliseconds(byteCount / Self.bytesPerMillisecond)
-        entries[key.name] = Entry(copy: copy, readableAt: readAt?.advanced(by: pause) ?? .zero)
+        entries[key.fullName] = Entry(copy: copy, readableAt: readAt?.advanced(by: pause) ?? .zero)
     }
 
     /// The command is on its way to the cluster.
@@ -75,12 +75,19 @@ struct LargeKeys {
     }
 
     /// The cluster may not have what the source has.
-    mutating func forgetCopy(of name: [UInt8]) {
+    mutating func forgetCopy(of name: KeyName) {
         if !entries.isEmpty { entries[name]?.copy = nil }
     }
 
+    mutating func forgetCopies(in databases: [Database]) {
+        let databases = Set<Database?>(databases)
+        for name in entries.keys.filter({ databases.contains($0.database) }) {
+            forgetCopy(of: name)
+        }
+    }
+
     /// - Returns: Whether the key was read too recently. ``takeDue(at:)`` returns it later.
-    mutating func defers(_ name: [UInt8], at now: Instant) -> Bool {
+    mutating func defers(_ name: KeyName, at now: Instant) -> Bool {
         guard !entries.isEmpty, let entry = entries[name], now < entry.readableAt else {
             return false
         }
@@ -88,9 +95,12 @@ struct LargeKeys {
         return true
     }
 
-    mutating func takeDue(at now: Instant) -> [[UInt8]] {
+    mutating func takeDue(at now: Instant) -> [KeyName] {
         let due = deferred.filter { entries[$0]?.readableAt ?? .zero <= now }
         deferred.subtract(due)
-        return due.sorted { $0.lexicographicallyPrecedes($1) }
+        return due.sorted {
+            $0.database == $1.database
+                ? $0.bytes.lexicographicallyPrecedes($1.bytes) : $0.slot < $1.slot
+        }
     }
 }

@@ -13,8 +13,9 @@ enum ReplicatedCommand: Hashable, Sendable {
     /// The following commands are for this database.
     case selects(Int)
     case emptiesDatabase
-    /// Any key may have changed.
-    case changesAll
+    case emptiesAll
+    /// Each of the two databases gets the keys of the other one.
+    case swaps([Int])
     /// The source removes keys of slots that it does not own, or not any more.
     case trims(SlotSet)
     /// The source removes all keys of these slots.
@@ -87,7 +88,10 @@ enum ReplicatedCommand: Hashable, Sendable {
         case ("function", let subcommand): return function(subcommand, frame)
         case ("eval", _), ("evalsha", _), ("fcall", _): return .script
         case ("select", _): return number(1, in: frame).map { .selects($0) }
-        case ("flushall", _), ("swapdb", _): return .changesAll
+        case ("flushall", _): return .emptiesAll
+        case ("swapdb", _):
+            let numbers = [1, 2].compactMap { number($0, in: frame) }
+            return numbers.count == 2 ? .swaps(numbers) : nil
         case ("flushdb", _): return .emptiesDatabase
         case ("trimslots", _): return .trims(slots(from: 3, in: frame) ?? .all)
         case ("sflush", _): return .empties(slots(from: 1, in: frame) ?? .all)

@@ -16,3 +16,14 @@ package struct SourceCredentials: Sendable, CustomStringConvertible {
 
     package var description: String { "credentials" }
 }
+
+/// The logins of an import. Nil where none is needed.
+package struct ImportCredentials: Sendable {
+    package var source: SourceCredentials?
+    package var sentinels: SourceCredentials?
+
+    package init(source: SourceCredentials? = nil, sentinels: SourceCredentials? = nil) {
+        self.source = source
+        self.sentinels = sentinels
+    }
+}

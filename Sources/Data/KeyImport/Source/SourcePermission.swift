@@ -9,16 +9,19 @@ package struct SourcePermission: Sendable {
     }
 
     /// `INFO` and `CLUSTER NODES` have answered already.
-    package static func needed(at node: SourceReport) -> [SourcePermission] {
+    ///
+    /// - Parameter databaseCount: Of this cluster; nil in the keyspace `slots`.
+    package static func needed(at node: SourceReport, databaseCount: Int?) -> [SourcePermission] {
         // Only the pattern `*` allows both names.
         let keys = ["ember-import", "\u{1}\u{2}"]
         let expiry = node.version >= (7, 0) ? "PEXPIRETIME" : "PTTL"
         let cluster = [Self("CLUSTER GETKEYSINSLOT", "0", "0"), Self("ASKING")]
+        let databases = databaseCount == nil ? [] : [Self("SELECT", "0"), Self("SCAN", "0")]
         // A server checks permissions first. Then it refuses the arguments of PSYNC and PAUSE.
         return [
             Self("REPLCONF", "capa", "eof"), Self("PSYNC", "?", "-1", "FAILOVER"),
             Self("CLIENT PAUSE", "never", "WRITE"), Self(expiry, keys[0]),
-        ] + keys.map { Self("DUMP", $0) } + (node.isCluster ? cluster : [])
+        ] + keys.map { Self("DUMP", $0) } + (node.isCluster ? cluster : databases)
     }
 
     /// It has no argument that could be wrong, so it is tried in a `MULTI` that is never executed.

@@ -19,10 +19,8 @@ package struct SourceReport: Sendable {
     package let address: ImportAddress
     package let isCluster: Bool
     package let isPrimary: Bool
-    /// Of database 0.
-    package let keyCount: Int
-    /// Databases above 0 that have keys.
-    package let otherDatabases: [Int]
+    /// The databases that have keys, ascending.
+    package let databases: [(number: Int, keyCount: Int)]
     /// Major and minor number of the Redis that the server is, or is compatible with.
     let version: (Int, Int)
     /// Whether it can drop the keys of a slot without naming them to replicas.
@@ -43,6 +41,19 @@ package struct SourceReport: Sendable {
 
     /// A stand-alone server has all slots.
     package var slots: SlotSet { nodes.first(where: \.isSelf)?.slots ?? .all }
+
+    /// So many of its databases go into this cluster. Of a Redis Cluster, only database 0 does.
+    ///
+    /// - Parameter databaseCount: Of this cluster; nil in the keyspace `slots`.
+    package func importedDatabaseCount(of databaseCount: Int?) -> Int {
+        isCluster ? 1 : databaseCount ?? 1
+    }
+
+    /// The keys in those databases.
+    package func keyCount(for databaseCount: Int?) -> Int {
+        let count = importedDatabaseCount(of: databaseCount)
+        return databases.reduce(0) { $0 + ($1.number < count ? $1.keyCount : 0) }
+    }
 
     /// The practical size of a Redis Cluster by its specification.
     static let nodeLimit = 1_000
@@ -65,7 +76,9 @@ package struct SourceReport: Sendable {
                     + "keys with 'emberctl backup' and 'emberctl restore'")
         }
         guard (fields["redis_mode"] ?? fields["server_mode"]) != "sentinel" else {
-            throw .refused("\(address) is a sentinel; name the primary that it watches")
+            throw .refused(
+                "\(address) is a sentinel; name the primary that it watches, or give it as a "
+                    + "sentinel with that primary's name")
         }
         guard fields["loading"] != "1" else { throw .busy("\(address) loads its keys") }
         valkeyVersion = fields["valkey_version"].flatMap { Int($0.prefix { $0 != "." }) } ?? 0
@@ -77,10 +90,7 @@ package struct SourceReport: Sendable {
         history = String(fields["master_replid"]?.prefix(64) ?? "")
         formerHistory = String(fields["master_replid2"] ?? "")
         offset = fields["master_repl_offset"].flatMap { Int64($0) } ?? .max
-        let keys = Self.parts(of: fields["db0"])["keys"].flatMap { Int($0) } ?? 0
-        keyCount = min(max(0, keys), RDBStream.keyCountLimit)
-        otherDatabases = fields.keys.compactMap { $0.hasPrefix("db") ? Int($0.dropFirst(2)) : nil }
-            .filter { $0 > 0 }.sorted()
+        databases = Self.databases(in: fields)
         primary = ImportAddress(fields["master_host"], fields["master_port"])
         replicas = (0..<min(fields.count, Self.nodeLimit)).compactMap { number in
             let parts = Self.parts(of: fields["slave\(number)"])
@@ -91,6 +101,21 @@ package struct SourceReport: Sendable {
     /// The fields of a reply to `INFO`.
     package static func fields(in info: String) -> [Substring: Substring] {
         pairs(info.split(whereSeparator: \.isNewline), separator: ":")
+    }
+
+    /// The keys of all databases, by a reply to `INFO`.
+    package static func keyCount(in info: String) -> Int {
+        databases(in: fields(in: info)).reduce(0) { min($0 + $1.keyCount, RDBStream.keyCountLimit) }
+    }
+
+    private static func databases(
+        in fields: [Substring: Substring]
+    ) -> [(number: Int, keyCount: Int)] {
+        let numbers = fields.keys.compactMap { $0.hasPrefix("db") ? Int($0.dropFirst(2)) : nil }
+        return Set(numbers).filter { $0 >= 0 }.sorted().map { number in
+            let keys = parts(of: fields["db\(number)"])["keys"].flatMap { Int($0) } ?? 0
+            return (number, min(max(0, keys), RDBStream.keyCountLimit))
+        }
     }
 
     private static func parts(of field: Substring?) -> [Substring: Substring] {
@@ -149,8 +174,9 @@ extension [SourceReport] {
     /// - Parameters:
     ///   - copiedCount: Keys in the cluster.
     ///   - age: Of the import, in seconds.
-    package func haveLostKeys(of copiedCount: Int, age: Int64) -> Bool {
-        let count = reduce(0) { $0 + $1.keyCount }
+    ///   - databaseCount: Of this cluster; nil in the keyspace `slots`.
+    package func haveLostKeys(of copiedCount: Int, age: Int64, databaseCount: Int? = nil) -> Bool {
+        let count = reduce(0) { $0 + $1.keyCount(for: databaseCount) }
         // A restart may empty one shard of many. Otherwise clients have removed the keys.
         let hasRestarted = contains { $0.uptime < age }
         return !isEmpty && count * 10 < copiedCount * (hasRestarted ? 9 : 1)
@@ -159,7 +185,7 @@ extension [SourceReport] {
 
 extension ImportAddress {
     /// Nil unless both are valid.
-    fileprivate init?(_ host: Substring?, _ port: Substring?) {
+    init?(_ host: Substring?, _ port: Substring?) {
         guard let host = host.flatMap({ NodeAddress.host(String($0)) }),
             let port = port.flatMap({ UInt16($0) }), port > 0
         else { return nil }

@@ -21,10 +21,13 @@ package final class SourceStream {
         case keyCount(Int)
         /// Every key of the snapshot was read.
         case copied
-        case changed([[UInt8]])
+        case changed([KeyName])
         /// As `changed`, with the words of the command.
-        case command([[UInt8]], changes: [[UInt8]])
+        case command([[UInt8]], changes: [KeyName])
+        /// Any key of the keyspace `slots` may have changed.
         case changedAll
+        /// These databases have lost their keys. They have others now, unless they are empty.
+        case replaced([Database], areEmpty: Bool)
         /// The source has removed keys of slots that it does not own.
         case trimmed(SlotSet)
         /// The source has removed all keys of these slots.
@@ -73,6 +76,12 @@ package final class SourceStream {
     package private(set) var byteCount = 0
     /// Of the snapshot; nil while it is not known.
     package private(set) var snapshotByteCount: Int?
+
+    /// So many databases are taken, and each key names its own. Nil for the keyspace `slots`.
+    /// A snapshot that has begun keeps its count.
+    package var databaseCount: Int? {
+        didSet { if snapshot.offset == 0 { snapshot = RDBStream(databaseCount: databaseCount) } }
+    }
 
     package init(file byteCount: Int) {
         phase = .snapshot(mark: [])
@@ -144,7 +153,7 @@ package final class SourceStream {
     ///
     /// - Parameter isLarge: Whether the commands on a key are needed.
     package func next(
-        isLarge: ([UInt8]) -> Bool = { _ in false }
+        isLarge: (KeyName) -> Bool = { _ in false }
     ) throws(ImportError) -> Event? {
         if let event = pending.take() { return event }
         while true {
@@ -187,7 +196,7 @@ package final class SourceStream {
             case .live:
                 guard let (command, words) = try nextCommand(isLarge) else { return nil }
                 if let words, case .changes(let keys) = command {
-                    return .command(words, changes: keys)
+                    return .command(words, changes: names(keys, in: database) ?? [])
                 }
                 if let event = try self.event(of: command) { return event }
             case .ended: return nil
@@ -206,7 +215,7 @@ package final class SourceStream {
         }
         earlierByteCount = earlier + snapshot.offset
         if earlierByteCount == snapshotByteCount { phase = .mark([]) }
-        snapshot = RDBStream()
+        snapshot = RDBStream(databaseCount: databaseCount)
     }
 
     /// Whether the last bytes of a file are only line ends, or the mark that ends a snapshot on
@@ -262,7 +271,7 @@ package final class SourceStream {
         } else {
             throw Self.refusal(line)
         }
-        snapshot = RDBStream()
+        snapshot = RDBStream(databaseCount: databaseCount)
         database = 0
     }
 
@@ -270,14 +279,16 @@ package final class SourceStream {
 
     /// - Returns: With the words of a command that changes a large key.
     private func nextCommand(
-        _ isLarge: ([UInt8]) -> Bool
+        _ isLarge: (KeyName) -> Bool
     ) throws(ImportError) -> (ReplicatedCommand, words: [[UInt8]]?)? {
         var words: [[UInt8]]?
         let step = try input.read { (bytes) throws(ImportError) -> (ReplicatedCommand, Int)? in
             switch parser.next(bytes) {
             case .request(let frame, let consumed):
                 let command = ReplicatedCommand(frame)
-                if database == 0, case .changes(let keys) = command, keys.contains(where: isLarge) {
+                if case .changes(let keys) = command, takes(database),
+                    keys.contains(where: { isLarge(KeyName($0, in: own(database))) })
+                {
                     words = (0..<frame.count).map { Array(frame[$0]) }
                 }
                 return (command, consumed)
@@ -301,8 +312,15 @@ package final class SourceStream {
         case .selects(let number):
             database = number
             return nil
-        case .emptiesDatabase: return database == 0 ? .changedAll : nil
-        case .changesAll: return .changedAll
+        case .emptiesDatabase:
+            return takes(database) ? replacement(of: [database], areEmpty: true) : nil
+        case .emptiesAll: return replacement(of: Array(0..<(databaseCount ?? 1)), areEmpty: true)
+        case .swaps(let numbers):
+            let taken = numbers.filter(takes)
+            if databaseCount != nil, taken.count == 1 {
+                pending = numbers.first { !takes($0) }.map { .leftOut(LeftOut(.database($0))) }
+            }
+            return replacement(of: taken, areEmpty: false)
         case .trims(let slots): return .trimmed(slots)
         case .empties(let slots): return .emptied(slots)
         case .leavesOut(let thing): return .leftOut(thing)
@@ -320,6 +338,22 @@ package final class SourceStream {
     }
 
     private func change(of keys: [[UInt8]], in database: Int) -> Event {
-        database == 0 ? .changed(keys) : .leftOut(LeftOut(.database(database), example: keys.first))
+        names(keys, in: database).map(Event.changed)
+            ?? .leftOut(LeftOut(.database(database), example: keys.first))
+    }
+
+    private func replacement(of numbers: [Int], areEmpty: Bool) -> Event {
+        databaseCount == nil ? .changedAll : .replaced(numbers.compactMap(own), areEmpty: areEmpty)
+    }
+
+    // MARK: Databases
+
+    private func takes(_ number: Int) -> Bool { number >= 0 && number < databaseCount ?? 1 }
+
+    private func own(_ number: Int) -> Database? { databaseCount == nil ? nil : Database(number) }
+
+    /// Nil for a database that is not taken.
+    private func names(_ keys: [[UInt8]], in number: Int) -> [KeyName]? {
+        takes(number) ? keys.map { KeyName($0, in: own(number)) } : nil
     }
 }

@@ -3,7 +3,7 @@ import EmberCluster
 /// The primaries of a source and their slots, as its nodes report them in rounds.
 ///
 /// A stand-alone source has one primary with all slots. It is followed to the replica that takes
-/// its place.
+/// its place, or to the server that its sentinels name.
 package struct SourceTopology: Sendable {
     struct Primary: Sendable {
         let address: ImportAddress
@@ -29,6 +29,8 @@ package struct SourceTopology: Sendable {
     private var unreachableSlots = SlotSet()
     /// Stand-alone servers that were the primary before.
     private var formerPrimaries: [ImportAddress] = []
+    /// Nil unless sentinels name the primary.
+    private var watch: SentinelWatch?
 
     /// - Parameters:
     ///   - seeds: Nodes of the source, at least one. For a stand-alone source the first one counts.
@@ -37,6 +39,20 @@ package struct SourceTopology: Sendable {
         precondition(!seeds.isEmpty, "a source without an address")
         addresses = seeds.withoutRepeats
         self.history = history
+    }
+
+    /// A source that has no primary until one of so many sentinels has reported.
+    ///
+    /// - Parameter nodes: As a former process has last seen them.
+    package init(sentinelCount: Int, nodes: [ImportAddress] = []) {
+        addresses = nodes.withoutRepeats
+        watch = SentinelWatch(sentinelCount: sentinelCount)
+    }
+
+    /// Begins a round with the reports of the sentinels that have answered.
+    package mutating func update(sentinels: [SentinelReport]) {
+        watch?.update(sentinels)
+        if let named = watch?.primary { addresses = ([named] + addresses).withoutRepeats }
     }
 
     /// Takes the reports of the nodes that have answered in one round.
@@ -59,12 +75,22 @@ package struct SourceTopology: Sendable {
         return !found.isEmpty && found.count == primaries.count && obstacle == nil ? found : nil
     }
 
-    /// Why some keys of the source cannot be read from any node; nil if all can.
+    /// Why the primaries may not have all keys of the source; nil if they have.
     package var obstacle: String? {
         unreachableSlots.ranges.first.map {
             "the owner of its slot \($0.start) has no address; repair the source first"
-        }
+        } ?? watch?.obstacle
     }
+
+    /// The replicas that sentinels could promote, of those that have answered in the latest round.
+    ///
+    /// A primary that holds its writers back holds its sentinels too, so they take it for dead.
+    /// These replicas must then hold writers back as well.
+    package var candidates: [ImportAddress] {
+        watch == nil ? [] : reports.filter { !$0.isPrimary }.map(\.address)
+    }
+
+    var isCluster: Bool { !ids.isEmpty }
 
     /// A primary that has not answered in the latest round, or the first seed.
     package var missingAddress: ImportAddress {
@@ -92,7 +118,9 @@ package struct SourceTopology: Sendable {
         let former = primaries.first?.address ?? addresses[0]
         let own = report(of: former)
         var present = former
-        if let own, !own.isPrimary {
+        if let named = watch?.primary {
+            present = named
+        } else if let own, !own.isPrimary {
             present = own.primary ?? former
         } else if own?.continues(history) != true,
             let promoted = reports.first(where: { $0.isPrimary && $0.formerHistory == history })

@@ -3,13 +3,13 @@ import EmberCluster
 import RDBFormat
 
 /// Reads the present values of keys that have changed at the source, each as `DUMP` and the time at
-/// which it expires. It also lists the keys of slots.
+/// which it expires. It also lists the keys of slots and of databases.
 ///
 /// A value may be newer than the command that named its key. The stream then names the key again,
 /// unless the source dies first. So a value counts as unconfirmed until the stream has passed it.
 struct ValueReader: Sendable {
     struct Read: Hashable, Sendable {
-        let name: [UInt8]
+        let name: KeyName
         /// The owner of the slot has answered `ASK`, and this node imports the slot.
         var isAsking = false
     }
@@ -18,16 +18,20 @@ struct ValueReader: Sendable {
         /// - offsets: Of the source's stream before and after the read of a large key.
         case key(ImportedKey, isAsking: Bool, sentAt: Instant, offsets: ClosedRange<Int64>? = nil)
         /// The slot is open, and the node that imports it may have the key.
-        case ask([UInt8])
+        case ask(KeyName)
         /// The slot has another owner, or the source is busy.
-        case later([UInt8], reason: String)
+        case later(KeyName, reason: String)
         /// The keys of a slot.
         case names([[UInt8]])
+        /// Some keys of a database.
+        case scanned([KeyName])
     }
 
     private enum Request: Sendable {
         case read(Read, sentAt: Instant, withOffsets: Bool)
         case listing(HashSlot)
+        case scan(Database)
+        case selection
 
         var replyCount: Int {
             guard case .read(let read, _, let withOffsets) = self else { return 1 }
@@ -40,8 +44,12 @@ struct ValueReader: Sendable {
     private var waiting: Set<Read> = []
     private var unlisted = SlotSet()
     private var listingCount = 0
+    private var scans = KeyScans()
+    private var selected = Database.zero
     private var asked = Deque<Request>()
-    private var unconfirmed = Deque<(name: [UInt8], answeredAt: Instant)>()
+    private var unconfirmed = Deque<(name: KeyName, answeredAt: Instant)>()
+    /// A scan may have missed a key because of a command that the stream has not brought yet.
+    private var unconfirmedScans: [(database: Database, answeredAt: Instant)] = []
     /// Requests that ask for offsets.
     private var offsetRequestCount = 0
     private var replies = ReplyReader(stringByteLimit: valueByteLimit)
@@ -62,30 +70,34 @@ struct ValueReader: Sendable {
     /// A server does nothing else while it lists a slot.
     private static let listingLimit = 8
 
-    /// Keys whose present value was not read yet, and slots that were not listed yet.
-    var backlog: Int { waiting.count + asked.count + unlisted.count }
+    /// Keys whose present value was not read yet, and slots or databases that were not listed.
+    var backlog: Int { waiting.count + asked.count + unlisted.count + scans.backlog }
 
     /// Whether a large key is being read.
     var awaitsOffsets: Bool { offsetRequestCount > 0 }
 
-    mutating func add(_ name: [UInt8], isAsking: Bool = false) {
+    mutating func add(_ name: KeyName, isAsking: Bool = false) {
         let read = Read(name: name, isAsking: isAsking)
         if waiting.insert(read).inserted { reads.append(read) }
     }
 
     mutating func list(_ slot: HashSlot) { unlisted.insert(slot) }
 
+    mutating func list(_ database: Database) { scans.add(database) }
+
     /// The stream has passed everything that was read before this time.
     mutating func confirm(before time: Instant) {
         while let first = unconfirmed.first, first.answeredAt < time { _ = unconfirmed.popFirst() }
+        unconfirmedScans.removeAll { $0.answeredAt < time }
     }
 
     /// The stream has ended. The node that continues it may never have had the latest values.
     ///
     /// - Returns: The keys that are not read, or not confirmed. The reader forgets them.
-    mutating func takeUnconfirmed() -> [[UInt8]] {
+    mutating func takeUnconfirmed() -> [KeyName] {
         repeatRequests()
-        var names: [[UInt8]] = []
+        for scan in exchange(&unconfirmedScans, with: []) { list(scan.database) }
+        var names: [KeyName] = []
         while let read = unconfirmed.popFirst() { names.append(read.name) }
         while let read = reads.popFirst() { names.append(read.name) }
         waiting = []
@@ -104,15 +116,18 @@ struct ValueReader: Sendable {
             switch request {
             case .read(let read, _, _): add(read.name, isAsking: read.isAsking)
             case .listing(let slot): list(slot)
+            case .scan, .selection: break
             }
         }
+        scans.restart()
+        selected = .zero
         replies = ReplyReader(stringByteLimit: Self.valueByteLimit)
         (parts, listingCount, offsetRequestCount) = ([], 0, 0)
     }
 
     /// - Parameter isLarge: Whether the offsets of a key's read are needed.
     mutating func takeRequests(
-        at now: Instant, isLarge: ([UInt8]) -> Bool = { _ in false }
+        at now: Instant, isLarge: (KeyName) -> Bool = { _ in false }
     ) -> [UInt8] {
         var bytes: [UInt8] = []
         while listingCount < Self.listingLimit, let slot = unlisted.removeFirst() {
@@ -120,9 +135,15 @@ struct ValueReader: Sendable {
             asked.append(.listing(slot))
             bytes += listingRequest(for: slot)
         }
+        if reads.count < KeyScans.backlogLimit, let step = scans.nextStep() {
+            select(step.database, in: &bytes)
+            asked.append(.scan(step.database))
+            bytes += step.request
+        }
         let limit = min(Self.requestLimit, max(1, Self.requestedByteLimit / usualByteCount))
         while asked.count < limit, let read = reads.popFirst() {
             waiting.remove(read)
+            select(read.name.database ?? .zero, in: &bytes)
             let withOffsets = !read.isAsking && isLarge(read.name)
             let info = withOffsets ? request("INFO", "replication") : []
             if withOffsets { offsetRequestCount += 1 }
@@ -130,11 +151,19 @@ struct ValueReader: Sendable {
             bytes += info
             for command in ["DUMP", knowsExpiryTime ? "PEXPIRETIME" : "PTTL"] {
                 if read.isAsking { bytes += request("ASKING") }
-                appendRequest([Array(command.utf8), read.name], to: &bytes)
+                appendRequest([Array(command.utf8), read.name.bytes], to: &bytes)
             }
             bytes += info
         }
         return bytes
+    }
+
+    /// If the source refuses this, the connection ends before a later reply is used.
+    private mutating func select(_ database: Database, in bytes: inout [UInt8]) {
+        guard database != selected else { return }
+        selected = database
+        asked.append(.selection)
+        bytes += request("SELECT", "\(database)")
     }
 
     mutating func receive(_ bytes: [UInt8]) { replies.append(bytes) }
@@ -159,23 +188,41 @@ struct ValueReader: Sendable {
         return nil
     }
 
-    /// Nil when the key must be read again.
+    /// Nil when there is nothing to report.
     private mutating func answer(
         to request: Request, at now: ImportTime
     ) throws(ImportError) -> Answer? {
-        guard case .read(let read, let sentAt, let withOffsets) = request else {
+        switch request {
+        case .read(let read, let sentAt, let withOffsets):
+            return try answer(to: read, sentAt: sentAt, withOffsets: withOffsets, at: now)
+        case .listing:
             guard let names = parts[0].strings else { throw parts[0].error ?? .protocolBroken }
             listingCount -= 1
             return .names(names)
+        case .scan(let database):
+            guard let names = scans.take(parts[0]) else { throw parts[0].error ?? .protocolBroken }
+            unconfirmedScans.removeAll { $0.database == database }
+            unconfirmedScans.append((database, now.instant))
+            return .scanned(names)
+        case .selection:
+            if let error = parts[0].error { throw error }
+            return nil
         }
+    }
+
+    /// Nil when the key must be read again.
+    private mutating func answer(
+        to read: Read, sentAt: Instant, withOffsets: Bool, at now: ImportTime
+    ) throws(ImportError) -> Answer? {
         for case .error(let reason) in parts { return try answer(to: read, refused: reason) }
         let key: ImportedKey
         switch (parts[parts.count == 4 ? 1 : 0], parts[withOffsets ? 2 : parts.count - 1]) {
-        case (.bulk(nil), _), (.bulk, .integer(-2)): key = ImportedKey(read.name, payload: nil)
+        case (.bulk(nil), _), (.bulk, .integer(-2)): key = read.name.removed
         case (.bulk(let value?), .integer(let time)):
             let base = knowsExpiryTime ? 0 : now.unixMilliseconds
             let expiry = time < 0 ? 0 : max(1, base + min(time, .max - base))
-            key = ImportedKey(read.name, payload: value, expiry: expiry)
+            key = ImportedKey(
+                read.name.bytes, in: read.name.database, payload: value, expiry: expiry)
         default: throw .protocolBroken
         }
         usualByteCount = max(key.payload?.count ?? 0, usualByteCount * 7 / 8, 1)
@@ -206,7 +253,7 @@ struct ValueReader: Sendable {
         }
         let error = ImportError(reason)
         if reason.hasPrefix("MOVED ") || reason.hasPrefix("ASK ") {
-            return .later(read.name, reason: "the source moves slot \(keySlot(read.name))")
+            return .later(read.name, reason: "the source moves slot \(read.name.sourceSlot)")
         }
         guard error.mayPass else { throw error }
         return .later(read.name, reason: "\(error)")

@@ -18,7 +18,7 @@ struct ForwardedCommand: Sendable {
 
     private(set) var words: [[UInt8]]
     /// The keys that it changes, with their copies as they are after it.
-    private(set) var keys: [(name: [UInt8], copy: LargeKeys.Copy)]
+    private(set) var keys: [(name: KeyName, copy: LargeKeys.Copy)]
     private let name: String
 
     /// These do the same to the same value, at any time and in any server.
@@ -34,11 +34,12 @@ struct ForwardedCommand: Sendable {
     ///
     /// - Parameter copy: Nil for a key on which the command cannot be executed.
     static func all(
-        for words: [[UInt8]], copy: ([UInt8]) -> LargeKeys.Copy?
+        for words: [[UInt8]], in database: Database? = nil, copy: (KeyName) -> LargeKeys.Copy?
     ) -> [ForwardedCommand] {
+        func key(_ position: Int) -> KeyName { KeyName(words[position], in: database) }
         func on(_ position: Int, _ command: [[UInt8]]) -> [ForwardedCommand] {
-            guard position < words.count, let copy = copy(words[position]) else { return [] }
-            var forwarded = ForwardedCommand(command, keys: [(words[position], copy)])
+            guard position < words.count, let copy = copy(key(position)) else { return [] }
+            var forwarded = ForwardedCommand(command, keys: [(key(position), copy)])
             return forwarded.adapt() ? [forwarded] : []
         }
         switch (word(words[0]), words.count) {
@@ -46,10 +47,8 @@ struct ForwardedCommand: Sendable {
             return on(1, [Array("SREM".utf8), words[1], words[3]])
                 + on(2, [Array("SADD".utf8), words[2], words[3]])
         case ("lmove", 5), ("rpoplpush", 3):
-            if let from = copy(words[1]), let to = copy(words[2]),
-                keySlot(words[1]) == keySlot(words[2])
-            {
-                return [ForwardedCommand(words, keys: [(words[1], from), (words[2], to)])]
+            if let from = copy(key(1)), let to = copy(key(2)), key(1).slot == key(2).slot {
+                return [ForwardedCommand(words, keys: [(key(1), from), (key(2), to)])]
             }
             let isLeft = words.count == 5 && word(words[3]) == "left"
             return on(1, [Array((isLeft ? "LPOP" : "RPOP").utf8), words[1]])
@@ -58,7 +57,7 @@ struct ForwardedCommand: Sendable {
         }
     }
 
-    private init(_ words: [[UInt8]], keys: [(name: [UInt8], copy: LargeKeys.Copy)]) {
+    private init(_ words: [[UInt8]], keys: [(name: KeyName, copy: LargeKeys.Copy)]) {
         self.words = words
         self.keys = keys
         name = Self.word(words[0])
@@ -119,9 +118,9 @@ struct ForwardedCommand: Sendable {
 
     func write(to bytes: inout [UInt8]) {
         bytes += request("MULTI")
-        appendRequest([Array("EXISTS".utf8)] + keys.map(\.name), to: &bytes)
+        appendRequest([Array("EXISTS".utf8)] + keys.map(\.name.bytes), to: &bytes)
         appendRequest(words, to: &bytes)
-        for key in keys { appendRequest([Array("PEXPIRETIME".utf8), key.name], to: &bytes) }
+        for key in keys { appendRequest([Array("PEXPIRETIME".utf8), key.name.bytes], to: &bytes) }
         bytes += request("EXEC")
     }
 

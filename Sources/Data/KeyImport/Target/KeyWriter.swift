@@ -7,6 +7,9 @@ import RESPCodec
 ///
 /// A write sets the key to a value or removes it, whatever it was before, so it may be repeated. A
 /// large value is written in pieces, and the key changes only with the last step.
+///
+/// Nothing follows a `SELECT` until it is answered, because after a refusal it would go into the
+/// wrong database. So the order holds only within a database: those of one are sent together.
 struct KeyWriter {
     enum Answer {
         case taken
@@ -18,6 +21,10 @@ struct KeyWriter {
         case returned(ImportedKey, reason: String)
         /// The keys of a slot; nil if the primary does not serve it now.
         case listed(HashSlot, [[UInt8]]?)
+        /// The reply to a step of a scan; nil if none comes.
+        case scanned(Reply?)
+        /// The primary refuses a database. Nothing is sent until the connection has ended.
+        case unselected(reason: String)
         /// The primary serves so many keys, and its replicas have all that it was sent.
         case confirmed(keyCount: Int)
         case unconfirmed(reason: String)
@@ -31,17 +38,30 @@ struct KeyWriter {
         case end(ImportedKey, replyCount: Int, failure: String?)
         case forward(ForwardedCommand)
         /// Removes a key that may have a part of its value. The key is written again later.
-        case discard([UInt8])
+        case discard(KeyName)
         case listing(HashSlot)
-        case confirmation(replicaCount: Int)
+        case scan(KeyScans.Step)
+        case selection(Database)
+        case confirmation(replicaCount: Int, hasDatabases: Bool)
 
         var replyCount: Int {
             switch self {
-            case .write, .piece, .discard: 1
+            case .write, .piece, .discard, .scan, .selection: 1
             case .end(_, let count, _): count
             case .forward(let command): command.replyCount
             case .listing: 3
-            case .confirmation: 2
+            case .confirmation(_, let hasDatabases): hasDatabases ? 3 : 2
+            }
+        }
+
+        /// The database that must be selected; nil if any will do.
+        var database: Database? {
+            switch self {
+            case .write(let key): key.database
+            case .forward(let command): command.keys[0].name.database
+            case .discard(let name): name.database
+            case .scan(let step): step.database
+            case .piece, .end, .listing, .selection, .confirmation: nil
             }
         }
     }
@@ -51,7 +71,10 @@ struct KeyWriter {
     private var asked = Deque<Request>()
     private var large = LargeWrites()
     /// The staging key of a value whose connection has ended. The next one removes it.
-    private var abandoned: [UInt8]?
+    private var abandoned: KeyName?
+    /// Nil until the primary has accepted a `SELECT`.
+    private var selected: Database?
+    private var isSelecting = false
     private var replies = ReplyReader()
     /// Replies to ``TargetFence`` that are missing.
     private var fenceReplyCount = TargetFence.requests.count
@@ -89,15 +112,19 @@ struct KeyWriter {
         unsent.append(.listing(slot))
     }
 
-    mutating func confirm(replicaCount: Int) {
-        unsent.append(.confirmation(replicaCount: replicaCount))
+    mutating func scan(_ step: KeyScans.Step) { unsent.append(.scan(step)) }
+
+    mutating func confirm(replicaCount: Int, hasDatabases: Bool) {
+        unsent.append(.confirmation(replicaCount: replicaCount, hasDatabases: hasDatabases))
     }
 
     private static func answer(_ replies: [Reply], replicaCount: Int) -> Answer {
-        guard case .integer(let replicas) = replies[0], case .integer(let keys) = replies[1] else {
-            let error = replies[0].error ?? replies[1].error
-            return .unconfirmed(reason: error?.description ?? "no number")
-        }
+        let error = replies.lazy.compactMap(\.error).first
+        guard case .integer(let replicas) = replies[0], case .integer(var keys) = replies[1],
+            error == nil
+        else { return .unconfirmed(reason: error?.description ?? "no number") }
+        // `DBSIZE` counts one database.
+        if replies.count > 2 { keys = Int64(SourceReport.keyCount(in: replies[2].text ?? "")) }
         return replicas >= replicaCount
             ? .confirmed(keyCount: Int(min(max(0, keys), Int64(RDBStream.keyCountLimit))))
             : .unconfirmed(reason: "a replica does not have all keys yet")
@@ -105,11 +132,8 @@ struct KeyWriter {
 
     /// The first bytes for a new connection.
     mutating func greeting(_ credentials: SourceCredentials?) -> [UInt8] {
-        var requests = TargetFence.requests(after: credentials)
-        if let name = abandoned.take() {
-            requests.append([])
-            appendRequest([Array("DEL".utf8), name], to: &requests[requests.count - 1])
-        }
+        let requests = TargetFence.requests(after: credentials)
+        if let name = abandoned.take() { unsent.prepend(.discard(name)) }
         fenceReplyCount = requests.count
         return Array(requests.joined())
     }
@@ -117,14 +141,20 @@ struct KeyWriter {
     /// - Throws: ``ImportError/malformedValue``.
     mutating func takeRequests() throws(ImportError) -> [UInt8] {
         var bytes: [UInt8] = []
-        while fenceReplyCount == 0, var next = unsent.first {
+        while fenceReplyCount == 0, !isSelecting, var next = unsent.first {
+            if let database = next.database, database != selected {
+                isSelecting = true
+                asked.append(.selection(database))
+                return bytes + request("SELECT", "\(database)")
+            }
             switch next {
             case .write(let key) where large.takes(key):
                 guard let end = try writePieces(of: key, to: &bytes) else { return bytes }
                 next = end
             case .write(let key): Self.writeWhole(key, to: &bytes)
             case .forward(let command): command.write(to: &bytes)
-            case .discard(let name): appendRequest([Array("DEL".utf8), name], to: &bytes)
+            case .discard(let name): appendRequest([Array("DEL".utf8), name.bytes], to: &bytes)
+            case .scan(let step): bytes += step.request
             case .listing(let slot):
                 // A node lists any slot, also one that it has given away. So a read before the
                 // listing and one after it show that the node serves the slot.
@@ -132,10 +162,11 @@ struct KeyWriter {
                 let name = LargeWrites.stagingKey(in: slot)
                 appendRequest([Array("EXISTS".utf8), name], to: &probe)
                 bytes += probe + listingRequest(for: slot) + probe
-            case .confirmation(let replicaCount):
+            case .confirmation(let replicaCount, let hasDatabases):
                 // Only a primary with a lease answers both requests without an error.
                 bytes += request("WAIT", "\(replicaCount)", "500") + request("DBSIZE")
-            case .piece, .end: preconditionFailure("a piece is made when it is sent")
+                if hasDatabases { bytes += request("INFO", "keyspace") }
+            case .piece, .end, .selection: preconditionFailure("it is made when it is sent")
             }
             asked.append(next)
             _ = unsent.popFirst()
@@ -199,10 +230,24 @@ struct KeyWriter {
                 listingCount -= 1
                 if let reason = parts[1].errorText { try Self.requireTemporary(reason) }
                 return .listed(slot, parts.allSatisfy { $0.error == nil } ? parts[1].strings : nil)
-            case .confirmation(let count): return Self.answer(parts, replicaCount: count)
+            case .scan:
+                if let reason = reply.errorText { try Self.requireTemporary(reason) }
+                return .scanned(reply)
+            case .selection(let database):
+                // The primary may not know yet that the cluster has more databases now.
+                if let reason = reply.errorText { return .unselected(reason: reason) }
+                enter(database)
+            case .confirmation(let count, _): return Self.answer(parts, replicaCount: count)
             }
         }
         return nil
+    }
+
+    private mutating func enter(_ database: Database) {
+        (selected, isSelecting) = (database, false)
+        let others = unsent.filter { $0.database != database }
+        unsent.removeAll { $0.database != database }
+        unsent += others
     }
 
     private mutating func answer(
@@ -221,7 +266,7 @@ struct KeyWriter {
         let refusal = (parts + results.suffix(1)).lazy.compactMap(\.errorText).first
         guard refusal == "ERR no such key" else {
             if refusal != nil {
-                unsent.append(.discard(LargeWrites.stagingKey(in: keySlot(key.name))))
+                unsent.append(.discard(LargeWrites.stagingKey(of: key)))
             }
             return try answer(for: key, refusal: refusal)
         }
@@ -230,7 +275,7 @@ struct KeyWriter {
         }
         // The value has expired, so it removes the former one, as `RESTORE` does.
         pendingByteCount -= key.byteCount
-        return .returned(ImportedKey(key.name, payload: nil), reason: "a large value has expired")
+        return .returned(key.fullName.removed, reason: "a large value has expired")
     }
 
     /// - Parameter reply: To `EXEC`.
@@ -251,14 +296,15 @@ struct KeyWriter {
     /// - Returns: The answers to the requests that it has left open.
     mutating func reset(_ reason: String) -> [Answer] {
         var answers: [Answer] = []
-        var staging = large.staging ?? abandoned
+        var staging = large.staging.map { KeyName($0, in: selected) } ?? abandoned
         while let request = asked.popFirst() ?? unsent.popFirst() {
             switch request {
             case .write(let key): answers.append(.returned(key, reason: reason))
             case .end(let key, _, _):
                 answers.append(.returned(key, reason: reason))
-                staging = staging ?? LargeWrites.stagingKey(in: keySlot(key.name))
-            case .piece, .discard: break
+                staging = staging ?? LargeWrites.stagingKey(of: key)
+            case .piece, .discard, .selection: break
+            case .scan: answers.append(.scanned(nil))
             case .forward(let command): answers.append(.forwarded(command, isConfirmed: false))
             case .listing(let slot): answers.append(.listed(slot, nil))
             case .confirmation: answers.append(.unconfirmed(reason: reason))

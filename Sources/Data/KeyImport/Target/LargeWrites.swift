@@ -43,6 +43,11 @@ struct LargeWrites {
 
     static func stagingKey(in slot: HashSlot) -> [UInt8] { StagingKey.name(in: slot, of: "import") }
 
+    /// The staging key of this value.
+    static func stagingKey(of key: ImportedKey) -> KeyName {
+        KeyName(stagingKey(in: key.slot), in: key.database)
+    }
+
     /// Whether the next key to send goes in pieces.
     func takes(_ key: ImportedKey) -> Bool { ValuePieces.areNeeded(for: key) }
 
@@ -51,7 +56,7 @@ struct LargeWrites {
     mutating func nextCommands(
         of key: ImportedKey
     ) throws(ImportError) -> (bytes: [UInt8], sizes: [Int]) {
-        let name = staging ?? Self.stagingKey(in: keySlot(key.name))
+        let name = staging ?? Self.stagingKey(in: key.slot)
         var bytes: [UInt8] = []
         do throws(ValuePayloadError) {
             if staging == nil {

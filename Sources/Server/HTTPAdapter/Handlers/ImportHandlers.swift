@@ -35,7 +35,10 @@ extension ImportRequestDocument {
         switch order.source {
         case .server: source = order.source.description
         case .file(let name): file = name
-        case .sentinels: break
+        case .sentinels(let order):
+            sentinel = ImportSentinelDocument(
+                addresses: order.addresses.map { NodeAddress.authority($0.host, $0.port) },
+                name: order.name, tls: order.usesTLS ? true : nil)
         case .upload(let order):
             upload = UploadDocument(
                 name: order.name, byte_count: order.byteCount, key_count: order.keyCount,
@@ -45,8 +48,12 @@ extension ImportRequestDocument {
 
     fileprivate var checked: ImportRequest {
         get throws(Problem) {
+            let origin = try origin()
+            let credentials = ImportCredentials(
+                source: try login(username, password, at: ""),
+                sentinels: try login(sentinel?.username, sentinel?.password, at: "/sentinel"))
             var request = ImportRequest(
-                from: try origin(), try credentials, merges: merge ?? false,
+                from: origin, credentials, merges: merge ?? false,
                 isPartial: partial ?? false, usesTLS: tls ?? false)
             request.slotByteCounts = try upload?.slotByteCounts
             request.allowsEviction = allow_eviction ?? false
@@ -56,44 +63,76 @@ extension ImportRequestDocument {
     }
 
     private func origin() throws(Problem) -> ImportOrder.Source {
-        switch (source, file, upload) {
-        case (let source?, nil, nil):
-            let location = "/source"
-            guard let (host, port) = NodeTargetDocument(address: source).parts else {
-                throw Problem(
-                    fault: "must be host:port, as in 127.0.0.1:6379 or [::1]:6379", at: location)
-            }
-            guard let host = NodeAddress.host(host), let port = UInt16(exactly: port), port > 0
-            else { throw Problem(fault: "names no host and port", at: location) }
-            return .server(host: host, port: port)
-        case (nil, let file?, nil):
+        switch (source, sentinel, file, upload) {
+        case (let source?, nil, nil, nil):
+            let address = try ImportSentinels.Address(source, at: "/source")
+            return .server(host: address.host, port: address.port)
+        case (nil, let sentinel?, nil, nil): return .sentinels(try sentinel.checked)
+        case (nil, nil, let file?, nil):
             guard file.utf8.count <= 255 else {
                 throw Problem(fault: "must be a file name of at most 255 bytes", at: "/file")
             }
             guard tls != true else { throw Problem(fault: "is only for a source", at: "/tls") }
             return .file(file)
-        case (nil, nil, let upload?):
+        case (nil, nil, nil, let upload?):
             for (flag, location) in [(tls, "/tls"), (partial, "/partial")] where flag == true {
                 throw Problem(fault: "is not for an upload", at: location)
             }
             return .upload(try upload.checked)
-        default: throw Problem(fault: "names one of a source, a file and an upload", at: "")
+        default:
+            throw Problem(fault: "names one of a source, a sentinel, a file and an upload", at: "")
         }
     }
 
-    private var credentials: SourceCredentials? {
+    /// - Parameter location: Of the object that has both fields.
+    private func login(
+        _ username: String?, _ password: String?, at location: String
+    ) throws(Problem) -> SourceCredentials? {
+        guard let password else {
+            guard username == nil else {
+                throw Problem(fault: "needs a password", at: location + "/username")
+            }
+            return nil
+        }
+        for (text, field) in [(username ?? "", "/username"), (password, "/password")]
+        where text.unicodeScalars.count > 1_024 {
+            throw Problem(fault: "must have at most 1024 characters", at: location + field)
+        }
+        return SourceCredentials(username: username, password: password)
+    }
+}
+
+extension ImportSentinels.Address {
+    fileprivate init(_ text: String, at location: String) throws(Problem) {
+        guard let (host, port) = NodeTargetDocument(address: text).parts else {
+            throw Problem(
+                fault: "must be host:port, as in 127.0.0.1:6379 or [::1]:6379", at: location)
+        }
+        guard let host = NodeAddress.host(host), let port = UInt16(exactly: port), port > 0
+        else { throw Problem(fault: "names no host and port", at: location) }
+        self.init(host: host, port: port)
+    }
+}
+
+extension ImportSentinelDocument {
+    fileprivate var checked: ImportSentinels {
         get throws(Problem) {
-            guard let password else {
-                guard username == nil else {
-                    throw Problem(fault: "needs a password", at: "/username")
-                }
-                return nil
+            guard (1...ImportSentinels.nameByteLimit).contains(name.utf8.count),
+                name.utf8.allSatisfy({ (0x21...0x7E).contains($0) })
+            else {
+                let limit = ImportSentinels.nameByteLimit
+                let fault = "must have 1 to \(limit) printable characters, and no space"
+                throw Problem(fault: fault, at: "/sentinel/name")
             }
-            for (text, location) in [(username ?? "", "/username"), (password, "/password")]
-            where text.unicodeScalars.count > 1_024 {
-                throw Problem(fault: "must have at most 1024 characters", at: location)
+            guard (1...ImportSentinels.addressLimit).contains(addresses.count) else {
+                let fault = "must name 1 to \(ImportSentinels.addressLimit) sentinels"
+                throw Problem(fault: fault, at: "/sentinel/addresses")
             }
-            return SourceCredentials(username: username, password: password)
+            var checked: [ImportSentinels.Address] = []
+            for (index, text) in addresses.enumerated() {
+                checked.append(try .init(text, at: "/sentinel/addresses/\(index)"))
+            }
+            return ImportSentinels(name: name, addresses: checked, usesTLS: tls ?? false)
         }
     }
 }
@@ -136,6 +175,7 @@ extension UploadDocument {
 extension BlockerDocument {
     init(_ blocker: ChangePlan.ImportBlocker) {
         var subject = "address:\(blocker.source)"
+        if blocker.source.isServer { subject = blocker.source.subject }
         var override: String?
         let code: BlockerCode
         switch blocker.reason {
@@ -144,7 +184,7 @@ extension BlockerDocument {
             (code, subject) = (.noMemory, "address:\(shortage.address)")
             if shortage.outcome == .evictsImported { override = "allow_eviction" }
         case .notEmpty: (code, subject, override) = (.holdsKeys, "cluster:-", "merge")
-        case .leavesOut: (code, override) = (.unsupportedData, "partial")
+        case .leavesOut, .lacksDatabase: (code, override) = (.unsupportedData, "partial")
         case .rdb, .protocolBroken, .noFile, .refused, .interrupted, .busy, .emptied, .historyLost,
             .notTaken, .wrongKeyCount, .malformedValue:
             code = .sourceUnreadable
@@ -157,7 +197,8 @@ extension BlockerDocument {
 extension ImportOrder.Source {
     var subject: String {
         switch self {
-        case .server, .sentinels: "address:\(self)"
+        case .server: "address:\(self)"
+        case .sentinels: "sentinel:\(self)"
         case .file: "file:\(self)"
         case .upload: "upload:\(self)"
         }

@@ -54,7 +54,7 @@ struct ImportAttempt {
         self.loop = loop
         self.client = client
         let (order, credentials, window, disk) =
-            (run.order, run.credentials, run.window, run.disk)
+            (run.order, run.credentials.source, run.window, run.disk)
         let routes = run.service.importRoutes(run.service.view.state)
         var file: SourceFile?
         if case .file(let name) = order.source { file = try SourceFile(name, on: disk) }
@@ -129,11 +129,13 @@ struct ImportAttempt {
     /// - Returns: The source as it is now; nil for a file.
     @discardableResult
     private func poll() async -> SourceTopology? {
-        guard let addresses = await topology?.addresses else { return nil }
+        guard var known = await topology else { return nil }
         let start = NodeClock.now()
-        let reports = await client.poll(addresses).reports
+        let sentinels = await client.pollSentinels().compactMap { try? $0.get() }
+        known.update(sentinels: sentinels)
+        let reports = await client.poll(known.addresses).reports
         return await onLoop { copy in
-            copy.observe(reports, since: start)
+            copy.observe(reports, sentinels: sentinels, since: start)
             return copy.topology
         }
     }
@@ -167,7 +169,9 @@ struct ImportAttempt {
             await run.pause()
             let latest = run.service.view.state
             if let loss = latest.lossOfKeys(since: state) { return loss }
-            if latest.revision != state.revision || latest.shards != state.shards {
+            if latest.revision != state.revision || latest.shards != state.shards
+                || latest.settings.databaseCount != state.settings.databaseCount
+            {
                 let routes = run.service.importRoutes(latest)
                 loop.execute { [copy] in copy.value.follow(routes) }
             }
@@ -231,7 +235,7 @@ struct ImportAttempt {
     private mutating func cutOver() async -> String? {
         if let obstacle = await onLoop({ $0.cutOverObstacle }) { return obstacle }
         await run.noteObstacle(nil)
-        let paused = await onLoop { $0.sourceAddresses }
+        let paused = await onLoop { $0.sourceAddresses + ($0.topology?.candidates ?? []) }
         await client.resumeWriters(of: held.filter { !paused.contains($0) })
         (held, heldSince) = (paused, NodeClock.now())
         do throws(ImportError) {

@@ -96,8 +96,9 @@ final class ImportLoop {
         return nil
     }
 
-    func observe(_ reports: [SourceReport], since start: Instant) {
-        if !isHalted { carryOut(session.observe(reports, since: start, at: .now)) }
+    func observe(_ reports: [SourceReport], sentinels: [SentinelReport], since start: Instant) {
+        guard !isHalted else { return }
+        carryOut(session.observe(reports, sentinels: sentinels, since: start, at: .now))
     }
 
     /// - Returns: Why the import cannot end now; nil if it will.

@@ -12,7 +12,7 @@ import NIOPosix
 struct ImportRun: Sendable {
     let job: JobID
     let order: ImportOrder
-    var credentials: SourceCredentials?
+    var credentials: ImportCredentials
     let service: ClusterService
     let disk: FileDisk
     let security: ImportSecurity
@@ -61,7 +61,8 @@ struct ImportRun: Sendable {
         // A source that cannot be reached is often the reason to cancel.
         if state?.phase == ImportOrder.cancelPhase, await end(.cancelled) { return }
         var error = error
-        if isResumed, credentials == nil, case .refused(let text) = error, text.hasPrefix("NOAUTH")
+        if isResumed, credentials.source == nil, credentials.sentinels == nil,
+            case .refused(let text) = error, text.hasPrefix("NOAUTH")
         {
             error = .interrupted(
                 "all nodes that had the source's password have stopped; start the import again")
@@ -82,23 +83,24 @@ struct ImportRun: Sendable {
             await pause(.milliseconds(500))
         }
         if let password = access?.password {
-            credentials = SourceCredentials(username: access?.username, password: password)
+            credentials.source = SourceCredentials(username: access?.username, password: password)
         }
-        var seeds: [ImportAddress] = []
-        for case .server(let host, let port) in (access?.nodes ?? []) + [order.source] {
-            seeds.append(ImportAddress(host: host, port: port))
+        if let password = access?.sentinelPassword {
+            credentials.sentinels = SourceCredentials(
+                username: access?.sentinelUsername, password: password)
         }
-        return seeds.isEmpty ? nil : SourceTopology(seeds: seeds, history: access?.history)
+        return SourceTopology(of: order, access)
     }
 
     /// Lets other members go on if this process stops.
     func shareAccess(_ topology: SourceTopology) async {
         let nodes = topology.addresses.prefix(ImportAccess.nodeLimit)
-        await service.share(
-            ImportAccess(
-                of: job, username: credentials?.username, password: credentials?.password,
-                nodes: nodes.map { .server(host: $0.host, port: $0.port) },
-                history: topology.history))
+        var access = ImportAccess(
+            of: job, username: credentials.source?.username, password: credentials.source?.password,
+            nodes: nodes.map { .server(host: $0.host, port: $0.port) }, history: topology.history)
+        access.sentinelUsername = credentials.sentinels?.username
+        access.sentinelPassword = credentials.sentinels?.password
+        await service.share(access)
     }
 
     func targets(on loop: any EventLoop) -> ImportTargets {
@@ -188,9 +190,8 @@ struct ImportRun: Sendable {
             await shareAccess(known)
         }
         for primary in primaries {
-            if let refusal = try await client.missingPermissions(at: primary).first {
-                throw refusal
-            }
+            let missing = try await client.missingPermissions(at: primary, for: databaseCount)
+            if let refusal = missing.first { throw refusal }
         }
         guard await confirm(.copying) else { return false }
         if isFirst { return true }
@@ -209,7 +210,9 @@ struct ImportRun: Sendable {
         for _ in 0..<Self.emptyingLimit where isRunning {
             do throws(ImportError) {
                 let count = try await targets.keyCount()
-                if sources.haveLostKeys(of: count, age: age) { throw .emptied }
+                if sources.haveLostKeys(of: count, age: age, databaseCount: databaseCount) {
+                    throw .emptied
+                }
                 return try await targets.empty(for: self)
             } catch {
                 if error == .emptied { throw error }
@@ -219,6 +222,9 @@ struct ImportRun: Sendable {
         }
         throw failure
     }
+
+    /// Nil in the keyspace `slots`.
+    private var databaseCount: Int? { service.importRoutes(service.view.state).databaseCount }
 
     // MARK: The job
 
@@ -281,6 +287,24 @@ struct ImportRun: Sendable {
         }
         guard !hasMoved, state?.obstacles != obstacles ?? [] else { return }
         try? await service.noteObstacles(obstacles ?? [], of: job)
+    }
+}
+
+extension SourceTopology {
+    /// Where to begin. Nil for files.
+    ///
+    /// - Parameter access: What a former process has shared.
+    init?(of order: ImportOrder, _ access: ImportAccess?) {
+        guard order.source.isServer else { return nil }
+        var seeds: [ImportAddress] = []
+        for case .server(let host, let port) in (access?.nodes ?? []) + [order.source] {
+            seeds.append(ImportAddress(host: host, port: port))
+        }
+        if let sentinels = order.sentinels {
+            self.init(sentinelCount: sentinels.addresses.count, nodes: seeds)
+        } else {
+            self.init(seeds: seeds, history: access?.history)
+        }
     }
 }
 

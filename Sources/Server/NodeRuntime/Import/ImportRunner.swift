@@ -32,18 +32,18 @@ final class ImportRunner: KeyImports {
     }
 
     func begin(
-        _ job: JobID, _ order: ImportOrder, _ credentials: SourceCredentials?,
+        _ job: JobID, _ order: ImportOrder, _ credentials: ImportCredentials,
         reportingTo service: ClusterService
     ) {
         start(job, order, credentials, service, isResumed: false)
     }
 
     func resume(_ job: JobID, _ order: ImportOrder, reportingTo service: ClusterService) {
-        start(job, order, nil, service, isResumed: true)
+        start(job, order, ImportCredentials(), service, isResumed: true)
     }
 
     private func start(
-        _ job: JobID, _ order: ImportOrder, _ credentials: SourceCredentials?,
+        _ job: JobID, _ order: ImportOrder, _ credentials: ImportCredentials,
         _ service: ClusterService, isResumed: Bool
     ) {
         let window = ImportLoop.Window()
@@ -89,19 +89,22 @@ final class ImportRunner: KeyImports {
     }
 
     func survey(
-        _ order: ImportOrder, _ credentials: SourceCredentials?, _ routes: ImportRoutes
+        _ order: ImportOrder, _ credentials: ImportCredentials, _ routes: ImportRoutes
     ) async -> ImportSurvey {
         let security = ImportSecurity(context: tls, order: order)
         return await withImportThread { loop in
             var survey = ImportSurvey(sources: ["\(order.source)"])
             do throws(ImportError) {
                 switch order.source {
-                case .server(let host, let port):
+                case .server, .sentinels:
+                    guard let topology = SourceTopology(of: order, nil) else { break }
                     survey = try await SourceClient(credentials, security, on: loop)
-                        .survey(ImportAddress(host: host, port: port))
-                case .file(let name): survey = try await SourceFile(name, on: disk).survey()
+                        .survey(topology, databaseCount: routes.databaseCount)
+                case .file(let name):
+                    survey = try await SourceFile(name, on: disk)
+                        .survey(databaseCount: routes.databaseCount)
                 // Its bytes are not here yet.
-                case .upload, .sentinels: break
+                case .upload: break
                 }
             } catch {
                 survey.blockers.append(error)

@@ -15,13 +15,18 @@ struct ImportSecurity: Sendable {
     }
 
     /// A Redis Cluster names its nodes by address, and their certificates seldom do. So the host
-    /// that the operator has named counts for all of them.
+    /// that the operator has named counts for all of them. The same holds for sentinels.
     func toSource(_ address: ImportAddress) -> OutgoingTLS? {
-        guard let order, order.usesTLS, case .server(let named, _) = order.source else {
-            return nil
-        }
+        guard let order, order.usesTLS else { return nil }
+        var named = order.sentinels?.addresses.map(\.host) ?? []
+        if case .server(let host, _) = order.source { named = [host] }
         return OutgoingTLS(
-            context: context, hosts: named == address.host ? [named] : [address.host, named])
+            context: context, hosts: [address.host] + named.filter { $0 != address.host })
+    }
+
+    func toSentinel(_ address: ImportAddress) -> OutgoingTLS? {
+        order?.sentinels?.usesTLS == true
+            ? OutgoingTLS(context: context, hosts: [address.host]) : nil
     }
 }
 

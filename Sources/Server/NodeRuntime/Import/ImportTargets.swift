@@ -91,7 +91,10 @@ struct ImportTargets: Sendable {
     }
 
     private func keyCount(of address: ImportAddress) async throws(ImportError) -> Int {
-        if case .integer(let count) = try await ask("DBSIZE", address) { Int(count) } else { 0 }
+        guard case .integer(let count) = try await ask("DBSIZE", address) else { return 0 }
+        guard routes().databaseCount != nil else { return Int(count) }
+        // `DBSIZE` counts one database, but only it shows that the node serves.
+        return SourceReport.keyCount(in: try await ask("INFO", address).text ?? "")
     }
 
     private func ask(

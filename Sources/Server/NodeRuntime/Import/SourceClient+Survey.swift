@@ -9,25 +9,45 @@ extension SourceClient {
     /// The source answers others between the steps of a scan.
     private static let scanTime = Duration.seconds(5)
 
-    func survey(_ seed: ImportAddress) async throws(ImportError) -> ImportSurvey {
-        var topology = SourceTopology(seeds: [seed])
+    /// - Parameter databaseCount: Of this cluster; nil in the keyspace `slots`.
+    func survey(
+        _ seeds: SourceTopology, databaseCount: Int?
+    ) async throws(ImportError) -> ImportSurvey {
+        var topology = seeds
         let primaries = try await findPrimaries(in: &topology, followsReplica: false)
         let end = NodeClock.now().advanced(by: Self.scanTime)
-        let tasks = primaries.map { primary in Task { await survey(primary, until: end) } }
+        let tasks = primaries.map { primary in
+            Task { await survey(primary, databaseCount, until: end) }
+        }
         var whole = ImportSurvey(sources: [])
         for task in tasks { whole.merge(await task.value) }
         return whole
     }
 
-    private func survey(_ primary: SourceReport, until end: Instant) async -> ImportSurvey {
+    private func survey(
+        _ primary: SourceReport, _ databaseCount: Int?, until end: Instant
+    ) async -> ImportSurvey {
         var survey = ImportSurvey(sources: ["\(primary.address)"])
-        for number in primary.otherDatabases { survey.leftOut.note(LeftOut(.database(number))) }
+        survey.isOfCluster = primary.isCluster
+        let numbers = primary.databases.map(\.number)
+        let count = primary.importedDatabaseCount(of: databaseCount)
+        // Only some are noted, and the highest one says how far to raise the setting.
+        for number in databaseCount == nil ? numbers : numbers.reversed() where number >= count {
+            survey.leftOut.note(LeftOut(.database(number)))
+        }
+        let databases: [Database?] =
+            databaseCount == nil ? [nil] : numbers.filter { $0 < count }.map { Database($0) }
         do throws(ImportError) {
-            survey.blockers = try await missingPermissions(at: primary)
+            survey.blockers = try await missingPermissions(at: primary, for: databaseCount)
             try await talk(to: primary.address) { (conversation) throws(ImportError) in
                 try await Self.checkExtensions(conversation, &survey)
-                if let seen = try await Self.scan(conversation, &survey, until: end) {
-                    survey.extrapolate(from: seen, to: primary.keyCount, in: primary.slots)
+                var seen = 0
+                for database in databases {
+                    if try await Self.scan(database, conversation, &survey, &seen, until: end) {
+                        continue
+                    }
+                    let total = primary.keyCount(for: databaseCount)
+                    return survey.extrapolate(from: seen, to: total, in: primary.slots)
                 }
             }
         } catch {
@@ -47,10 +67,13 @@ extension SourceClient {
         survey.noteModules(replies[1])
     }
 
-    /// - Returns: The number of keys that it has seen, if these were not all.
+    /// Adds the keys that it sees to `seen`.
+    ///
+    /// - Returns: Whether these were all keys of the database.
     private static func scan(
-        _ conversation: Conversation, _ survey: inout ImportSurvey, until end: Instant
-    ) async throws(ImportError) -> Int? {
+        _ database: Database?, _ conversation: Conversation, _ survey: inout ImportSurvey,
+        _ seen: inout Int, until end: Instant
+    ) async throws(ImportError) -> Bool {
         func ask(_ command: String, _ names: [[UInt8]]) async throws(ImportError) -> [Reply] {
             let words = command.split(separator: " ").map { Array($0.utf8) }
             return try await conversation.replies(
@@ -60,17 +83,19 @@ extension SourceClient {
                     return bytes
                 })
         }
-        var (cursor, seen) = ("0", 0)
+        if let database, database != .zero {
+            let reply = try await conversation.replies(to: [request("SELECT", "\(database)")])
+            guard reply == [.status("OK")] else { return false }
+        }
+        var cursor = "0"
         repeat {
             let step = try await conversation.replies(to: [request("SCAN", cursor, "COUNT", "1000")]
             )
-            guard case .list(let parts) = step[0], parts.count == 2, let next = parts[0].text,
-                let names = parts[1].strings
-            else { return seen }
+            guard let (next, names) = step[0].scanned else { return false }
             var others: [[UInt8]] = []
             for (name, reply) in zip(names, try await ask("STRLEN", names)) {
                 if case .integer(let count) = reply {
-                    survey.count(name, valueByteCount: Int(count))
+                    survey.count(name, in: database, valueByteCount: Int(count))
                 } else {
                     others.append(name)
                 }
@@ -78,10 +103,10 @@ extension SourceClient {
             let types = try await ask("TYPE", others)
             let usages = try await ask("MEMORY USAGE", others)
             for (name, (type, usage)) in zip(others, zip(types, usages)) {
-                survey.note(name, ofType: type.text, usage: usage)
+                survey.note(name, in: database, ofType: type.text, usage: usage)
             }
             (cursor, seen) = (next, seen + names.count)
         } while cursor != "0" && NodeClock.now() < end
-        return cursor == "0" ? nil : seen
+        return cursor == "0"
     }
 }

@@ -7,7 +7,7 @@ import Synchronization
 final class SourceClient: Sendable {
     typealias Round = [(address: ImportAddress, result: Result<SourceReport, ImportError>)]
 
-    private let credentials: SourceCredentials?
+    private let credentials: ImportCredentials
     private let security: ImportSecurity
     private let loop: any EventLoop
     /// Connections of earlier rounds that nobody uses now.
@@ -18,7 +18,7 @@ final class SourceClient: Sendable {
     /// From a seed to the members of its cluster, or along replicas to their primary.
     private static let roundLimit = 4
 
-    init(_ credentials: SourceCredentials?, _ security: ImportSecurity, on loop: any EventLoop) {
+    init(_ credentials: ImportCredentials, _ security: ImportSecurity, on loop: any EventLoop) {
         self.credentials = credentials
         self.security = security
         self.loop = loop
@@ -28,7 +28,7 @@ final class SourceClient: Sendable {
         to address: ImportAddress, _ body: (Conversation) async throws(ImportError) -> Value
     ) async throws(ImportError) -> Value {
         let conversation = try await Conversation.open(
-            address, credentials, tls: security.toSource(address), on: loop)
+            address, credentials.source, tls: security.toSource(address), on: loop)
         defer { conversation.close() }
         return try await body(conversation)
     }
@@ -51,6 +51,27 @@ final class SourceClient: Sendable {
         return round
     }
 
+    /// Asks all sentinels at once. Empty if the order names none.
+    func pollSentinels(timeout: Duration = pollTimeout) async -> [Result<
+        SentinelReport, ImportError
+    >] {
+        guard let sentinels = security.order?.sentinels else { return [] }
+        let tasks = sentinels.addresses.map { sentinel in
+            Task { () -> Result<SentinelReport, ImportError> in
+                let address = ImportAddress(host: sentinel.host, port: sentinel.port)
+                do throws(ImportError) {
+                    return .success(try await report(on: sentinels.name, of: address, timeout))
+                } catch {
+                    guard case .refused(let text) = error else { return .failure(error) }
+                    return .failure(.refused("\(text) (the sentinel \(address))"))
+                }
+            }
+        }
+        var results: [Result<SentinelReport, ImportError>] = []
+        for task in tasks { results.append(await task.value) }
+        return results
+    }
+
     /// Updates the topology until all its primaries have answered.
     ///
     /// - Parameter followsReplica: Whether the first seed may be a stand-alone replica.
@@ -58,11 +79,16 @@ final class SourceClient: Sendable {
     func findPrimaries(
         in topology: inout SourceTopology, followsReplica: Bool
     ) async throws(ImportError) -> [SourceReport] {
+        let sentinels = await pollSentinels(timeout: .seconds(5))
+        let answers = sentinels.compactMap { try? $0.get() }
+        if answers.isEmpty { _ = try sentinels.first?.get() }
+        topology.update(sentinels: answers)
         var round: Round = []
         for number in 0..<Self.roundLimit {
             let asked = topology.addresses
             round = await poll(asked, timeout: .seconds(5))
-            if number == 0, !followsReplica, let named = try? round[0].result.get(),
+            if number == 0, !followsReplica, sentinels.isEmpty,
+                let named = try? round[0].result.get(),
                 !named.isCluster, !named.isPrimary
             {
                 throw .refused("\(named.address) is a replica; name its primary")
@@ -79,40 +105,60 @@ final class SourceClient: Sendable {
     private func report(
         of address: ImportAddress, timeout: Duration
     ) async throws(ImportError) -> SourceReport {
-        // The server may have closed an old connection, so a new one is tried, too.
-        if let old = idle.withLock({ $0.removeValue(forKey: address) }), old.isOpen,
-            let report = try? await report(of: address, on: old)
-        {
-            return report
-        }
-        let new = try await Conversation.open(
-            address, credentials, tls: security.toSource(address), timeout: timeout, on: loop)
-        return try await report(of: address, on: new)
-    }
-
-    private func report(
-        of address: ImportAddress, on conversation: Conversation
-    ) async throws(ImportError) -> SourceReport {
-        do throws(ImportError) {
+        try await reuse(address, credentials.source, security.toSource(address), timeout) {
+            (conversation) throws(ImportError) in
             var report = try SourceReport(
                 of: address, info: await conversation.ask("INFO").text ?? "")
             if report.isCluster {
                 try report.add(nodes: await conversation.ask("CLUSTER", "NODES").text ?? "")
             }
-            idle.withLock { $0.updateValue(conversation, forKey: address) }?.close()
             return report
-        } catch {
-            conversation.close()
-            throw error
         }
+    }
+
+    private func report(
+        on name: String, of sentinel: ImportAddress, _ timeout: Duration
+    ) async throws(ImportError) -> SentinelReport {
+        try await reuse(sentinel, credentials.sentinels, security.toSentinel(sentinel), timeout) {
+            (conversation) throws(ImportError) in
+            try SentinelReport(await conversation.replies(to: SentinelReport.requests(for: name)))
+        }
+    }
+
+    /// Talks on the connection of an earlier round, and keeps it for the next one.
+    private func reuse<Value: Sendable>(
+        _ address: ImportAddress, _ credentials: SourceCredentials?, _ tls: OutgoingTLS?,
+        _ timeout: Duration, _ body: (Conversation) async throws(ImportError) -> Value
+    ) async throws(ImportError) -> Value {
+        func talk(on conversation: Conversation) async throws(ImportError) -> Value {
+            do throws(ImportError) {
+                let value = try await body(conversation)
+                idle.withLock { $0.updateValue(conversation, forKey: address) }?.close()
+                return value
+            } catch {
+                conversation.close()
+                throw error
+            }
+        }
+        // The server may have closed an old connection, so a new one is tried, too.
+        if let old = idle.withLock({ $0.removeValue(forKey: address) }), old.isOpen,
+            let value = try? await talk(on: old)
+        {
+            return value
+        }
+        return try await talk(
+            on: Conversation.open(address, credentials, tls: tls, timeout: timeout, on: loop))
     }
 
     // MARK: Permissions
 
+    /// - Parameter databaseCount: Of this cluster; nil in the keyspace `slots`.
     /// - Returns: One error for each command that the import needs and the node refuses.
-    func missingPermissions(at node: SourceReport) async throws(ImportError) -> [ImportError] {
+    func missingPermissions(
+        at node: SourceReport, for databaseCount: Int?
+    ) async throws(ImportError) -> [ImportError] {
         try await talk(to: node.address) { (conversation) throws(ImportError) in
-            var needed = SourcePermission.needed(at: node)
+            var needed = SourcePermission.needed(at: node, databaseCount: databaseCount)
             var replies = try await conversation.replies(to: needed.map(\.request))
             if (try? await conversation.ask("MULTI")) != nil {
                 needed.append(.unpause)

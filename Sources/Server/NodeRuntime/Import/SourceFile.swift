@@ -67,17 +67,20 @@ final class SourceFile: PieceSource {
     }
 
     /// Reads the file for some seconds.
-    func survey() async throws(ImportError) -> ImportSurvey {
+    ///
+    /// - Parameter databaseCount: Of this cluster; nil in the keyspace `slots`.
+    func survey(databaseCount: Int?) async throws(ImportError) -> ImportSurvey {
         let result = try? await NIOThreadPool.singleton.runIfActive { [self] in
-            Result { () throws(ImportError) in try readSurvey() }
+            Result { () throws(ImportError) in try readSurvey(databaseCount) }
         }
         guard let result else { preconditionFailure("the threads of the process have ended") }
         return try result.get()
     }
 
-    private func readSurvey() throws(ImportError) -> ImportSurvey {
+    private func readSurvey(_ databaseCount: Int?) throws(ImportError) -> ImportSurvey {
         var survey = ImportSurvey(sources: [name])
         let stream = SourceStream(file: byteCount)
+        stream.databaseCount = databaseCount
         let end = NodeClock.now().advanced(by: Self.surveyTime)
         let now = NodeClock.wallMilliseconds()
         while !stream.hasCopied, NodeClock.now() < end {

@@ -11,7 +11,8 @@ struct ImportCommand: ParsableCommand {
             the clients to this cluster.
             """)
 
-    @Argument(help: "The address of a primary, or of any node of a cluster.")
+    @Argument(
+        help: "The address of a primary or of any node of a cluster; with --sentinel, a name.")
     var source: String?
 
     @Option(help: ArgumentHelp("An RDB file in the data directory of the node.", valueName: "name"))
@@ -25,6 +26,20 @@ struct ImportCommand: ParsableCommand {
     var passwordFile: String?
 
     @Flag(help: "The source speaks TLS.") var tls = false
+
+    @Option(help: ArgumentHelp("A sentinel of the primary; can be repeated.", valueName: "address"))
+    var sentinel: [String] = []
+
+    @Option(help: ArgumentHelp("An ACL user of the sentinels.", valueName: "username"))
+    var sentinelUsername: String?
+
+    @Option(
+        help: ArgumentHelp("Has the sentinels' password.", valueName: "file"), completion: .file())
+    var sentinelPasswordFile: String?
+
+    @Flag(name: .customLong("sentinel-tls"), help: "The sentinels speak TLS.")
+    var sentinelTLS = false
+
     @Flag(help: "This cluster may have keys already.") var merge = false
     @Flag(help: "An empty cache may evict some of the keys.") var allowEviction = false
     @Flag(help: "Leaves out what this cluster does not store.") var partial = false
@@ -37,6 +52,15 @@ struct ImportCommand: ParsableCommand {
     func validate() throws {
         guard (source == nil) != (file == nil) else {
             throw ValidationError("Name either a source or a --file.")
+        }
+        guard sentinel.isEmpty || source != nil else {
+            throw ValidationError("--sentinel needs the name of the primary, and no --file.")
+        }
+        if sentinel.isEmpty, sentinelUsername != nil || sentinelPasswordFile != nil || sentinelTLS {
+            throw ValidationError("Name the sentinels with --sentinel.")
+        }
+        guard passwordFile != "-" || sentinelPasswordFile != "-" else {
+            throw ValidationError("Only one password can come from standard input.")
         }
         guard !cutover || (file == nil && !follow.noWait) else {
             throw ValidationError("--cutover goes neither with --file nor with --no-wait.")
@@ -67,6 +91,12 @@ struct ImportCommand: ParsableCommand {
             password: try passwordFile.map(TextFile.secret), merge: merge, partial: partial,
             tls: tls ? true : nil)
         body.allow_eviction = allowEviction ? true : nil
+        if !sentinel.isEmpty, let name = body.source.take() {
+            body.sentinel = ImportSentinelDocument(
+                addresses: sentinel, name: name, username: sentinelUsername,
+                password: try sentinelPasswordFile.map(TextFile.secret),
+                tls: sentinelTLS ? true : nil)
+        }
         var keyImport = Change(try APIRequest("POST", "/v1/imports", json: body))
         // The dry run scans each source for some seconds.
         keyImport.request.timeout = .seconds(60)
@@ -113,6 +143,12 @@ extension ImportDocument: OperationText {
 
     func advice(after operation: OperationDocument) -> [StyledText] {
         let lines: [StyledText] = (left_out ?? []).map { "  Left out: \($0)" }
+        if operation.request?.import?.sentinel != nil {
+            return lines + [
+                "Send the clients to this cluster within ten minutes.",
+                "Then stop the sentinels, and after them the source.",
+            ]
+        }
         guard operation.request?.import?.source != nil else { return lines }
         return lines + ["Send the clients to this cluster within ten minutes, and stop the source."]
     }

@@ -1,0 +1,60 @@
+// An import into the keyspace `databases` (DESIGN D29). Each key goes into the database that it has
+// at the source.
+//
+// Commands only name keys. So `MOVE`, `COPY`, and a transaction or script that writes to two
+// databases need no rule: they name keys of both. `FLUSHDB`, `FLUSHALL` and `SWAPDB` name none.
+// After them, all keys of their databases are read again:
+//
+// 1) Those that this cluster has. A scan follows the earlier writes on the same connection.
+// 2) After `SWAPDB`, also those that the source has.
+// 3) Those whose values are on their way. They may be older than the command.
+//
+// No database is flushed here. A flush that is in doubt could not be repeated after later writes.
+
+import EmberCluster
+
+extension ImportSession {
+    /// The databases of the source that are taken; nil in the keyspace `slots`.
+    var importedDatabaseCount: Int? {
+        databaseCount.map { topology?.isCluster == true ? 1 : $0 }
+    }
+
+    /// The database of all keys of a Redis Cluster.
+    var firstDatabase: Database? { databaseCount == nil ? nil : .zero }
+
+    /// An import that merges cannot distinguish its own keys in this cluster from others.
+    func recheck(_ databases: [Database], areEmpty: Bool, at source: Int) {
+        if merges, !databases.isEmpty {
+            return end(.anew("the source has emptied or swapped a database"))
+        }
+        largeKeys.forgetCopies(in: databases)
+        for database in databases {
+            targetScans.add(database)
+            if !areEmpty { sources[source].values.list(database) }
+            replacedAt[database] = time.instant
+        }
+    }
+
+    /// Rule 3.
+    func isReplaced(_ database: Database?, since time: Instant) -> Bool {
+        database.flatMap { replacedAt[$0] }.map { $0 >= time } ?? false
+    }
+
+    func scanTarget() {
+        guard targetScans.backlog > 0, !isScanRefused, !isFull,
+            sources.allSatisfy({ $0.values.backlog < KeyScans.backlogLimit }),
+            let target = target(of: Database.zero.slot), let step = targetScans.nextStep()
+        else { return }
+        targets[target].writer.scan(step)
+    }
+
+    /// - Parameter reply: Of the primary, to a step of the scan; nil if none comes.
+    func take(scanned reply: Reply?) {
+        guard let reply, let names = targetScans.take(reply) else {
+            targetScans.restart()
+            isScanRefused = true
+            return
+        }
+        for name in names { reread(name) }
+    }
+}

@@ -1,0 +1,83 @@
+"""A Redis is imported through its sentinel, which fails over twice while a client writes."""
+
+import contextlib
+
+import pytest
+
+from Tests.Harness.cluster import Cluster
+from Tests.Harness.processes import HOST, wait_until
+from Tests.Harness.servers import Peer, Server
+
+PASSWORD = "of-the-sentinel"
+
+
+class Sentinel(Server):
+    def __init__(self, primary):
+        super().__init__("sentinel", "redis-server", None, {})
+        self.login = {"password": PASSWORD}
+        (self.directory / "sentinel.conf").write_text(
+            f"port {self.port}\nbind {HOST}\nrequirepass {PASSWORD}\n"
+            f"sentinel monitor main {HOST} {primary.port} 1\n"
+            "sentinel down-after-milliseconds main 1000\nsentinel failover-timeout main 3000\n")
+
+    def command_line(self):
+        return [self.program, self.directory / "sentinel.conf", "--sentinel"]
+
+    def names(self, server):
+        return int(self.ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "main")[1]) == server.port
+
+
+def contents(server, databases):
+    with server.connect() as client:
+        found = {}
+        for database in databases:
+            client("SELECT", database)
+            found |= {(database, key): client("GET", key) for key in client("KEYS", "*")}
+        return found
+
+
+def write(server, databases, word):
+    with server.connect() as client:
+        for database in databases:
+            client("SELECT", database)
+            client("MSET", word, database, "last", word)
+
+
+@pytest.mark.parametrize("keyspace", ["slots", "databases"])
+def test_an_import_follows_the_failovers_of_a_sentinel(keyspace):
+    databases = [0, 3] if keyspace == "databases" else [0]
+    first = Peer(cluster_enabled="no")
+    second, third = (Peer(cluster_enabled="no", replicaof=f"{HOST} {first.port}",
+                          replica_priority=priority) for priority in (1, 2))
+    with contextlib.ExitStack() as stack:
+        for server in (first, second, third):
+            stack.enter_context(server)
+        wait_until(lambda: second.is_linked() and third.is_linked(), "the replicas follow", 30)
+        sentinel = stack.enter_context(Sentinel(first))
+        cluster = stack.enter_context(Cluster(keyspace=keyspace, shards=1, replicas=0))
+        node = cluster.nodes[0]
+
+        def arrives(server, word):
+            write(server, databases, word)
+            wait_until(lambda: node.ask("GET", "last") == word.encode(), f"{word} arrives", 60)
+
+        job = cluster.post("/v1/imports", {"sentinel": {
+            "addresses": [f"{HOST}:1", sentinel.address], "name": "main", "password": PASSWORD}})
+        arrives(first, "first")
+
+        # The old primary lives, and takes a write that the new one lacks.
+        wait_until(lambda: sentinel.attempt("SENTINEL", "FAILOVER", "main") == b"OK",
+                   "the sentinel fails over", 30)
+        wait_until(lambda: second.info("replication")["role"] == "master", "a promotion", 30)
+        write(first, databases, "lost")
+        arrives(second, "second")
+        wait_until(lambda: third.ask("GET", "last") == b"second", "the replica follows", 30)
+
+        first.kill()
+        second.kill()
+        wait_until(lambda: sentinel.names(third), "the sentinel fails over again", 60)
+        arrives(third, "third")
+        wait_until(lambda: cluster.operation(job)["phase"] == "following", "the import follows", 30)
+        cluster.operate(f"/v1/operations/{job['id']}/cutover")
+        assert contents(node, databases) == contents(third, databases)
+        assert node.ask("GET", "lost") is None

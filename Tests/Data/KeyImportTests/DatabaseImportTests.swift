@@ -1,0 +1,170 @@
+import EmberCluster
+import RDBFormat
+import Testing
+
+@testable import KeyImport
+
+/// Imports into the keyspace `databases`, and sources that sentinels name.
+@Suite struct DatabaseImportTests {
+    private func following(
+        databaseCount: Int? = 4, merges: Bool = false, isWatched: Bool = false
+    ) throws -> ImportWorld {
+        let world = ImportWorld(
+            seed: 1, merges: merges, databaseCount: databaseCount, isWatched: isWatched)
+        world.faults = 0
+        try world.run(until: { world.progress.phase == .following })
+        world.run(steps: 400)
+        return world
+    }
+
+    private func expectEqualKeys(_ world: ImportWorld) throws {
+        try world.cutOver()
+        #expect(world.cluster == world.source)
+        #expect(world.restarts == 0)
+    }
+
+    @Test(arguments: 1...8 as ClosedRange<UInt64>)
+    func `whatever crosses databases, each has its keys in the end`(seed: UInt64) throws {
+        let world = ImportWorld(seed: seed, databaseCount: 4, isWatched: seed > 4)
+        var random = SplitMix64(seed: seed)
+        for database in 1..<4 { world.model.execute("SET {0}0 \(database)", in: database) }
+        world.faults = Int(seed % 2)
+        for round in 0..<80 {
+            let (key, other) = ("{0}\(random.next() % 12)", random.next() % 4)
+            let commands = [
+                "SET \(key) \(round)", "SET \(key) \(round)", "SET \(key) \(round)", "DEL \(key)",
+                "MOVE \(key) \(other)", "COPY \(key) {1}\(other) DB \(other) REPLACE",
+                "SWAPDB \(other) \(random.next() % 4)", round == 30 ? "FLUSHALL" : "FLUSHDB",
+            ]
+            let command = commands[round == 30 ? 7 : Int(random.next() % (round % 3 == 0 ? 8 : 7))]
+            world.model.execute(command, in: Int(random.next() % 4))
+            if round % 20 == 10 { world.move() }
+            if round % 25 == 24 { world.changeStandAloneSource() }
+            world.run(steps: round % 4 * 20)
+        }
+        let shard = world.model.shards[0]
+        if shard.replicated != nil { world.model.promoteReplica(of: shard) }
+        try world.cutOver()
+        #expect(world.cluster == world.source, "seed \(seed)")
+    }
+
+    @Test(arguments: 0..<12)
+    func `a value that was read before FLUSHDB does not stay`(steps: Int) throws {
+        let world = try following()
+        for key in 0..<9 { world.model.execute("SET {0}\(key) old", in: 2) }
+        world.run(steps: steps * 2)
+        world.model.execute("FLUSHDB", in: 2)
+        try expectEqualKeys(world)
+    }
+
+    @Test func `a refused SELECT puts no key into another database`() throws {
+        let world = try following()
+        world.selectRefusals = 2
+        world.model.execute("SET {0}1 other", in: 3)
+        try world.run(until: { world.cluster["3/{0}1"] != nil })
+        #expect(world.cluster["{0}1"] == "first" && world.selectRefusals == 0)
+    }
+
+    @Test func `a promoted replica has keys that a scan of its primary has missed`() throws {
+        let world = try following(isWatched: true)
+        let shard = world.model.shards[0]
+        world.model.execute("SWAPDB 0 1", in: 0)
+        shard.replicated = (shard.keys, shard.commands.count)
+        world.model.execute("FLUSHDB", in: 1)
+        world.run(steps: 1_500)
+        #expect(world.cluster.isEmpty)
+        world.model.promoteReplica(of: shard)
+        try expectEqualKeys(world)
+        #expect(world.cluster["1/{0}1"] == "first")
+    }
+
+    @Test(arguments: [nil, 4])
+    func `the primary that a sentinel names goes on, without what it lacks`(count: Int?) throws {
+        let world = try following(databaseCount: count, isWatched: true)
+        let shard = world.model.shards[0]
+        world.model.set("{0}1", to: "replicated")
+        shard.replicated = (shard.keys, shard.commands.count)
+        world.model.set("{0}1", to: "lost")
+        world.run(steps: 600)
+        #expect(world.cluster["{0}1"] == "lost")
+        world.model.promoteReplica(of: shard)
+        // No report has named this address.
+        shard.port += 10
+        try expectEqualKeys(world)
+    }
+
+    @Test(arguments: 1...3 as ClosedRange<UInt64>)
+    func `a Redis Cluster that reshards goes into database 0`(seed: UInt64) throws {
+        let world = ImportWorld(seed: seed, shards: 3, databaseCount: 4)
+        world.faults = 0
+        for round in 0..<30 {
+            world.changeSource()
+            world.run(steps: 10, isWriting: true)
+            world.run(steps: round % 4 * 30)
+        }
+        for shard in world.model.shards where shard.replicated != nil {
+            world.model.promoteReplica(of: shard)
+        }
+        try world.cutOver()
+        #expect(world.cluster == world.source, "seed \(seed)")
+    }
+
+    @Test(arguments: ["MOVE {0}1 3", "SWAPDB 3 0"])
+    func `a database beyond the setting ends the import`(command: String) throws {
+        let world = try following(databaseCount: 3)
+        world.model.execute(command, in: 0)
+        try world.run(until: { world.end != nil })
+        #expect(world.end == .failed(.lacksDatabase(3)))
+    }
+
+    @Test func `a merge ends at FLUSHDB, and keeps the other keys`() throws {
+        let world = try following(merges: true)
+        world.model.execute("FLUSHDB", in: 0)
+        try world.run(until: { world.end != nil })
+        #expect(world.end == .anew("the source has emptied or swapped a database"))
+        #expect(world.cluster["{0}other"] == "kept")
+    }
+
+    @Test func `a plan says how far to raise the setting`() throws {
+        let routes = ImportRoutes(try oneNode(.databases))
+        var survey = ImportSurvey(sources: [])
+        for number in [17, 40, 2_000] { survey.leftOut.note(LeftOut(.database(number))) }
+        survey.check(
+            ImportOrder(from: .file("f"), by: routes.nodes[0].id, boot: 1), routes, .init())
+        #expect(survey.blockers == [.leavesOut(LeftOut(.database(2_000))), .lacksDatabase(40)])
+        #expect("\(survey.blockers[1])".contains("emberctl config set databases=41"))
+    }
+
+    @Test func `the newest configuration of the sentinels counts`() throws {
+        let (old, new) = try (
+            SentinelReport(naming: 1, epoch: 3), SentinelReport(naming: 2, epoch: 4)
+        )
+        var watch = SentinelWatch(sentinelCount: 3)
+        watch.update([old, new])
+        #expect(watch.primary?.port == 2 && watch.obstacle == nil)
+        for round in [[], [old]] {
+            watch.update(round)
+            #expect(watch.primary?.port == 2 && watch.obstacle != nil)
+        }
+        watch.update([try SentinelReport(naming: 2, epoch: 4, flags: "master,failover_in_progress")]
+        )
+        #expect(watch.obstacle == "the sentinels are failing over")
+        watch.update([old, old, old])
+        #expect(watch.primary?.port == 1 && watch.obstacle == nil)
+        #expect(throws: ImportError.refused("ERR No such master with that name")) {
+            try SentinelReport([.error("ERR No such master with that name"), .list([])])
+        }
+    }
+}
+
+extension ImportWorld {
+    /// The replica falls behind, or takes over.
+    fileprivate func changeStandAloneSource() {
+        let shard = model.shards[0]
+        if shard.replicated == nil {
+            shard.replicated = (shard.keys, shard.commands.count)
+        } else {
+            model.promoteReplica(of: shard)
+        }
+    }
+}
