@@ -79,10 +79,11 @@ class Cluster(Group):
     own, and the calling thread has one more. Without `is_formed`, the nodes stay blank.
     Most tests shape their cluster by hand, so only with `has_spec` the bootstrap writes its spec.
     The `keyspace` "databases" has one shard; the nodes of further `shards` are spares.
+    With `has_sentinels`, each node has a Sentinel port.
     """
 
     def __init__(self, shards=SHARDS, replicas=0, *, durability=None, ports=None, has_hosts=False,
-                 is_formed=True, has_spec=False, keyspace="slots", **settings):
+                 is_formed=True, has_spec=False, keyspace="slots", has_sentinels=False, **settings):
         self.ports = ports or free_ports(shards * (replicas + 1))
         self.replicas_per_shard = replicas
         self.durability = durability
@@ -90,6 +91,7 @@ class Cluster(Group):
         self.is_formed = is_formed
         self.has_spec = has_spec
         self.keyspace = keyspace
+        self.has_sentinels = has_sentinels
         self.settings = settings
 
     def launch(self):
@@ -104,7 +106,12 @@ class Cluster(Group):
         self.await_health(120)
 
     def make_node(self, port, host):
-        return Node(port=port, host=host, **self.settings)
+        sentinel = {"sentinel_port": free_ports(1)[0]} if self.has_sentinels else {}
+        return Node(port=port, host=host, **sentinel, **self.settings)
+
+    def sentinels(self):
+        """Host and port of each node's Sentinel, as redis-py's `Sentinel` takes them."""
+        return [node.sentinel for node in self.nodes]
 
     def bootstrap(self):
         manifest = {"nodes": [{"address": node.address} for node in self.nodes],

@@ -159,6 +159,11 @@ class Node(Server):
         return TLSConnection(self.port, self.endpoint[0], timeout, **self.login,
                              ssl_ca_certs=credentials() / "ca.crt")
 
+    @property
+    def sentinel(self):
+        """Host and port, if it has the setting `sentinel_port`."""
+        return self.endpoint[0], self.settings["sentinel_port"]
+
     def open(self, path, method="GET", body=None, timeout=90, url=None):
         """The response of the API. Raises a `Problem`."""
         request = urllib.request.Request((url or self.url) + path, method=method)

@@ -26,6 +26,9 @@ package struct EngineSettings: Sendable {
     /// The ports at which others reach this node with TLS. Default nil: it has none.
     package var tlsPorts: TLSPorts?
 
+    /// The ports at which clients of Sentinel reach this node. Default: none.
+    package var sentinelPorts = SentinelPorts.closed
+
     /// How long a call waits for its outcome. Default 5 s: some ten elections. Lower gives up
     /// during a plain change of leader; higher keeps scripts waiting for a cluster that has no
     /// quorum.

@@ -15,6 +15,9 @@ package enum CommandNames {
         """
         asking client|getname client|id client|setinfo client|setname cluster|info cluster|myid
         cluster|nodes cluster|shards cluster|slots command echo info ping readonly readwrite select
+        sentinel|get-master-addr-by-name sentinel|get-primary-addr-by-name sentinel|master
+        sentinel|masters sentinel|primaries sentinel|primary sentinel|replicas sentinel|sentinels
+        sentinel|slaves
         """)
 
     /// In the order of `ACL CAT`, without their `@`.
@@ -112,6 +115,11 @@ package enum CommandNames {
         "object": "encoding freq help idletime refcount",
         "pubsub": "channels help numpat numsub shardchannels shardnumsub",
         "script": "debug exists flush help kill load show",
+        "sentinel": """
+        ckquorum config debug failover flushconfig get-master-addr-by-name get-primary-addr-by-name
+        help info-cache is-master-down-by-addr is-primary-down-by-addr master masters monitor myid
+        pending-scripts primaries primary remove replicas reset sentinels set simulate-failure slaves
+        """,
         "slowlog": "get help len reset",
         "xgroup": "create createconsumer delconsumer destroy help setid",
         "xinfo": "consumers groups help stream",

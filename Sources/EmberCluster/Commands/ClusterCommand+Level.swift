@@ -7,7 +7,7 @@ extension ClusterCommand {
         case .automate(.report(let outages)) where outages.contains { $0.kind == .memoryFull }:
             .seventh
         case .automate(.pause(let pause)) where pause.id == .autopilot: .seventh
-        case .describeNode(_, let new) where new.host != nil || new.isLeaving != nil: .seventh
+        case .describeNode(_, let new) where new.hasNewFields: .seventh
         case .expireLeases, .automate(.specify), .automate(.resume(.autopilot)): .seventh
         case .createJob(let job) where job.createdBy == Job.autopilot || job.hasStepPurpose:
             .seventh
@@ -38,7 +38,7 @@ extension ClusterState {
     package var contentLevel: FeatureLevel {
         let hasPlannerRecords =
             automation.hasHadSpec || automation.pauses[.autopilot] != nil
-            || nodes.contains(where: \.hasPlannerFields) || tombstones.contains(where: \.mayReturn)
+            || nodes.contains(where: \.hasNewFields) || tombstones.contains(where: \.mayReturn)
             || archive != ArchiveState()
         return jobs.reduce(hasPlannerRecords ? FeatureLevel.seventh : .sixth) {
             max($0, ClusterCommand.createJob($1).level)
@@ -50,7 +50,7 @@ extension ClusterState {
     package var portable: ClusterState {
         let members = nodes.map { node in
             var node = node
-            (node.hostLabel, node.isLeaving) = ("", false)
+            (node.hostLabel, node.isLeaving, node.sentinelPorts) = ("", false, .closed)
             return node
         }
         var state = ClusterState(

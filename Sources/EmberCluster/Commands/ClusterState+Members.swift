@@ -22,6 +22,7 @@ extension ClusterState {
         return change(id, index) { node in
             node.hostLabel = description.host ?? node.hostLabel
             node.isLeaving = description.isLeaving ?? node.isLeaving
+            node.sentinelPorts = description.sentinelPorts ?? node.sentinelPorts
             node.promotion = description.promotion ?? node.promotion
             guard let zone = description.zone else { return }
             node.hasFixedZone = !zone.isEmpty

@@ -11,6 +11,8 @@ public struct ClusterNode: Identifiable, Hashable, Sendable {
     public var address: NodeAddress
     /// Nil if it speaks no TLS. The node reports them at each start.
     public var tls: TLSPorts?
+    /// The node reports them at each start, in the keyspace `databases` only.
+    public var sentinelPorts = SentinelPorts.closed
     /// The shard it serves as primary or replica.
     public var shard: ShardID
     /// Its identity in the Raft group: the index of the entry that added it, so never used twice.
@@ -57,8 +59,8 @@ public struct ClusterNode: Identifiable, Hashable, Sendable {
     /// The machine that it runs on: its ``hostLabel``, or else the host that it announces.
     public var host: String { hostLabel.isEmpty ? address.host : hostLabel }
 
-    /// Whether it has a ``hostLabel``, or is leaving. Both need level 7.
-    package var hasPlannerFields: Bool { !hostLabel.isEmpty || isLeaving }
+    /// Whether it has a ``hostLabel`` or ``sentinelPorts``, or is leaving. Each needs level 7.
+    package var hasNewFields: Bool { !hostLabel.isEmpty || isLeaving || sentinelPorts != .closed }
 
     /// Its address for a client that speaks TLS, or for one that does not. A node that has only the
     /// other kind of port is named by that one.

@@ -46,3 +46,20 @@ public struct TLSPorts: Hashable, Sendable {
         self.http = http
     }
 }
+
+/// The ports at which a node answers the clients of Redis Sentinel.
+public struct SentinelPorts: Hashable, Sendable {
+    /// Nil if it has no such port without TLS.
+    public let plain: UInt16?
+    /// Nil if it has no such port with TLS.
+    public let tls: UInt16?
+
+    /// Those of a node without `--sentinel-port`.
+    public static let closed = SentinelPorts(plain: nil, tls: nil)
+
+    /// Takes 0 for no port.
+    public init(plain: UInt16?, tls: UInt16?) {
+        self.plain = plain == 0 ? nil : plain
+        self.tls = tls == 0 ? nil : tls
+    }
+}

@@ -43,6 +43,11 @@ public struct NodeDescription: Hashable, Sendable {
     public var host: String?
     /// The new ``ClusterNode/isLeaving``.
     public var isLeaving: Bool?
+    /// The new ``ClusterNode/sentinelPorts``.
+    public var sentinelPorts: SentinelPorts?
+
+    /// Whether it has a field that needs level 7.
+    package var hasNewFields: Bool { host != nil || isLeaving != nil || sentinelPorts != nil }
 
     /// Creates the change for ``ClusterCommand/describeNode(_:_:)``.
     public init(promotion: PromotionRule? = nil, zone: String? = nil) {

@@ -106,11 +106,17 @@ package final class DataDirectory: Sendable {
     // MARK: Ports
 
     /// Leaves the ports in use where scripts find them; rewritten at every start.
-    package func writePorts(_ address: NodeAddress, tls: TLSPorts? = nil) throws(DiskError) {
-        let more = tls.map { ",\"resp_tls_port\":\($0.resp),\"http_tls_port\":\($0.http)" }
+    package func writePorts(
+        _ address: NodeAddress, tls: TLSPorts? = nil, sentinel: SentinelPorts = .closed
+    ) throws(DiskError) {
+        let optional = [
+            ("resp_tls", tls?.resp), ("http_tls", tls?.http), ("sentinel", sentinel.plain),
+            ("sentinel_tls", sentinel.tls),
+        ]
+        let more = optional.compactMap { name, port in port.map { ",\"\(name)_port\":\($0)" } }
         let text =
             "{\"host\":\"\(address.host)\",\"resp_port\":\(address.respPort),"
-            + "\"http_port\":\(address.httpPort),\"bus_port\":\(address.busPort)\(more ?? "")}\n"
+            + "\"http_port\":\(address.httpPort),\"bus_port\":\(address.busPort)\(more.joined())}\n"
         try disk.create("ports.json.tmp")
         try disk.write(Array(text.utf8), to: "ports.json.tmp", at: 0)
         try disk.rename("ports.json.tmp", to: "ports.json")

@@ -67,13 +67,14 @@ struct Node {
         listening.busStreamLimit = descriptors.bus
         var engine = settings.engine
         engine.tlsPorts = announcedTLSPorts(resp: resp.tlsPort, http: api.tlsPort, listening)
+        engine.sentinelPorts = settings.sentinel.announced(resp.sentinelPorts)
         engine.keepsEvents = true
         let address = try await ports.wait { [listening, engine] in
             try await runtime.start(
                 listening: listening, settings: engine,
                 protection: settings.protection, data: replication, witness: witness)
         }
-        try directory.writePorts(address, tls: engine.tlsPorts)
+        try directory.writePorts(address, tls: engine.tlsPorts, sentinel: engine.sentinelPorts)
         let sources = metrics(runtime, resp, service, keyspace, replication)
         api.open(
             service, metrics: sources + [{ certificates.write(to: &$0) }],
@@ -295,6 +296,8 @@ struct Node {
         resp.host = settings.bind
         resp.port = UInt16(settings.port)
         resp.tls = tlsListening(separatePort: settings.tlsPort)
+        resp.sentinelPort = settings.sentinel.port.map(UInt16.init)
+        resp.sentinelTLSPort = settings.sentinel.tlsPort.map(UInt16.init)
         resp.connectionLimit = descriptors.clients
         resp.replyByteLimit = max(1 << 20, resp.heldInputLimit)
         resp.leaseLength = settings.engine.leaseLength

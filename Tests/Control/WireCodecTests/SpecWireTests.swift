@@ -94,6 +94,11 @@ import WireSpecimens
         #expect(throws: WireError.self) { try ClusterNode(wireBytes: member + [1, 0, 0, 0, 0]) }
         #expect(try ClusterNode(wireBytes: member + [0, 0, 0, 0, 1]).isLeaving)
         #expect(try ClusterNode(wireBytes: member + [0, 0, 0, 1, 97, 0]).hostLabel == "a")
+        let unlabelled = member + [0, 0, 0, 0, 0]
+        #expect(throws: WireError.self) { try ClusterNode(wireBytes: unlabelled + [0, 0, 0, 0]) }
+        let sentinel = try ClusterNode(wireBytes: unlabelled + [0, 0, 1, 1])
+        #expect(sentinel.sentinelPorts == SentinelPorts(plain: nil, tls: 257))
+        #expect(sentinel.wireBytes == unlabelled + [0, 0, 1, 1])
 
         let tombstone = Tombstone(id: node, revision: 9).wireBytes
         #expect(tombstone == node.wireBytes + [9, 0])
@@ -109,6 +114,9 @@ import WireSpecimens
         #expect(throws: WireError.self) { try NodeDescription(wireBytes: [0, 0, 0, 0]) }
         #expect(try NodeDescription(wireBytes: [0, 0, 1, 0, 0]).host == "")
         #expect(try NodeDescription(wireBytes: [0, 0, 0, 1, 0]).isLeaving == false)
+        let closing = try NodeDescription(wireBytes: [0, 0, 0, 0, 0, 0, 0, 0])
+        #expect(closing.sentinelPorts == .closed && closing.wireBytes == [0, 0, 0, 0, 0, 0, 0, 0])
+        #expect(ClusterCommand.describeNode(node, closing).level == .seventh)
     }
 
     @Test func `a snapshot has the revision of a spec that was removed`() throws {

@@ -24,7 +24,7 @@ import Testing
             differences[cells[0]] = cells.dropFirst(5).joined(separator: " | ")
         }
         let table = ServerCommand.table
-        let rows = table.all
+        let rows = table.all.filter { !$0.isOfSentinel }
             .filter { $0.arity == -1 || table.subcommands(of: $0.id).isEmpty }
             .map(cells(of:)).sorted { $0[0].dropLast() < $1[0].dropLast() }
             .map { $0 + [differences[$0[0]] ?? ""] }

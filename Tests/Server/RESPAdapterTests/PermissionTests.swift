@@ -17,7 +17,7 @@ import Testing
     /// Every command and subcommand that needs a login, with its shortest request.
     private static let requests: [(spec: CommandSpec, words: [String])] = ServerCommand.table.all
         .filter { $0.arity == -1 || ServerCommand.table.subcommands(of: $0.id).isEmpty }
-        .filter { !$0.flags.contains(.noAuth) }
+        .filter { !$0.flags.contains(.noAuth) && !$0.isOfSentinel }
         .map { spec in
             let name = spec.fullName.split(separator: "|").map(String.init)
             // The keys of these stand behind a keyword.
@@ -118,7 +118,7 @@ import Testing
         ]
         // All commands that answer later change the cluster, except for `SAVE`.
         for command in ServerCommand.all where command.spec.fullName != "save" {
-            guard case .later = command.handler else { continue }
+            guard case .later = command.handler, !command.spec.isOfSentinel else { continue }
             let name = command.spec.fullName.uppercased().replacing("|", with: " ")
             let isTried = (forOperators + forAdmins).contains { $0.hasPrefix(name) }
             #expect(isTried, "\(name) is not tried")

@@ -8,7 +8,8 @@ import WireCodec
 
 extension ClusterEngine {
     /// A leader that came back elsewhere, or a member that has found its leader, speaks for itself;
-    /// and every node says where it speaks TLS, and in which zone and on which host it stands.
+    /// and every node says which further ports it has, and in which zone and on which host it
+    /// stands.
     mutating func reportSelf(at now: Instant) {
         guard let node = state.nodes[local.id], state.seal == nil,
             !calls.hasEngineChange
@@ -24,7 +25,19 @@ extension ClusterEngine {
             proposeInternally(.updateNode(local.id, local.address), at: now)
         } else if node.tls != settings.tlsPorts {
             proposeInternally(.announceTLS(local.id, settings.tlsPorts), at: now)
+        } else if let entry = sentinelEntry(for: node) {
+            proposeInternally(entry, at: now)
         }
+    }
+
+    /// Nil if the log has this node's ports, or if no client would be told of them.
+    private func sentinelEntry(for node: ClusterNode) -> ClusterCommand? {
+        guard node.sentinelPorts != settings.sentinelPorts, state.settings.keyspace == .databases
+        else { return nil }
+        var description = NodeDescription()
+        description.sentinelPorts = settings.sentinelPorts
+        let entry = ClusterCommand.describeNode(node.id, description)
+        return state.permits(entry) ? entry : nil
     }
 
     /// Nil if the log has this node's label, or cannot take it before its level has risen.

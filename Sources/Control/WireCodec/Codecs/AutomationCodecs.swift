@@ -1,7 +1,7 @@
 package import EmberCluster
 
 // NodeDescription    optional u8 promotion rule, optional text zone; then, if one of them is
-//                    there, optional text host, optional bool is leaving
+//                    there, optional text host, optional bool is leaving, and any sentinel ports
 // AutomationPause    u8 scope, text reason, text created by, signed varint created at, expires at
 // SkippedFailover    varint id, shard, primary, varint primary since, u8 reason, list of
 //                    candidates, signed varint time; then, if one of them is not the default,
@@ -18,10 +18,11 @@ extension NodeDescription: WireCodable {
         writer.bool(promotion != nil)
         if let promotion { writer.uint8(promotion.rawValue) }
         writer.optionalText(zone)
-        guard host != nil || isLeaving != nil else { return }
+        guard hasNewFields else { return }
         writer.optionalText(host)
         writer.bool(isLeaving != nil)
         if let isLeaving { writer.bool(isLeaving) }
+        if let sentinelPorts { writer.value(sentinelPorts) }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -31,7 +32,8 @@ extension NodeDescription: WireCodable {
         guard reader.remaining > 0 else { return }
         if try reader.bool("host label") { host = try reader.hostLabel() }
         if try reader.bool("is leaving") { isLeaving = try reader.bool("is leaving") }
-        try reader.refuseDefaults("host label", host == nil && isLeaving == nil)
+        try reader.refuseDefaults("host label", !hasNewFields)
+        if reader.remaining > 0 { sentinelPorts = try reader.value(as: SentinelPorts.self) }
     }
 }
 

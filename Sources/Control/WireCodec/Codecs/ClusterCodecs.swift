@@ -3,12 +3,14 @@ package import EmberCluster
 // HexIdentifier  20 bytes, most significant first (the order of its digits)
 // NodeAddress    text host, u16 resp, u16 http, u16 bus
 // TLSPorts       u16 resp, u16 http
+// SentinelPorts  u16 plain, u16 TLS; 0 for none
 // HashSlot       u16
 // SlotRange      u16 start, u16 end
 // SlotSet        list of SlotRange, canonical
 // ClusterNode    id, address, shard, varint raft id, u64 join nonce, text zone, u8 voting,
 //                varint revision; up to the last group that says something: u8 promotion rule, bool
-//                has fixed zone; optional TLS ports; text host label, bool is leaving
+//                has fixed zone; optional TLS ports; text host label, bool is leaving; sentinel
+//                ports
 // Shard          id, varint epoch, primary, list of replicas, varint config epoch, varint revision
 //                (its in-sync set stands elsewhere in a state)
 // FeatureLevel   varint number, text release
@@ -64,6 +66,18 @@ extension TLSPorts: WireCodable {
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(
             resp: try reader.uint16("TLS resp port"), http: try reader.uint16("TLS http port"))
+    }
+}
+
+extension SentinelPorts: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.uint16(plain ?? 0)
+        writer.uint16(tls ?? 0)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            plain: try reader.uint16("sentinel port"), tls: try reader.uint16("TLS sentinel port"))
     }
 }
 
@@ -127,15 +141,16 @@ extension ClusterNode: WireCodable {
         writer.text(zone)
         writer.value(voting)
         writer.varint(revision)
-        guard promotion != .neutral || hasFixedZone || tls != nil || hasPlannerFields else {
+        guard promotion != .neutral || hasFixedZone || tls != nil || hasNewFields else {
             return
         }
         writer.uint8(promotion.rawValue)
         writer.bool(hasFixedZone)
-        if tls != nil || hasPlannerFields { writer.optional(tls) }
-        guard hasPlannerFields else { return }
+        if tls != nil || hasNewFields { writer.optional(tls) }
+        guard hasNewFields else { return }
         writer.text(hostLabel)
         writer.bool(isLeaving)
+        if sentinelPorts != .closed { writer.value(sentinelPorts) }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -154,7 +169,10 @@ extension ClusterNode: WireCodable {
         guard reader.remaining > 0 else { return }
         hostLabel = try reader.hostLabel()
         isLeaving = try reader.bool("is leaving")
-        try reader.refuseDefaults("host label", !hasPlannerFields)
+        try reader.refuseDefaults("host label", !hasNewFields)
+        guard reader.remaining > 0 else { return }
+        sentinelPorts = try reader.value()
+        try reader.refuseDefaults("sentinel ports", sentinelPorts == .closed)
     }
 }
 

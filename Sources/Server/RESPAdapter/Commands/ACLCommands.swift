@@ -160,7 +160,9 @@ enum ACLCommands {
         guard CommandNames.categories.contains(name) else {
             throw .line("ERR Unknown category '\(request.excerpt(at: 2))'")
         }
-        let specs = ServerCommand.table.all.filter { CommandNames.category(name, contains: $0) }
+        let specs = ServerCommand.table.all.filter {
+            !$0.isOfSentinel && CommandNames.category(name, contains: $0)
+        }
         write(specs.map(\.fullName), into: &reply)
     }
 

@@ -17,7 +17,7 @@ enum ConnectionCommands {
     /// `PING [message]`
     static func ping(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
         guard request.count <= 2 else { throw request.arityError }
-        if !request.server.broker.isEmpty, request.sender.isSubscriber,
+        if !request.server.broker(of: request.sender).isEmpty, request.sender.isSubscriber,
             request.sender.pushes.version == .two
         {
             reply.array(2)
@@ -101,13 +101,16 @@ enum ConnectionCommands {
         if let name { request.sender.details.withLock { $0.name = name } }
         setVersion(version ?? client.options.version, request, client, &reply)
         let view = request.view
-        reply.map(view.selfZone.isEmpty ? 7 : 8)
+        let isSentinel = request.sender.sentinel != nil
+        reply.map((isSentinel ? 6 : 7) + (view.selfZone.isEmpty ? 0 : 1))
         reply.field("server", "redis")
         reply.field("version", ServerContext.redisVersion)
         reply.field("proto", client.options.version.rawValue)
         reply.field("id", request.sender.id)
-        reply.field("mode", "cluster")
-        reply.field("role", view.state.role(of: view.selfID) == .replica ? "replica" : "master")
+        reply.field("mode", isSentinel ? "sentinel" : "cluster")
+        if !isSentinel {
+            reply.field("role", view.state.role(of: view.selfID) == .replica ? "replica" : "master")
+        }
         reply.bulk("modules")
         reply.array(0)
         if !view.selfZone.isEmpty { reply.field("availability_zone", view.selfZone) }

@@ -4,6 +4,7 @@ import DataPath
 import EmberCluster
 import HostSystem
 import Keyspace
+import NIOCore
 import RESPCodec
 import Synchronization
 import TransportSecurity
@@ -24,6 +25,11 @@ private enum InfoSection: String, CaseIterable {
     case latencystats
     case cluster
     case keyspace
+    case sentinel
+
+    /// The sections of a Sentinel port, and those of the others.
+    static let ofSentinels: [Self] = [.server, .tls, .clients, .cpu, .sentinel]
+    static let ofServers = allCases.filter { $0 != .sentinel }
 
     /// Whether `INFO` without arguments has the section.
     var isDefault: Bool { self != .commandstats && self != .latencystats }
@@ -36,8 +42,7 @@ private enum InfoSection: String, CaseIterable {
 
 struct InfoCommand {
     private let server: ServerContext
-    /// Whether the client speaks TLS.
-    private let isTLS: Bool
+    private let sender: ClientInfo
 
     /// `INFO [section ...]`; `all` and `everything` name every section.
     static func info(_ request: Request, into reply: inout ReplyWriter) {
@@ -45,11 +50,11 @@ struct InfoCommand {
         let isAll = asked.contains("all") || asked.contains("everything")
         let isDefault = asked.isEmpty || asked.contains("default")
         var info = InfoText()
-        for section in InfoSection.allCases
+        let isSentinel = request.sender.sentinel != nil
+        for section in isSentinel ? InfoSection.ofSentinels : InfoSection.ofServers
         where isAll || isDefault && section.isDefault || asked.contains(section.rawValue) {
             if request.holdsKeys, section.readsKeys { continue }
-            InfoCommand(server: request.server, isTLS: request.sender.isTLS)
-                .write(section, to: &info)
+            InfoCommand(server: request.server, sender: request.sender).write(section, to: &info)
         }
         info.bytes.withUnsafeBytes { reply.verbatim($0) }
     }
@@ -75,7 +80,7 @@ struct InfoCommand {
         case .replication:
             info.section("Replication")
             let view = server.published.view.lastKnown
-            ReplicationPicture(view, server.service.replicas.status, isTLS: isTLS).writeInfo(
+            ReplicationPicture(view, server.service.replicas.status, isTLS: sender.isTLS).writeInfo(
                 to: &info)
         case .cpu: writeCPU(to: &info)
         case .modules: info.section("Modules")
@@ -83,6 +88,9 @@ struct InfoCommand {
             info.section("Cluster")
             info.field("cluster_enabled", 1)
         case .keyspace: writeKeyspace(to: &info)
+        case .sentinel:
+            guard let port = sender.sentinel else { return }
+            SentinelCommands.write(port.view(of: server.published.view), to: &info)
         }
     }
 
@@ -90,16 +98,14 @@ struct InfoCommand {
         let uptime = server.startedAt.duration(to: NodeClock.now()).components.seconds
         info.section("Server")
         info.field("redis_version", text: ServerContext.redisVersion)
-        info.field("redis_mode", "cluster")
+        info.field("redis_mode", sender.sentinel == nil ? "cluster" : "sentinel")
         info.field("server_name", "ember-cluster")
         info.field("ember_version", text: server.settings.version)
         info.field("arch_bits", Int.bitWidth)
         info.field("multiplexing_api", "epoll")
         info.field("process_id", ProcessMetrics.processID)
         info.lines(server.topology.identityInfo.text(server.published))
-        let port =
-            isTLS ? server.tlsPort.load(ordering: .relaxed) : server.port.load(ordering: .relaxed)
-        info.field("tcp_port", port)
+        info.field("tcp_port", sender.channel.localAddress?.port ?? 0)
         info.field("server_time_usec", NodeClock.wallMicroseconds())
         info.field("uptime_in_seconds", uptime)
         info.field("uptime_in_days", uptime / 86_400)

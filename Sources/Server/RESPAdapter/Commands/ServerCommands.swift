@@ -18,9 +18,10 @@ extension ServerCommand {
             ("xgroup", streamGroup), ("xinfo", streamInfo),
             ("pubsub", PubSubCommands.subcommands), ("script", ScriptCommands.subcommands),
             ("function", ScriptCommands.functionSubcommands),
-            ("module", AdminCommands.moduleSubcommands),
+            ("module", AdminCommands.moduleSubcommands), ("sentinel", SentinelCommands.subcommands),
         ]
         return topLevel + PubSubCommands.rows + ScriptCommands.rows + AdminCommands.rows
+            + [SentinelCommands.container]
             + groups.flatMap { name, rows in rows.map { $0.asSubcommand(of: name) } }
     }()
 

@@ -80,7 +80,9 @@ struct Client {
         server.keyEvents.deliver(in: server)
         // Scripts are frequent, and need neither a request nor a copy of their row.
         if commands.script(of: id) != nil { return runScript(id, frame, into: &reply) }
-        ServerCommand.all[id.serverIndex].execute(request(id, frame), for: self, into: &reply)
+        let own = connection.info.sentinel == nil ? nil : SentinelCommands.replacement(of: id)
+        (own ?? ServerCommand.all[id.serverIndex])
+            .execute(request(id, frame), for: self, into: &reply)
     }
 
     func request(_ id: CommandID, _ frame: CommandFrame) -> Request {

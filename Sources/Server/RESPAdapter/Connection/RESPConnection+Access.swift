@@ -37,6 +37,11 @@ struct ConnectionAccess {
     private var isAudited = false
     /// Bytes of replies since the connection is unauthenticated.
     private var replyByteCount = 0
+    private let isConfined: Bool
+
+    /// - Parameter isConfined: Whether the port takes only some commands, whoever sends them. The
+    ///   client is never unrestricted then.
+    init(isConfined: Bool = false) { self.isConfined = isConfined }
 
     /// Checks a login against the users of this moment, and makes it that of the connection.
     ///
@@ -57,7 +62,7 @@ struct ConnectionAccess {
         self.generation = generation
         login = user == nil ? nil : valid.map(table.session)
         permissions = user.map(compile)
-        isUnrestricted = permissions?.isUnrestricted == true
+        isUnrestricted = !isConfined && permissions?.isUnrestricted == true
         if user != nil { replyByteCount = 0 }
         return user
     }
@@ -228,7 +233,9 @@ extension RESPConnection {
     /// Whether the client may send this request. If not, the error is written.
     @inline(never)
     func permits(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) -> Bool {
-        if let permissions = access.permissions {
+        if info.sentinel != nil, !id.isAtSentinelPort {
+            reply.error(text: SentinelCommands.refusal(of: id))
+        } else if let permissions = access.permissions {
             guard let denial = permissions.denial(of: id, frame) else { return true }
             record(denial, of: id, frame)
             let line = "NOPERM this user has no permissions to \(denial.text(for: id))"

@@ -115,6 +115,7 @@ extension RESPConnection {
             closeHTTP()
         }
         guard let spec = ServerCommand.table.unlistedCommand(frame),
+            info.sentinel != nil || !spec.isOfSentinel,
             !isInTransaction || spec.inTransaction == .immediate,
             ServerCommand.all[spec.id.serverIndex].accepts(sizeOf: frame)
         else { return nil }

@@ -27,9 +27,10 @@ extension RESPConnection {
         let step = outbound.nextAnnouncementStep(isClosing: inbound.isClosing)
         guard step == .announce else { return step == .wait }
         let (queue, id, now) = (thread.pushes, info.id, NodeClock.now())
-        let waits = server.broker.relay.awaitAnnouncement(at: now) {
+        let isPending = server.broker(of: info).relay?.awaitAnnouncement(at: now) {
             queue.withConnection(id) { $0.endAnnouncement(since: now) }
         }
+        let waits = isPending ?? false
         let yields = waits && inbound.isServing
         if yields { inbound.yield() }
         outbound.awaitAnnouncement(since: waits ? now : nil, hasYielded: yields)

@@ -67,7 +67,7 @@ extension RESPConnection {
 
     /// Whether `CLIENT PAUSE` holds the command back. As in Redis, it holds back no redirect.
     func mustPause(_ id: CommandID, _ frame: CommandFrame) -> Bool {
-        guard let scope = thread.pause else { return false }
+        guard let scope = thread.pause, info.sentinel == nil else { return false }
         let transaction = id == .exec ? session?.transaction : nil
         let isWrite = transaction?.hasWrites ?? id.isWrite
         guard isWrite || scope == .all || transaction?.contains(\.mayReplicate) ?? id.mayReplicate

@@ -43,7 +43,7 @@ final class RESPConnection: ChannelInboundHandler {
     var outbound = OutboundState()
     var memory: MemoryAccount
     var stall = StallDetector()
-    var access = ConnectionAccess()
+    var access: ConnectionAccess
     var blocked = BlockedState()
     var calls = CallState()
     var subscriptions = Subscriptions()
@@ -76,6 +76,7 @@ final class RESPConnection: ChannelInboundHandler {
         if info.isTLS { socket.share() }
         parser = RequestParser(limits: server.settings.requestLimits)
         memory = MemoryAccount(server.memory)
+        access = ConnectionAccess(isConfined: info.sentinel != nil)
     }
 
     // MARK: Events

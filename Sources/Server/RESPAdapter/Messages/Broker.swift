@@ -45,15 +45,16 @@ final class Broker: Sendable {
     /// Higher: it delays the links of all nodes.
     private static let batchSteps = 8 * PatternBudget.usualSteps
 
-    let relay: MessageRelay
+    /// Nil if no message comes from another node, or goes to one.
+    let relay: MessageRelay?
     /// Connections with subscriptions.
     let clientCount = Atomic<Int>(0)
     private let limits: PushLimits
     private let state = Mutex(State())
 
-    init(_ relay: MessageRelay, limits: PushLimits, logger: Logger) {
+    init(_ relay: MessageRelay?, limits: PushLimits, logger: Logger) {
         (self.relay, self.limits) = (relay, limits)
-        relay.deliver { [weak self] batch in
+        relay?.deliver { [weak self] batch in
             guard let self else { return true }
             var (isCongested, budget) = (false, PatternBudget(steps: Self.batchSteps))
             batch.forEach { message in
@@ -78,7 +79,7 @@ final class Broker: Sendable {
     /// held.
     func publish(_ message: Message, within budgets: inout PublishBudgets) -> Receipt {
         var receipt = deliver(message, within: &budgets.delivering)
-        let forwarding = relay.publish(message, within: &budgets.forwarding)
+        let forwarding = relay?.publish(message, within: &budgets.forwarding)
         if forwarding == .congested { receipt.isCongested = true }
         return receipt
     }
@@ -129,7 +130,7 @@ final class Broker: Sendable {
             }
             state.cost += cost
             for topic in topics where state.subscribers.add(subscriber, to: topic) {
-                relay.change(topic, isWanted: true)
+                relay?.change(topic, isWanted: true)
             }
             return nil
         }
@@ -141,7 +142,7 @@ final class Broker: Sendable {
         state.withLock { state in
             state.cost -= topic.cost
             let wasLast = state.subscribers.removeMember(of: topic) { $0 === subscriber }
-            if wasLast { relay.change(topic, isWanted: false) }
+            if wasLast { relay?.change(topic, isWanted: false) }
         }
     }
 

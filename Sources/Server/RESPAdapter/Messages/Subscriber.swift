@@ -76,7 +76,7 @@ struct Subscriber {
     private var client: Client { Client(connection) }
     private var subscribed: TopicTable<Void> { connection.subscriptions.topics }
     private var isSubscribed: Bool { connection.subscriptions.isActive }
-    private var broker: Broker { client.server.broker }
+    private var broker: Broker { client.server.broker(of: connection.info) }
     private var pushes: PushBuffer { connection.info.pushes }
 
     init(_ connection: RESPConnection) { self.connection = connection }

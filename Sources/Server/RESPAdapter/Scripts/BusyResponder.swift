@@ -17,7 +17,6 @@ import Logging
 import NIOCore
 import RESPCodec
 import Synchronization
-import TransportSecurity
 
 /// Answers the clients of one I/O thread during a slow script. Owner: that thread.
 final class BusyResponder {
@@ -84,12 +83,12 @@ final class BusyResponder {
     private func acceptConnections(on thread: IOThread) {
         // The lock keeps the listeners open.
         server.acceptors.withLock { acceptors in
-            for (listener, channel, tls) in acceptors.listeners {
+            for (listener, channel, kind) in acceptors.listeners {
                 guard channel.eventLoop.inEventLoop else { continue }
                 Self.pauseForTurn(channel)
                 for _ in 0..<Self.acceptLimit {
                     guard let socket = listener.accept() else { break }
-                    RESPServer.adopt(socket, server, thread, tls)
+                    RESPServer.adopt(socket, server, thread, kind)
                 }
             }
         }
@@ -118,6 +117,6 @@ final class BusyResponder {
 
 /// Where a server takes new connections. Both lists are empty after it has stopped.
 struct Acceptors: Sendable {
-    var listeners: [(socket: RawSocket, channel: any Channel, tls: TLSContext?)] = []
+    var listeners: [(socket: RawSocket, channel: any Channel, kind: PortKind)] = []
     var loops: [any EventLoop] = []
 }

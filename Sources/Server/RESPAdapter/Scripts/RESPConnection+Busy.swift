@@ -83,7 +83,7 @@ extension RESPConnection {
         var timer = CommandTimer()
         timer.restart()
         let id = resolve(frame, into: &reply)
-        if let id, Self.busyCommands.contains(id) {
+        if let id, Self.busyCommands.contains(id) || info.sentinel != nil && id.asksSentinel {
             dispatch(id, frame, into: &reply)
         } else if let id, thread.commands.flags(of: id).contains(.allowBusy) {
             continueInNextTurn()

@@ -30,6 +30,8 @@ final class ClientInfo: Sendable {
     let since: Instant
     let channel: any Channel
     let isTLS: Bool
+    /// Nil unless the client has come to a Sentinel port.
+    let sentinel: SentinelPort?
     let details = Mutex(Details())
     let pushes: PushBuffer
     /// Nanoseconds on the lease clock; written once per batch.
@@ -46,10 +48,11 @@ final class ClientInfo: Sendable {
 
     var isWaiting: Bool { isBlocked.load(ordering: .relaxed) || isPaused.load(ordering: .relaxed) }
 
-    init(id: UInt64, channel: any Channel, isTLS: Bool, at now: Instant) {
+    init(id: UInt64, channel: any Channel, kind: PortKind, at now: Instant) {
         self.id = id
         self.channel = channel
-        self.isTLS = isTLS
+        isTLS = kind.tls != nil
+        sentinel = kind.sentinel
         pushes = PushBuffer(id: id)
         since = now
         address = Self.text(channel.remoteAddress)
@@ -134,12 +137,12 @@ final class ConnectionRegistry: Sendable {
     ///
     /// - Parameter isReplacing: The caller closes another connection, so the limit does not count.
     func admit(
-        _ channel: any Channel, isTLS: Bool, at now: Instant, isReplacing: Bool = false
+        _ channel: any Channel, of kind: PortKind, at now: Instant, isReplacing: Bool = false
     ) -> ClientInfo? {
         state.withLock { state in
             guard isReplacing || state.clients.count < limit, !state.isStopping else { return nil }
             state.lastID += 1
-            let info = ClientInfo(id: state.lastID, channel: channel, isTLS: isTLS, at: now)
+            let info = ClientInfo(id: state.lastID, channel: channel, kind: kind, at: now)
             state.clients[info.id] = info
             return info
         }

@@ -1,6 +1,6 @@
 package import ClusterService
 import DataPath
-import EmberCluster
+package import EmberCluster
 import Glibc
 import HostSystem
 import KeyImport
@@ -21,26 +21,36 @@ package final class RESPServer: Sendable {
     private let executors: [EventLoopExecutor]
     private let listeners: [any Channel]
     private let upkeep: StoreUpkeep
+    /// Each tells the subscribers of one Sentinel port of new primaries.
+    private let sentinelTasks: [Task<Void, Never>]
     private let isStopped = Mutex(false)
     /// The port it listens on; the plain one if there are two.
     package let port: UInt16
     /// The port that speaks TLS; the same as ``port`` if there is no plain one.
     package let tlsPort: UInt16?
+    package let sentinelPorts: SentinelPorts
 
     private init(
         _ context: ServerContext, group: MultiThreadedEventLoopGroup,
-        executors: [EventLoopExecutor], listeners: [any Channel]
+        executors: [EventLoopExecutor], listeners: [(channel: any Channel, kind: PortKind)]
     ) {
         self.context = context
         self.group = group
         self.executors = executors
-        self.listeners = listeners
+        self.listeners = listeners.map(\.channel)
         upkeep = StoreUpkeep(context, on: group.next())
         context.defragmenter.start()
         context.access.start(notifying: context.registry, on: group.next())
-        let ports = listeners.map { UInt16($0.localAddress?.port ?? 0) }
-        port = ports[0]
-        tlsPort = context.settings.tls == nil ? nil : ports.last
+        func bound(isTLS: Bool, isSentinel: Bool = false) -> UInt16? {
+            listeners.first {
+                ($0.kind.tls != nil, $0.kind.sentinel != nil) == (isTLS, isSentinel)
+            }?.channel.localAddress?.port.map(UInt16.init)
+        }
+        tlsPort = bound(isTLS: true)
+        port = bound(isTLS: false) ?? tlsPort ?? 0
+        sentinelPorts = SentinelPorts(
+            plain: bound(isTLS: false, isSentinel: true), tls: bound(isTLS: true, isSentinel: true))
+        sentinelTasks = listeners.compactMap { $0.kind.sentinel?.follow(context.published) }
         context.tlsPort.store(tlsPort ?? 0, ordering: .relaxed)
         context.published.listener = LocalListener(
             boundTo: context.settings.host, port: port, tlsPort: tlsPort)
@@ -71,16 +81,15 @@ package final class RESPServer: Sendable {
             thread.followTopology()
             thread.expireKeys()
         }
-        let ports = [settings.port, settings.tls?.separatePort].compactMap { $0 }
-        var listeners: [any Channel] = []
+        let ports = ports(of: context)
+        var listeners: [(channel: any Channel, kind: PortKind)] = []
         do {
-            for port in ports {
-                let tls = listeners.count == ports.count - 1 ? settings.tls?.context : nil
-                let listener = try await bootstrap(context, group, threads, tls)
+            for (port, kind) in ports {
+                let listener = try await bootstrap(context, group, threads, kind)
                     .bind(host: settings.host, port: Int(port)).get()
-                listeners.append(listener)
+                listeners.append((listener, kind))
                 if let socket = try await listener.eventLoop.submit({ RawSocket(listener) }).get() {
-                    context.acceptors.withLock { $0.listeners.append((socket, listener, tls)) }
+                    context.acceptors.withLock { $0.listeners.append((socket, listener, kind)) }
                 }
             }
             return RESPServer(
@@ -88,7 +97,7 @@ package final class RESPServer: Sendable {
         } catch {
             context.serving.readers.removeAll()
             try? await group.shutdownGracefully()
-            let endpoint = NodeAddress.authority(settings.host, ports[listeners.count])
+            let endpoint = NodeAddress.authority(settings.host, ports[listeners.count].number)
             throw RESPServerError(
                 description: "cannot listen on \(endpoint): \(systemReason(of: error))",
                 isPortBusy: isPortBusy(error))
@@ -141,7 +150,9 @@ package final class RESPServer: Sendable {
         let start = NodeClock.now()
         while NodeClock.now() < end {
             let now = NodeClock.now()
-            let isQuiet = context.registry.clients.allSatisfy { $0.idleTime(at: now) >= silence }
+            let isQuiet = context.registry.clients.allSatisfy {
+                $0.sentinel != nil || $0.idleTime(at: now) >= silence
+            }
             if isQuiet, start.duration(to: now) >= silence { return }
             try? await Task.sleep(for: .milliseconds(20))
         }
@@ -157,6 +168,7 @@ package final class RESPServer: Sendable {
         }
         guard isFirst else { return }
         upkeep.cancel()
+        for task in sentinelTasks { task.cancel() }
         context.defragmenter.stop()
         context.access.stop()
         context.acceptors.withLock { $0 = Acceptors() }
@@ -177,9 +189,25 @@ package final class RESPServer: Sendable {
 
     // MARK: Steps
 
+    /// The first port of each pair speaks TLS unless the node has a separate one for that.
+    private static func ports(of context: ServerContext) -> [(number: UInt16, kind: PortKind)] {
+        let settings = context.settings
+        let tls = settings.tls?.context
+        let first = settings.tls?.separatePort == nil ? tls : nil
+        let wanted: [(number: UInt16?, tls: TLSContext?, isSentinel: Bool)] = [
+            (settings.port, first, false), (settings.tls?.separatePort, tls, false),
+            (settings.sentinelPort, first, true), (settings.sentinelTLSPort, tls, true),
+        ]
+        return wanted.compactMap { number, tls, isSentinel in
+            guard let number else { return nil }
+            let sentinel = isSentinel ? SentinelPort(of: context, isTLS: tls != nil) : nil
+            return (number, PortKind(tls: tls, sentinel: sentinel))
+        }
+    }
+
     private static func bootstrap(
         _ context: ServerContext, _ group: MultiThreadedEventLoopGroup, _ threads: [IOThread],
-        _ tls: TLSContext?
+        _ kind: PortKind
     ) -> ServerBootstrap {
         let pause = context.settings.outputPauseBytes
         return ServerBootstrap(group: group)
@@ -199,7 +227,7 @@ package final class RESPServer: Sendable {
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
                     let thread = threads.first { $0.eventLoop === channel.eventLoop }!
-                    try accept(channel, context, thread, tls)
+                    try accept(channel, context, thread, kind)
                 }
             }
     }
@@ -208,30 +236,30 @@ package final class RESPServer: Sendable {
     /// all others. It is ready when this returns.
     static func adopt(
         _ socket: NIOBSDSocket.Handle, _ context: ServerContext, _ thread: IOThread,
-        _ tls: TLSContext?
+        _ kind: PortKind
     ) {
         let pause = context.settings.outputPauseBytes
         _ = ClientBootstrap(group: thread.eventLoop)
             .channelOption(.allowRemoteHalfClosure, value: true)
             .channelOption(.writeBufferWaterMark, value: .init(low: pause / 4, high: pause))
             .channelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture { try accept(channel, context, thread, tls) }
+                channel.eventLoop.makeCompletedFuture { try accept(channel, context, thread, kind) }
             }
             .withConnectedSocket(socket)
     }
 
     private static func accept(
-        _ channel: any Channel, _ context: ServerContext, _ thread: IOThread, _ tls: TLSContext?
+        _ channel: any Channel, _ context: ServerContext, _ thread: IOThread, _ kind: PortKind
     ) throws {
         let statistics = context.statistics
         statistics.connectionsReceived.wrappingAdd(1, ordering: .relaxed)
         let pipeline = channel.pipeline.syncOperations
-        if let tls { try pipeline.addHandler(TLSHandler(accepting: channel, tls)) }
+        if let tls = kind.tls { try pipeline.addHandler(TLSHandler(accepting: channel, tls)) }
         let (registry, now) = (context.registry, NodeClock.now())
-        var info = registry.admit(channel, isTLS: tls != nil, at: now)
+        var info = registry.admit(channel, of: kind, at: now)
         // Nobody is refused while an anonymous client holds a connection.
         if info == nil, let unauthenticated = context.access.removeOldestUnauthenticated() {
-            info = registry.admit(channel, isTLS: tls != nil, at: now, isReplacing: true)
+            info = registry.admit(channel, of: kind, at: now, isReplacing: true)
             unauthenticated.close(promise: nil)
         }
         if let info {
@@ -239,9 +267,16 @@ package final class RESPServer: Sendable {
             try pipeline.addHandler(RESPConnection(context, info: info, thread: thread))
         } else {
             statistics.connectionsRejected.wrappingAdd(1, ordering: .relaxed)
-            try pipeline.addHandler(RefusedConnection(isTLS: tls != nil))
+            try pipeline.addHandler(RefusedConnection(isTLS: kind.tls != nil))
         }
     }
+}
+
+/// What the clients of one listener speak.
+struct PortKind: Sendable {
+    let tls: TLSContext?
+    /// Nil at the ports that serve keys.
+    let sentinel: SentinelPort?
 }
 
 /// Why the server does not start.

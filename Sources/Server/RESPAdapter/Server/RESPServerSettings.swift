@@ -11,6 +11,12 @@ package struct RESPServerSettings: Sendable {
     package var port: UInt16 = 0
     /// Nil: only plain connections. The limits hold for both ports together.
     package var tls: TLSListening?
+    /// For clients of Sentinel; it speaks TLS if ``port`` does. Nil: none; 0: any free port.
+    package var sentinelPort: UInt16?
+    /// The same with TLS, beside a plain ``port``.
+    package var sentinelTLSPort: UInt16?
+    /// The name by which clients of Sentinel ask for the primary.
+    package var sentinelName = "mymaster"
     /// Threads that read, execute and write. One thread already saturates the client side of a
     /// two-core machine; a second pays off when cores are idle, and costs contended partitions.
     package var threads = 1

@@ -75,6 +75,9 @@ final class ServerContext: Sendable {
 
     var scripts: ScriptRegistry { serving.scripts }
 
+    /// Where the client subscribes.
+    func broker(of client: ClientInfo) -> Broker { client.sentinel?.broker ?? broker }
+
     /// Sets `maxmemory`, in bytes; nil lifts it. A reply may take as much, and at least 1 MiB.
     func limitMemory(to byteCount: Int?) {
         keyspace.limitMemory(to: byteCount)

@@ -117,7 +117,8 @@ extension SlowLog {
         case "auth": return position >= 1
         case "hello": return follows("auth", by: 2, from: 1)
         case "migrate": return follows("auth", by: 1, from: 4) || follows("auth2", by: 2, from: 4)
-        case "acl|setuser", "acl|getuser", "acl|deluser", "acl|dryrun": return position >= 2
+        case "acl|setuser", "acl|getuser", "acl|deluser", "acl|dryrun", "sentinel":
+            return position >= 2
         case "config|set":
             // A mistyped name may be that of a password, or a password in the wrong place.
             let name = position & ~1

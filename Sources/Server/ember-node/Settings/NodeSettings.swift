@@ -47,6 +47,7 @@ struct NodeSettings {
     var httpTLSPort: Int?
     var announceTLSPort: Int?
     var announceHTTPTLSPort: Int?
+    var sentinel = SentinelListening()
     /// When the disk must have a write; nil: keys are in memory only. `always` costs each write a
     /// flush of the device. `everysec` loses about a second when the machine loses power, and
     /// nothing when only the process ends.
@@ -111,6 +112,7 @@ struct SettingsReader {
         }
         readCertificates()
         completePorts()
+        checkSentinel()
         completeHosts()
         completeFounders()
         readSecret()
@@ -207,12 +209,27 @@ struct SettingsReader {
             ("port", settings.port), ("http-port", settings.httpPort),
             ("bus-port", settings.busPort), ("tls-port", settings.tlsPort ?? 0),
             ("http-tls-port", settings.httpTLSPort ?? 0),
+            ("sentinel-port", settings.sentinel.port ?? 0),
+            ("sentinel-tls-port", settings.sentinel.tlsPort ?? 0),
         ]
         // All may have port 0, because each gets a different free port.
         for (index, (name, port)) in ports.enumerated() where port != 0 {
             for (other, taken) in ports[..<index] where taken == port {
                 problems.append("--\(other) and --\(name) are both \(port)")
             }
+        }
+    }
+
+    private mutating func checkSentinel() {
+        require("sentinel-port", for: "announce-sentinel-port")
+        require("sentinel-tls-port", for: "announce-sentinel-tls-port")
+        if settings.sentinel.tlsPort != nil, settings.tlsPort == nil {
+            problems.append(
+                "\(origin("sentinel-tls-port")): needs both --port and --tls-port; otherwise give "
+                    + "--sentinel-port, which speaks TLS if the port of Redis clients does")
+        }
+        if settings.resp.sentinelName.isEmpty {
+            problems.append("\(origin("sentinel-name")): must not be empty")
         }
     }
 

@@ -21,7 +21,8 @@ extension Setting {
     static var groups: [(title: String, rows: [Setting])] {
         [
             ("Storage", storage), ("Network", network), ("Forming", forming), ("TLS", tls),
-            ("Archive", archive), ("Clients", clients), ("Scripts", scripts),
+            ("Sentinel", sentinel), ("Archive", archive), ("Clients", clients),
+            ("Scripts", scripts),
             ("Failures and elections", failures), ("Slow commands", slowCommands), ("Log", log),
         ]
     }
