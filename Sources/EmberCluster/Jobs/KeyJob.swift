@@ -1,7 +1,8 @@
 // Key jobs (DESIGN D25). The primaries visit the keys, and the log keeps the slots that are left.
 // So the progress belongs to the slots, and follows them from node to node.
 
-/// A job that visits all keys of the cluster, and acts on those that match (DESIGN D25).
+/// A job that visits all keys of the cluster or of one database, and acts on those that match
+/// (DESIGN D25).
 public struct KeyJobOrder: Hashable, Sendable {
     package enum Action: Hashable, Sendable {
         /// Counts the keys, and changes nothing.
@@ -30,6 +31,8 @@ public struct KeyJobOrder: Hashable, Sendable {
     /// Keys that each primary visits per second; 0 for no limit. ``KeyJobRecord/rateLimit``
     /// replaces it.
     package var rateLimit: UInt64
+    /// The only database that the job visits; nil in the keyspace `slots`.
+    package var database: Database?
 
     /// At this rate a deletion takes about a tenth of one core.
     package static let defaultRateLimit: UInt64 = 100_000
@@ -44,13 +47,21 @@ public struct KeyJobOrder: Hashable, Sendable {
 
     package init(
         _ action: Action, matching pattern: [UInt8], type: String? = nil,
-        rateLimit: UInt64 = defaultRateLimit
+        in database: Database? = nil, rateLimit: UInt64 = defaultRateLimit
     ) {
         self.action = action
         self.pattern = pattern
         self.type = type
+        self.database = database
         self.rateLimit = rateLimit
     }
+
+    /// The slots that the job visits.
+    package var slots: SlotSet { database.map { SlotSet($0.slot) } ?? .all }
+
+    /// Whether each report has the whole result so far, and replaces the one before. So a count of
+    /// a database shows progress, and has no key twice when another primary begins it again.
+    package var isCumulative: Bool { database != nil && !changesKeys }
 
     package var changesKeys: Bool {
         switch action {
@@ -99,7 +110,7 @@ extension Job.Kind {
 }
 
 extension KeyJobOrder: JobOrder {
-    package var level: FeatureLevel { .sixth }
+    package var level: FeatureLevel { database == nil ? .sixth : .seventh }
     package var requiredRole: AccessRole { .admin }
 
     /// The pattern comes last, because the audit cuts long texts.
@@ -107,13 +118,20 @@ extension KeyJobOrder: JobOrder {
         var timeToLive: Int64?
         if case .expire(let milliseconds, _) = action { timeToLive = milliseconds }
         return [
-            ("action", action.name), ("type", type), ("ttl_ms", timeToLive),
+            ("action", action.name), ("database", database?.index), ("type", type),
+            ("ttl_ms", timeToLive),
             ("pattern", String(decoding: pattern, as: UTF8.self).debugDescription),
         ]
     }
 
     /// An equal job is no obstacle: it may have passed keys that were written before this request.
     package func refusal(in state: ClusterState) -> ClusterError? {
+        // Without a database, the job would visit them all.
+        let found = Result { try state.settings.database(numbered: database?.index) }
+        guard case .success(database) = found else {
+            return .invalidArgument(
+                pointer: "/database", message: "does not fit the keyspace of this cluster")
+        }
         let running = state.jobs.filter { !$0.status.isEnded && $0.kind.keyJobOrder != nil }
         return running.count < ClusterState.runningKeyJobLimit
             ? nil : .conflictingJob(running[0].id)
@@ -124,13 +142,15 @@ extension KeyJobOrder: JobOrder {
     }
 
     package func didStart(_ id: JobID, in state: inout ClusterState) {
-        state.jobRecords.keyJobs[id] = KeyJobRecord(of: id, rateLimit: rateLimit)
+        var record = KeyJobRecord(of: id, rateLimit: rateLimit)
+        record.pending = slots
+        state.jobRecords.keyJobs[id] = record
     }
 
     /// The slots of the shard are visited again.
     package func didLoseWrites(_ id: JobID, of shard: ShardID, in state: inout ClusterState) {
         guard changesKeys else { return }
-        let owned = state.slots.slots(of: shard)
+        let owned = state.slots.slots(of: shard).intersection(slots)
         state.jobRecords.keyJobs.update(id) { $0.pending = $0.pending.union(owned) }
     }
 
@@ -160,6 +180,8 @@ package struct KeyJobResult: Hashable, Sendable {
     package var samples: [[UInt8]] = []
     /// Nil unless the job analyzes keys.
     package var analysis: KeyAnalysis?
+    /// ``ScanCursor/position`` within a database. It is 0 at its end, and in the keyspace `slots`.
+    package var position: UInt32 = 0
 
     /// So many names show whether a pattern means the right keys.
     package static let sampleLimit = 10
@@ -170,7 +192,12 @@ package struct KeyJobResult: Hashable, Sendable {
 
     package init() {}
 
+    /// The visited part of the database, below 1. Hashes spread its keys evenly over the positions.
+    package var visitedShare: Double { Double(position) / Double(UInt64(1) << 32) }
+
+    /// Adds a later result.
     package mutating func merge(_ other: KeyJobResult) {
+        position = other.position
         visitedCount = min(visitedCount + other.visitedCount, Self.countLimit)
         matchedCount = min(matchedCount + other.matchedCount, Self.countLimit)
         changedCount = min(changedCount + other.changedCount, Self.countLimit)
@@ -316,9 +343,12 @@ extension ClusterState {
         let isCurrent =
             !job.status.isEnded && shards[report.shard]?.primarySince == report.primarySince
         // A count must have each slot once. Changes have happened, so they always count.
-        let isNew = report.slots.subtracting(record.pending).isEmpty
+        let isNew =
+            order.isCumulative
+            ? !record.pending.isEmpty : report.slots.subtracting(record.pending).isEmpty
         guard order.changesKeys || isCurrent && isNew else { return .unchanged }
         if isCurrent { record.pending = record.pending.subtracting(report.slots) }
+        if order.isCumulative { record.result = KeyJobResult() }
         record.result.merge(report.result)
         guard record != jobRecords.keyJobs[job.id] else { return .unchanged }
         jobRecords.keyJobs[job.id] = record

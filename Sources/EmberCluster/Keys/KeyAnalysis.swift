@@ -144,7 +144,8 @@ package struct KeyAnalysis: Hashable, Sendable {
 
     /// Counts one key. Call ``trim()`` after the last one.
     package mutating func add(
-        _ name: UnsafeRawBufferPointer, type: String, length: UInt64, _ usage: KeyUsage
+        _ name: UnsafeRawBufferPointer, in slot: HashSlot, type: String, length: UInt64,
+        _ usage: KeyUsage
     ) {
         guard let index = index(of: type) else { return }
         types[index].usage.add(usage)
@@ -157,7 +158,7 @@ package struct KeyAnalysis: Hashable, Sendable {
         else { return }
         let key = LargeKey(
             name: Array(name.prefix(Self.nameByteLimit)),
-            isTruncated: name.count > Self.nameByteLimit, slot: keySlot(name), length: length,
+            isTruncated: name.count > Self.nameByteLimit, slot: slot, length: length,
             memoryBytes: usage.memoryBytes)
         types[index].largest.rank([key], by: \.memoryBytes, count: count)
         types[index].longest.rank([key], by: \.length, count: count)

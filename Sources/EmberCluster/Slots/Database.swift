@@ -60,3 +60,30 @@ public func keySlot(_ key: UnsafeRawBufferPointer, in database: Database?) -> Ha
 public func keySlot(_ key: [UInt8], in database: Database?) -> HashSlot {
     key.withUnsafeBytes { keySlot($0, in: database) }
 }
+
+extension ClusterSettings {
+    /// The slots that can have keys: all of them, or one for each database.
+    package var slotsOfKeys: SlotSet {
+        keyspace == .databases ? SlotSet.all.first(databaseCount) : .all
+    }
+
+    /// The database that a request of the API names. The default is 0.
+    ///
+    /// - Parameter pointer: Where the request has the number, for the error.
+    /// - Returns: Nil in the keyspace `slots`.
+    /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` if there is no such database.
+    package func database(
+        numbered number: Int?, at pointer: String = "database"
+    ) throws(ClusterError) -> Database? {
+        guard let number, number != 0 else { return keyspace.firstDatabase }
+        guard keyspace == .databases else {
+            throw .invalidArgument(
+                pointer: pointer, message: "must be 0, because this cluster has the keyspace slots")
+        }
+        guard number < databaseCount, let database = Database(number) else {
+            throw .invalidArgument(
+                pointer: pointer, message: "must be from 0 to \(databaseCount - 1)")
+        }
+        return database
+    }
+}

@@ -10,16 +10,19 @@ package struct SlotLoad: Hashable, Sendable {
     package var sentBytes: UInt64
     /// Both together, per second, on average over about a minute.
     package var bytesPerSecond: UInt64
+    /// Keys that have an expiry time. The bus does not carry it.
+    package var expiringKeyCount: Int
 
     package init(
         keyCount: Int = 0, memoryBytes: Int = 0, receivedBytes: UInt64 = 0, sentBytes: UInt64 = 0,
-        bytesPerSecond: UInt64 = 0
+        bytesPerSecond: UInt64 = 0, expiringKeyCount: Int = 0
     ) {
         self.keyCount = keyCount
         self.memoryBytes = memoryBytes
         self.receivedBytes = receivedBytes
         self.sentBytes = sentBytes
         self.bytesPerSecond = bytesPerSecond
+        self.expiringKeyCount = expiringKeyCount
     }
 }
 

@@ -55,14 +55,16 @@ package struct KeyRates: Sendable {
 extension ClusterService {
     /// Samples the commands of all members for a while.
     ///
+    /// - Parameter database: Nil in the keyspace `slots`.
     /// - Returns: The sum, with up to `count` keys; and the members that it lacks, ascending.
     /// - Throws: ``ClusterError/notReady(_:)`` if this node cannot measure now.
     package func hotKeys(
-        for window: Duration, count: Int, in view: ClusterView
+        of database: Database? = nil, for window: Duration, count: Int, in view: ClusterView
     ) async throws(ClusterError) -> (rates: KeyRates, unreported: [NodeID]) {
         let others = view.state.nodes.map(\.id).filter { $0 != view.selfID }
-        async let surveyed = survey(.hotKeys(window: window), of: others, in: view, width: .max)
-        var sum = try await measureHotKeys(for: window)
+        let question = NodeQuestion.hotKeys(window: window, database: database)
+        async let surveyed = survey(question, of: others, in: view, width: .max)
+        var sum = try await measureHotKeys(of: database, for: window)
         let answers = await surveyed
         var unreported: [NodeID] = []
         for node in others.sorted() {
@@ -78,10 +80,14 @@ extension ClusterService {
     }
 
     /// Samples the commands of this node's clients.
-    func measureHotKeys(for window: Duration) async throws(ClusterError) -> KeyRates {
+    func measureHotKeys(of database: Database?, for window: Duration) async throws(ClusterError)
+        -> KeyRates
+    {
         guard let store else { throw .unsupported("this node has no keys") }
         let id = control.randomNumber()
-        let (isAdmitted, start) = try await withKeys { (store.beginSampling(id), now()) }
+        let (isAdmitted, start) = try await withKeys {
+            (store.beginSampling(id, in: database), now())
+        }
         if isAdmitted { await control.sleep(for: window) }
         let hot = await keys.perform { store.endSampling(id, limit: KeyRates.keyLimit) }
         guard isAdmitted else {

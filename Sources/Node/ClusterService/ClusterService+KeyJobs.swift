@@ -25,15 +25,17 @@ extension ClusterService {
         var plan = try Self.plan(.keyJob(order), idempotencyKey, in: view)
         let state = view.state
         plan.steps = state.shards.compactMap { shard in
-            let slots = state.slots.slots(of: shard.id)
+            let slots = state.slots.slots(of: shard.id).intersection(order.slots)
             return slots.isEmpty ? nil : .visitKeys(slots.ranges, at: shard.id)
         }
-        plan.warnings = view.obstacles(in: .all, writes: order.changesKeys).map {
+        plan.warnings = view.obstacles(in: order.slots, writes: order.changesKeys).map {
             .waits("\($0.reason)")
         }
         guard case .primaries(.preview(let found)) = try await control.call(.query(.preview(order)))
         else { throw .internal("the primaries have answered another question") }
-        plan.matches = ChangePlan.Matches(found: found, slotCount: state.slots.assignedCount)
+        let slotCount = order.slots.subtracting(state.slots.unassigned).count
+        plan.matches = ChangePlan.Matches(
+            found: found, slotCount: slotCount, database: order.database)
         return plan
     }
 
@@ -62,7 +64,8 @@ extension ChangePlan {
     /// The keys that a key job would match.
     package struct Matches: Hashable, Sendable {
         package let found: KeyJobPreview
-        /// Slots that have an owner.
+        /// The slots of the job that have an owner.
         package let slotCount: Int
+        package let database: Database?
     }
 }

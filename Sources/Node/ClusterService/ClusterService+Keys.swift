@@ -126,19 +126,20 @@ extension ClusterService {
                 await control.sleep(for: .milliseconds(10))
             } else {
                 guard cursor == start else { break }
-                throw Self.obstacle(at: cursor.slot, on: node, isSilent: answer == nil)
+                let place = filter.database.map { "database \($0)" } ?? "slot \(cursor.slot)"
+                throw Self.obstacle(at: place, on: node, isSilent: answer == nil)
             }
         }
         return page
     }
 
-    private static func obstacle(at slot: HashSlot, on node: NodeID, isSilent: Bool) -> ClusterError
+    private static func obstacle(at place: String, on node: NodeID, isSilent: Bool) -> ClusterError
     {
         let reason =
             isSilent
             ? "does not answer, or runs a slow script"
             : "does not serve them now, or they are between two nodes"
-        return .notReady("node \(node.short) has the keys of slot \(slot), and \(reason)")
+        return .notReady("node \(node.short) has the keys of \(place), and \(reason)")
     }
 
     /// Goes on with a scan as far as this node can. The cursor stays if it cannot go on at all.

@@ -47,13 +47,14 @@ extension ClusterService {
     ) {
         guard let primary = view.state.primary(of: slot) else { throw .slotUnassigned(slot) }
         guard primary.id == view.selfID else { throw Self.primaryChanged }
+        let database = view.state.settings.keyspace.database(of: slot)
         return try await withKeys {
             let page: (keys: [[UInt8]], next: UInt64) =
-                if let only { (keySlot(only) == slot ? [only] : [], 0) } else {
+                if let only { (keySlot(only, in: database) == slot ? [only] : [], 0) } else {
                     keys.keys(in: slot, from: cursor, limit: limit)
                 }
             let described = page.keys.compactMap { name in
-                keys.describe(name).map { (name: name, value: $0) }
+                keys.describe(name, in: database).map { (name: name, value: $0) }
             }
             return (keys.keyCount(in: slot), described, page.next)
         }

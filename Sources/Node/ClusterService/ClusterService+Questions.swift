@@ -114,7 +114,8 @@ extension ClusterService {
             guard let usage = keys.unlessStalled(source) else { throw .slowScript }
             return .memory(usage.memory)
         case .boot: return .boot(localReading.view.boot)
-        case .hotKeys(let window): return .hotKeys(try await measureHotKeys(for: window))
+        case .hotKeys(let window, let database):
+            return .hotKeys(try await measureHotKeys(of: database, for: window))
         case .keys(let filter, let cursor, let budget):
             return .keys(try await scanHere(filter, from: cursor, budget: budget))
         case .streamEnd(let shard): return .streamEnd(try await leasedPosition(of: shard))

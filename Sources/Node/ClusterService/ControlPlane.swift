@@ -61,7 +61,7 @@ package protocol SlotKeys: Sendable {
     /// A page of at most `limit` keys. `cursor` is 0 at the start, and `next` is 0 at the end.
     func keys(in slot: HashSlot, from cursor: UInt64, limit: Int) -> (keys: [[UInt8]], next: UInt64)
     /// Nil if this node's store lacks the key.
-    func describe(_ key: [UInt8]) -> ValueDescription?
+    func describe(_ key: [UInt8], in database: Database?) -> ValueDescription?
     /// Keys of the slots that this node serves.
     var totalKeyCount: Int { get }
 

@@ -11,8 +11,8 @@ package enum NodeQuestion: Hashable, Sendable {
     case memory
     /// The process of the node that runs now.
     case boot
-    /// Sample the commands of the clients for so long.
-    case hotKeys(window: Duration)
+    /// Sample the commands of the clients for so long, in all slots or in one database.
+    case hotKeys(window: Duration, database: Database? = nil)
     /// Go on with a scan as far as the node can.
     case keys(KeyFilter, from: ScanCursor, KeyScan.Budget)
     /// Where the stream of the shard ends, to its primary.
@@ -25,7 +25,7 @@ package enum NodeQuestion: Hashable, Sendable {
     var timeout: Duration {
         switch self {
         case .usage, .memory, .boot, .streamEnd: .seconds(1)
-        case .hotKeys(let window): window + .seconds(3)
+        case .hotKeys(let window, _): window + .seconds(3)
         case .keys: .seconds(2)
         case .importStatus: .milliseconds(500)
         case .archive(let question): question.timeout

@@ -6,7 +6,19 @@ extension ClusterService {
     package func slotStatistics(in view: ClusterView) async throws(ClusterError) -> [SlotStatistics]
     {
         let slots = view.selfNode.map { view.state.slots.slots(of: $0.shard) } ?? SlotSet()
-        return try await withKeys { SlotStatistics.list(slots) { keys.load(of: $0) } }
+        let listed = slots.intersection(view.state.settings.slotsOfKeys)
+        return try await withKeys { SlotStatistics.list(listed) { keys.load(of: $0) } }
+    }
+
+    /// The statistics of the databases in this node's store, by number. `slots` has none.
+    package func databaseStatistics(
+        in view: ClusterView
+    ) async throws(ClusterError) -> [SlotStatistics] {
+        guard view.state.settings.keyspace == .databases else { return [] }
+        let slots = view.state.settings.slotsOfKeys
+        return try await withKeys(isShort: true) {
+            SlotStatistics.list(slots) { keys.load(of: $0) }
+        }
     }
 
     /// The statistics of all slots that have an owner, by number, as their primaries report them.
@@ -28,7 +40,8 @@ extension ClusterService {
         let heard = Set(slots.compactMap { state.slots.owner(of: $0.slot) })
         let silent = Set(state.slots.runs.map(\.shard)).subtracting(heard).sorted()
             .compactMap { state.shards[$0]?.primary }
-        return (slots.sorted { $0.slot < $1.slot }, silent)
+        let listed = state.settings.slotsOfKeys
+        return (slots.filter { listed.contains($0.slot) }.sorted { $0.slot < $1.slot }, silent)
     }
 }
 

@@ -70,6 +70,8 @@ public struct HotKeysDocument: Codable, Hashable, Sendable {
     public var keys: [HotKeyDocument]
     /// Nodes that are down or silent, or that run too many measurements.
     public var unreported_node_ids: [String]
+    /// The only one whose commands count. Absent in the keyspace `slots`.
+    public var database: Int?
 
     package init(
         window_ms: Int, commands_per_second: Double, keys: [HotKeyDocument],

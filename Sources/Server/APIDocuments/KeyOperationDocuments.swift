@@ -22,6 +22,8 @@ public struct KeyOperationRequestDocument: Codable, Hashable, Sendable {
     public var pattern_encoding: String?
     /// Only keys of this type.
     public var type: String?
+    /// The only database that it visits; 0 by default. Other numbers need the keyspace `databases`.
+    public var database: Int?
     /// Confirms a change by a pattern that has nothing but wildcards.
     public var all_keys: Bool?
     /// For `expire`: the time to live.
@@ -77,7 +79,7 @@ public struct KeyOperationDocument: Codable, Hashable, Sendable {
     public var slots_done: Int
     /// ``slots_done`` and the slots that are left, without those that have no owner.
     public var slots_total: Int
-    /// Of the slots.
+    /// Of the slots, or of the database.
     public var percent: Double
     /// Keys that were compared with the pattern.
     public var keys_visited: UInt64
@@ -105,6 +107,10 @@ public struct KeyOperationResultDocument: Codable, Hashable, Sendable {
     public var samples: [KeyNameDocument]
     /// Null unless the operation analyzes keys.
     @Nullable public var analysis: KeyAnalysisDocument?
+    /// Absent in the keyspace `slots`.
+    public var database: Int?
+    /// The visited part of the database. Absent in the keyspace `slots`.
+    public var percent: Double?
 
     package init(
         is_complete: Bool, slots_done: Int, slots_total: Int, keys_matched: UInt64,
@@ -131,14 +137,22 @@ extension KeyOperationDocument: OperationDetails {
 
 extension KeyOperationDocument {
     package init(_ record: KeyJobRecord, of job: Job, in state: ClusterState) {
-        let done = HashSlot.count - record.pending.count
+        let done = (job.kind.keyJobOrder?.slots ?? .all).subtracting(record.pending).count
         let total =
             done + (job.status == .succeeded ? 0 : state.remainingSlots(ofKeyJob: job.id).count)
         let result = record.result
         self.init(
             is_paused: record.isPaused, keys_per_second: record.rateLimit, slots_done: done,
-            slots_total: total, percent: total == 0 ? 100 : Double(done * 1_000 / total) / 10,
+            slots_total: total, percent: result.percent(slotsDone: done, of: total),
             keys_visited: result.visitedCount, keys_matched: result.matchedCount,
             keys_changed: result.changedCount, memory_bytes: result.memoryBytes)
+    }
+}
+
+extension KeyJobResult {
+    /// The progress, rounded down to a tenth.
+    package func percent(slotsDone done: Int, of total: Int) -> Double {
+        guard done < total else { return 100 }
+        return Double((done * 1_000 + Int(visitedShare * 1_000)) / total) / 10
     }
 }

@@ -141,8 +141,10 @@ public struct KeySlotDocument: Codable, Hashable, Sendable {
     /// The key as the server decoded it, because `+` and `%` in a query are easily misread. Null if
     /// it is not text.
     @Nullable public var key: String?
-    /// CRC16 of the key or of its hash tag, modulo 16,384.
+    /// CRC16 of the key or of its hash tag, modulo 16,384; or the number of its database.
     public var slot: Int
+    /// Absent in the keyspace `slots`.
+    public var database: Int?
     /// Null for an unassigned slot.
     @Nullable public var shard_id: String?
     /// The node that serves the slot; null for an unassigned slot.
@@ -315,11 +317,12 @@ extension SlotDocument {
 }
 
 extension KeySlotDocument {
-    package init(_ key: [UInt8], in state: ClusterState) {
-        let slot = keySlot(key)
+    package init(_ key: [UInt8], of database: Database?, in state: ClusterState) {
+        let slot = keySlot(key, in: database)
         let primary = state.primary(of: slot)
         self.init(
             key: String(validating: key, as: UTF8.self), slot: slot.index,
+            database: database?.index,
             shard_id: state.slots.owner(of: slot)?.description,
             primary_id: primary?.id.description, primary_address: primary?.address.respAuthority)
     }

@@ -76,6 +76,13 @@ extension Node {
                     "ember_keyspace_is_cache", "1 if the eviction policy allows to evict some key.",
                     keyspace.isCache ? 1 : 0)
             },
+            { page in
+                let settings = service.view.state.settings
+                guard settings.keyspace == .databases else { return }
+                let slots = settings.slotsOfKeys
+                let databases = keys.unlessStalled { SlotStatistics.list(slots, load: keys.load) }
+                if let databases { Self.write(databases: databases, to: &page) }
+            },
             { page in Self.write(runtime.busCounters, to: &page) },
             { page in Self.write(runtime.diskMetrics.metrics, to: &page) },
             { page in
@@ -88,6 +95,27 @@ extension Node {
                 Self.write(status, of: runtime.nodeID, to: &page)
             },
         ]
+    }
+
+    /// Of up to 1,024 databases, only the first and those in use get series.
+    private static func write(databases: [SlotStatistics], to page: inout MetricsText) {
+        let used = databases.filter {
+            $0.slot == Database.zero.slot || $0.load.keyCount > 0 || $0.load.receivedBytes > 0
+        }
+        page.family("ember_database_keys", .gauge, "Keys of a database.")
+        for one in used { page.sample(["database": "\(one.slot)"], one.load.keyCount) }
+        page.family(
+            "ember_database_expiring_keys", .gauge, "Keys of a database that have an expiry time.")
+        for one in used { page.sample(["database": "\(one.slot)"], one.load.expiringKeyCount) }
+        page.family(
+            "ember_database_memory_bytes", .gauge, "Memory of a database's keys, values and table.")
+        for one in used { page.sample(["database": "\(one.slot)"], one.load.memoryBytes) }
+        page.family(
+            "ember_database_received_bytes_total", .counter, "Requests for a database's keys.")
+        for one in used { page.sample(["database": "\(one.slot)"], one.load.receivedBytes) }
+        page.family(
+            "ember_database_sent_bytes_total", .counter, "Replies about a database's keys.")
+        for one in used { page.sample(["database": "\(one.slot)"], one.load.sentBytes) }
     }
 
     private static func write(_ status: PersistenceStatus, to page: inout MetricsText) {

@@ -51,6 +51,7 @@ private let documents: [String: any (Codable & Hashable & Sendable).Type] = [
     "SetAsideList": SetAsideListDocument.self,
     "NodeStatisticsList": NodeStatisticsListDocument.self, "SlotWeights": SlotWeightsDocument.self,
     "SlotStatisticsList": SlotStatisticsListDocument.self,
+    "DatabaseList": DatabaseListDocument.self,
     "SlotAssignmentList": SlotAssignmentListDocument.self,
     "FailoverRequest": FailoverRequestDocument.self,
     "KeyOperationRequest": KeyOperationRequestDocument.self,

@@ -32,6 +32,10 @@ import Testing
             (.usage, "reportUsage"), (.memory, "reportMemory"),
             (.hotKeys(window: .seconds(2)), "reportHotKeys window=2000ms"),
             (scan, "reportKeys cursor=\(cursor) visits=9 page_size=8 bytes=7 pattern=a*"),
+            (
+                .hotKeys(window: .seconds(2), database: Database(3)),
+                "reportHotKeys window=2000ms database=3"
+            ),
             (.streamEnd(shard), "reportPlace id=\(shard)"),
             (.importStatus(Exchanges.job), "reportImport id=\(Exchanges.job)"),
         ]

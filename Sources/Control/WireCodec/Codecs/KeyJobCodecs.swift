@@ -1,9 +1,11 @@
 import EmberCluster
 
 // Key jobs. A later version can add fields at the end of each record:
-//   order    action, bytes pattern, text type (empty for any), varint rate limit
+//   order    action, bytes pattern, text type (empty for any), varint rate limit;
+//            for a database, its slot as an optional
 //   action   u8 0 count | 1 analyze, options | 2 delete | 3 expire, varint ms, u8 condition
-//   result   record: varint visited, matched, changed, memory; list of bytes; optional analysis
+//   result   record: varint visited, matched, changed, memory; list of bytes; optional analysis;
+//            varint position, unless it is 0
 //   record   job id, pending slots, varint rate limit, bool paused, bool keeps names, result
 //   step     u8 0 report: shard, varint since, slots, result | 1 limit, varint | 2 pause, bool
 //   preview  slots, result
@@ -14,6 +16,7 @@ extension KeyJobOrder: WireCodable {
         writer.counted(pattern)
         writer.text(type ?? "")
         writer.varint(rateLimit)
+        if let database { writer.optional(database.slot) }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -26,6 +29,10 @@ extension KeyJobOrder: WireCodable {
         self.init(
             action, matching: pattern, type: type.isEmpty ? nil : type,
             rateLimit: try reader.keyRate())
+        guard reader.remaining > 0 else { return }
+        let slot: HashSlot? = try reader.optional("database")
+        try reader.refuseDefaults("database", slot == nil)
+        database = slot.map { Database($0) }
     }
 }
 
@@ -63,6 +70,7 @@ extension KeyJobResult: WireCodable {
             }
             writer.list(samples) { $0.counted($1) }
             writer.optional(analysis)
+            if position != 0 { writer.varint(UInt64(position)) }
         }
     }
 
@@ -150,6 +158,9 @@ extension WireReader {
             result.samples.append(try counted("sample", limit: KeyJobResult.sampleByteLimit + 1))
         }
         result.analysis = try optional("analysis")
+        guard remaining > 0 else { return result }
+        result.position = UInt32(try number("position", limit: Int(UInt32.max)))
+        try refuseDefaults("position", result.position == 0)
         return result
     }
 }

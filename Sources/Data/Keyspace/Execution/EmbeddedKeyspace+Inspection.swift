@@ -1,15 +1,15 @@
 // Operators inspect stored values here. No key, counter or access time changes.
 
-import EmberCluster
+package import EmberCluster
 
 extension EmbeddedKeyspace {
     /// The type and the size of a value; nil if the key is absent or has expired.
     ///
     /// - Returns: `length` counts the bytes of a string, and the elements of any other value.
     package func describe(
-        _ key: [UInt8], now: Int64
+        _ key: [UInt8], in database: Database? = nil, now: Int64
     ) -> (type: ValueType, length: Int, byteCount: Int)? {
-        let slot = keySlot(key)
+        let slot = keySlot(key, in: database)
         return withPartition(of: slot) { partition in
             let entry = key.withUnsafeBytes { partition.storedEntry(of: $0, in: slot) }
             guard let entry, !partition.isExpired(entry, now: now) else { return nil }

@@ -44,18 +44,22 @@ struct HotKeySampler {
     private static let keyLimit = 16
 
     let id: UInt64
+    /// Only its commands count, because other databases may have keys of the same names.
+    private let database: Database?
     private var generator: SplitMix64
     private(set) var commandCount: UInt64 = 0
     private(set) var keys = HeavyHitters<KeyAccesses>()
     private var gap: UInt64 = 1
     private var nextSample: UInt64 = 1
 
-    init(id: UInt64, seed: UInt64) {
+    init(id: UInt64, in database: Database?, seed: UInt64) {
         self.id = id
+        self.database = database
         generator = SplitMix64(seed: seed)
     }
 
     mutating func count(_ call: KeyspaceCall) {
+        if let database, database.slot != call.slot { return }
         commandCount += 1
         guard commandCount == nextSample else { return }
         sample(call)
@@ -88,13 +92,16 @@ extension StorePartition {
 extension EmbeddedKeyspace {
     /// Begins a measurement. The caller must end it, even if this fails.
     ///
-    /// - Parameter id: A random number.
+    /// - Parameters:
+    ///   - id: A random number.
+    ///   - database: The one to measure; nil for all slots.
     /// - Returns: False if ``HotKeys/samplerLimit`` measurements run already.
-    package func beginSampling(_ id: UInt64) -> Bool {
+    package func beginSampling(_ id: UInt64, in database: Database? = nil) -> Bool {
         (0..<layout.partitionCount).allSatisfy { index in
             partitions.withPartition(index) { partition in
                 guard partition.samplers.count < HotKeys.samplerLimit else { return false }
-                partition.samplers.append(HotKeySampler(id: id, seed: id &+ UInt64(index)))
+                partition.samplers.append(
+                    HotKeySampler(id: id, in: database, seed: id &+ UInt64(index)))
                 return true
             }
         }

@@ -15,7 +15,7 @@ package struct KeyAnalyzer: Sendable {
 
     package mutating func add(_ key: ScannedKey) {
         untrimmed.add(
-            key.name, type: key.type.name.description, length: UInt64(key.length),
+            key.name, in: key.slot, type: key.type.name.description, length: UInt64(key.length),
             KeyUsage(memoryBytes: UInt64(key.memoryBytes), expires: key.expiry != nil))
     }
 }

@@ -6,15 +6,19 @@ package struct KeyFilter: Hashable, Sendable {
     package let pattern: [UInt8]?
     /// Nil for all types.
     package let type: ValueType?
+    /// Nil in the keyspace `slots`.
+    package let database: Database?
 
-    package init(pattern: [UInt8]? = nil, type: ValueType? = nil) {
+    package init(pattern: [UInt8]? = nil, type: ValueType? = nil, in database: Database? = nil) {
         self.pattern = pattern
         self.type = type
+        self.database = database
     }
 
-    /// The only slot that can have a matching key. The pattern fixes it if it has no wildcard, or a
-    /// whole hash tag before its first one.
+    /// The only slot that can have a matching key. A database fixes it. Otherwise the pattern does
+    /// if it has no wildcard, or a whole hash tag before its first one.
     package var slot: HashSlot? {
+        if let database { return database.slot }
         guard let pattern else { return nil }
         let literal = pattern.prefix { !"*?[\\".utf8.contains($0) }
         if literal.count == pattern.count { return keySlot(pattern) }

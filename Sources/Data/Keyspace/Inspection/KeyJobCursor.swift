@@ -12,6 +12,8 @@ package struct KeyJobCursor {
     package private(set) var isExhausted = false
     /// The steps that the pattern has taken so far.
     package private(set) var matcherSteps = 0
+    /// Whether a key has been visited since the last ``takeResult()``.
+    package private(set) var hasResult = false
 
     private let order: KeyJobOrder
     private let filter: KeyFilter
@@ -28,20 +30,24 @@ package struct KeyJobCursor {
     package init(_ order: KeyJobOrder) {
         self.order = order
         filter = KeyFilter(
-            pattern: order.pattern, type: order.type.flatMap { ValueType(named: $0.utf8) })
+            pattern: order.pattern, type: order.type.flatMap { ValueType(named: $0.utf8) },
+            in: order.database)
         if case .analyze(let options) = order.action { analyzer = KeyAnalyzer(options) }
     }
 
     /// The slot that was visited in part; nil between two slots.
     package var slot: HashSlot? { position?.slot }
 
-    /// Whether a key has been visited since the last ``takeResult()``.
-    package var hasResult: Bool { result.visitedCount > 0 }
-
-    /// Returns the result since the last call.
+    /// Returns the result since the last call; with ``KeyJobOrder/isCumulative``, that since the
+    /// start of the slot.
     package mutating func takeResult() -> KeyJobResult {
         var taken = result
         taken.analysis = analyzer?.analysis
+        hasResult = false
+        if order.database != nil, let position {
+            taken.position = position.position
+            if order.isCumulative { return taken }
+        }
         result = KeyJobResult()
         if case .analyze(let options) = order.action { analyzer = KeyAnalyzer(options) }
         return taken
@@ -81,8 +87,10 @@ package struct KeyJobCursor {
         if stop == .patternTooSlow { isExhausted = true }
         guard stop == nil || stop == .end else { return nil }
         position = scan.cursor
-        result.visitedCount += UInt64(visits - scan.budget.visits)
-        return visits - scan.budget.visits
+        let visited = visits - scan.budget.visits
+        result.visitedCount += UInt64(visited)
+        if visited > 0 { hasResult = true }
+        return visited
     }
 
     private mutating func count(_ key: ScannedKey) {
@@ -105,7 +113,8 @@ package struct KeyJobCursor {
             reply.removeAll()
             withCommandFrame(words) { frame in
                 guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return }
-                unit.execute(KeyspaceCall(id, frame, slot: slot, now: now), into: &reply)
+                let call = KeyspaceCall(id, frame, slot: slot, in: order.database, now: now)
+                unit.execute(call, into: &reply)
             }
             precondition(reply.bytes.first == UInt8(ascii: ":"), "\(order.action) was refused")
             if reply.bytes[1] == UInt8(ascii: "1") { result.changedCount += 1 }

@@ -248,17 +248,23 @@ extension SlotTable {
         return ((cursor | ~unitMask).bitReversed &+ 1).bitReversed
     }
 
+    /// So many empty buckets take some tens of microseconds.
+    private static var emptyRunLimit: Int { 1_024 }
+
     /// Calls `body` with the keys in the order of their reversed hashes, from `position` on, until
     /// `isFull`. That is the order of ``scan(from:_:)``, and it holds in tables of every
-    /// size.
+    /// size. It also ends in a long run of empty buckets, which a deletion in this order leaves.
     ///
-    /// - Returns: The position of the next key; 0 at the end.
+    /// - Returns: The position at which to go on; 0 at the end.
     func list(from position: UInt32, until isFull: () -> Bool, _ body: (Entry) -> Void) -> UInt32 {
         var cursor = position.bitReversed
         var last: UInt32?
+        var emptyRunLeft = Self.emptyRunLimit
         repeat {
+            guard emptyRunLeft > 0 else { return cursor.bitReversed }
             var entries: [(position: UInt32, entry: Entry)] = []
             cursor = scan(from: cursor) { entries.append(($0.hash.bitReversed, $0)) }
+            emptyRunLeft = entries.isEmpty ? emptyRunLeft - 1 : Self.emptyRunLimit
             entries.sort { $0.position < $1.position }
             for (own, entry) in entries where own >= position {
                 // Keys with equal hashes have one position, so they stay together.

@@ -110,7 +110,8 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         return SlotLoad(
             keyCount: Int(table.count), memoryBytes: table.byteCount,
             receivedBytes: table.receivedBytes, sentBytes: table.sentBytes,
-            bytesPerSecond: rates.traffic.bytesPerSecond(at: tableIndex))
+            bytesPerSecond: rates.traffic.bytesPerSecond(at: tableIndex),
+            expiringKeyCount: Int(table.expiringCount))
     }
 
     /// Nanoseconds per second; nil if this node has just begun to serve the slot.

@@ -51,10 +51,11 @@ extension DataDriver {
         guard keyJobs.previews.count < KeyJobWork.previewLimit else {
             return ports.report(.answer(.preview(KeyJobPreview()), for: origin))
         }
-        let count = KeyJobOrder(.count, matching: order.pattern, type: order.type)
+        let count = KeyJobOrder(
+            .count, matching: order.pattern, type: order.type, in: order.database)
         keyJobs.previews.append(
             KeyJobWork.Preview(
-                walk: SlotWalk(count, over: slots),
+                walk: SlotWalk(count, over: slots.intersection(order.slots)),
                 deadline: now.advanced(by: KeyJobWork.previewTimeout), origin: origin))
     }
 

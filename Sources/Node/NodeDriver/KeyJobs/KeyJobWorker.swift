@@ -77,9 +77,9 @@ struct KeyJobWorker {
                 in: keyspace, gate: gate, wallTime: wallTime,
                 endsWithSlot: isReportDue && !changesKeys)
         }
-        // The report of a count has whole slots only.
+        // The report of a count has whole slots only, unless the next one replaces it.
         guard report == nil, walk.hasProgress, isReportDue || !isWalking,
-            changesKeys || !walk.isWithinSlot
+            changesKeys || part.order.isCumulative || !walk.isWithinSlot
         else { return false }
         report = Report(content: takeReport(), offset: changesKeys ? offset() : 0)
         reportDue = now.advanced(by: reportInterval)
@@ -107,7 +107,9 @@ struct KeyJobWorker {
     /// slot, because those changes may not be safe.
     mutating func finish() -> ClusterCommand? {
         var result = walk.takeProgress().result
+        let position = result.position
         if let report, !report.isProposed { result.merge(report.content.result) }
+        result.position = position
         guard result.changedCount > 0 else { return nil }
         return .steerKeyJob(
             part.job, .report(KeyJobReport(by: shard, since: since, SlotSet(), result)))

@@ -88,6 +88,7 @@ extension ControlHandlers {
         case .primaryOfShard(let timeout):
             forwarder.route(row, to: primaryOfShard, within: timeout, handler)
         case .primaryOfSlot: forwarder.route(row, to: primaryOfSlot, handler)
+        case .primaryOfDatabases: forwarder.route(row, to: primaryOfDatabases, handler)
         }
     }
 
@@ -116,7 +117,17 @@ extension ControlHandlers {
     }
 
     private func primaryOfSlot(_ request: HTTPRequest) throws(Problem) -> NodeID {
-        let slot = try slot(in: request)
+        try primary(of: slot(in: request))
+    }
+
+    /// In the keyspace `slots`, the local node knows that there are none.
+    private func primaryOfDatabases(_ request: HTTPRequest) throws(Problem) -> NodeID {
+        let view = localReading.view
+        guard let first = view.state.settings.keyspace.firstDatabase else { return view.selfID }
+        return try primary(of: first.slot)
+    }
+
+    private func primary(of slot: HashSlot) throws(Problem) -> NodeID {
         guard let primary = localReading.view.state.primary(of: slot) else {
             throw problem(.slotUnassigned(slot))
         }

@@ -51,8 +51,9 @@ struct JSONQuestionCodec: QuestionCodec {
             ForwardedField(name, "\(value)".utf8)
         }
         var query: [ForwardedField] = []
-        if case .hotKeys(let window) = question {
+        if case .hotKeys(let window, let database) = question {
             query = [field("window", "\(window.wholeMilliseconds)ms")]
+            if let database { query.append(field("database", database)) }
         } else if case .keys(let filter, let cursor, let budget) = question {
             query = [
                 field("cursor", cursor.text), field("visits", budget.visits),
@@ -60,6 +61,7 @@ struct JSONQuestionCodec: QuestionCodec {
             ]
             if let pattern = filter.pattern { query.append(ForwardedField("pattern", pattern)) }
             if let type = filter.type { query.append(field("type", type.name.description)) }
+            if let database = filter.database { query.append(field("database", database)) }
         } else if case .archive(let question) = question {
             // A restore names a mark of each shard, which may be more than one field takes.
             let (bytes, limit) = (question.bytes, ForwardedRequest.textByteLimit)
@@ -90,13 +92,23 @@ struct JSONQuestionCodec: QuestionCodec {
         case .reportUsage: .usage
         case .reportMemory: .memory
         case .reportBoot: .boot
-        case .reportHotKeys: try? .hotKeys(window: QueryParameters(request.queryItems).window)
+        case .reportHotKeys: try? measurement(in: request)
         case .reportKeys: try? scan(in: request)
         case .reportStreamEnd: ShardID(request.parameter("id")).map { .streamEnd($0) }
         case .reportImport: JobID(request.parameter("id")).map { .importStatus($0) }
         case .reportArchive:
             ArchiveQuestion(bytes: forwarded.query.flatMap(\.value)).map { .archive($0) }
         }
+    }
+
+    private func measurement(in request: HTTPRequest) throws(Problem) -> NodeQuestion {
+        let query = QueryParameters(request.queryItems)
+        return .hotKeys(window: try query.window, database: try database(in: query))
+    }
+
+    /// The node that asks has checked it against the settings.
+    private func database(in query: QueryParameters) throws(Problem) -> Database? {
+        try query.databaseNumber.flatMap { Database($0) }
     }
 
     private func scan(in request: HTTPRequest) throws(Problem) -> NodeQuestion {
@@ -106,7 +118,7 @@ struct JSONQuestionCodec: QuestionCodec {
             keys: try request.pageSize,
             bytes: try query.integer("bytes", in: 1...ControlHandlers.pageByteLimit) ?? 1)
         let cursor = try ScanCursor(query.bytes("cursor") ?? [], at: "cursor")
-        return .keys(try KeyFilter(query), from: cursor, budget)
+        return .keys(try KeyFilter(query, in: database(in: query)), from: cursor, budget)
     }
 
     // MARK: Answers
@@ -134,7 +146,7 @@ struct JSONQuestionCodec: QuestionCodec {
         case .memory(let memory): return memory
         case .boot(let boot): return BootReport(boot: "\(boot.rawValue)")
         case .hotKeys(let rates):
-            guard case .hotKeys(let window) = question else { return nil }
+            guard case .hotKeys(let window, _) = question else { return nil }
             return HotKeysDocument(rates, window: window, unreported: [])
         case .keys(let page):
             return KeyReport(

@@ -15,13 +15,17 @@ extension ControlHandlers {
     static let pageByteLimit = 256 << 10
 
     func listKeys(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
-        let filter = try KeyFilter(request.listQuery("pattern", "type"))
+        let query = try request.listQuery("pattern", "type", "database")
+        let view = service.view
+        let filter = try KeyFilter(query, in: query.database(in: view.state))
         let budget = KeyScan.Budget(
             visits: Self.visitLimit, keys: try request.pageSize, bytes: Self.pageByteLimit)
-        let view = service.view
         if let refusal = view.refusalOfKeys { throw problem(refusal) }
         let cursor = try request.pageStart.map { key throws(Problem) in
             try ScanCursor(key, in: view.state.id)
+        }
+        if let cursor, let database = filter.database, cursor.slot != database.slot {
+            throw Problem(parameter: "page_token", "is of database \(cursor.slot)")
         }
         let page = try await result(
             of: await service.scanKeys(filter, from: cursor, budget: budget))
@@ -33,14 +37,16 @@ extension ControlHandlers {
 
     func getHotKeys(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         if let refusal = service.view.refusalOfKeys { throw problem(refusal) }
-        let query = try request.query("window", "top_count")
+        let query = try request.query("window", "top_count", "database")
         let window = try query.window
         let count = try query.integer("top_count", in: 1...KeyRates.keyLimit) ?? 20
         let reading = localReading
+        let database = try query.database(in: reading.view.state)
         let (rates, unreported) = try await result(
-            of: await service.hotKeys(for: window, count: count, in: reading.view))
-        return try reply(
-            HotKeysDocument(rates, window: window, unreported: unreported), from: reading)
+            of: await service.hotKeys(of: database, for: window, count: count, in: reading.view))
+        var document = HotKeysDocument(rates, window: window, unreported: unreported)
+        document.database = database?.index
+        return try reply(document, from: reading)
     }
 }
 
@@ -51,13 +57,25 @@ extension QueryParameters {
             try duration("window", in: .milliseconds(10)...ControlHandlers.waitLimit) ?? .seconds(2)
         }
     }
+
+    var databaseNumber: Int? {
+        get throws(Problem) { try integer("database", in: 0...HashSlot.count - 1) }
+    }
+
+    /// The one that `?database=` names, by default 0. Nil in the keyspace `slots`.
+    func database(in state: ClusterState) throws(Problem) -> Database? {
+        let number = try databaseNumber
+        do throws(ClusterError) { return try state.settings.database(numbered: number) } catch {
+            throw Problem(error)
+        }
+    }
 }
 
 extension KeyFilter {
     /// A request to another node must have room for the pattern.
     private static let queryPatternByteLimit = 4 << 10
 
-    init(_ query: QueryParameters) throws(Problem) {
+    init(_ query: QueryParameters, in database: Database?) throws(Problem) {
         let pattern = query.bytes("pattern")
         guard pattern?.count ?? 0 <= Self.queryPatternByteLimit else {
             throw Problem(
@@ -71,7 +89,7 @@ extension KeyFilter {
             let names = ValueType.allCases.map(\.name.description).joined(separator: ", ")
             throw Problem(parameter: "type", "must be one of \(names)")
         }
-        self.init(pattern: pattern, type: type)
+        self.init(pattern: pattern, type: type, in: database)
     }
 }
 

@@ -9,8 +9,11 @@ import HTTPServer
 
 extension ControlHandlers {
     func startKeyOperation(_ request: HTTPRequest) async throws -> Change {
-        try await submit(
-            .keyJob(request.json(KeyOperationRequestDocument.self).checked()), by: request)
+        let body = try request.json(KeyOperationRequestDocument.self)
+        var order = try body.checked()
+        order.database = try service.view.state.settings.database(
+            numbered: body.database, at: "/database")
+        return try await submit(.keyJob(order), by: request)
     }
 
     func updateKeyOperation(_ request: HTTPRequest) async throws -> Change {
@@ -32,7 +35,8 @@ extension ControlHandlers {
         }
         let progress = KeyOperationDocument(record, of: job, in: reading.view.state)
         let document = KeyOperationResultDocument(
-            record.result, slotsDone: progress.slots_done, of: progress.slots_total)
+            record.result, slotsDone: progress.slots_done, of: progress.slots_total,
+            in: job.kind.keyJobOrder?.database)
         return try reply(document, from: reading, taggedBy: job.revision)
     }
 }
@@ -47,6 +51,7 @@ extension KeyOperationRequestDocument {
     fileprivate init(_ order: KeyJobOrder, showing pattern: KeyPattern) {
         self.init(action: order.action.name, pattern: pattern.text, type: order.type)
         pattern_encoding = pattern.encoding
+        database = order.database?.index
         if order.changesKeys, order.matchesAnyName { all_keys = true }
         keys_per_second = order.rateLimit
         switch order.action {
@@ -127,13 +132,16 @@ extension KeyJobOrder.ExpiryCondition {
 // MARK: Replies
 
 extension KeyOperationResultDocument {
-    init(_ result: KeyJobResult, slotsDone: Int, of slotCount: Int) {
+    init(_ result: KeyJobResult, slotsDone: Int, of slotCount: Int, in database: Database?) {
         self.init(
             is_complete: slotsDone >= slotCount, slots_done: slotsDone, slots_total: slotCount,
             keys_matched: result.matchedCount, memory_bytes: result.memoryBytes,
             samples: result.samples.map {
                 KeyNameDocument($0, limit: KeyJobResult.sampleByteLimit)
             }, analysis: result.analysis.map { KeyAnalysisDocument($0) })
+        guard let database else { return }
+        self.database = database.index
+        percent = result.percent(slotsDone: slotsDone, of: slotCount)
     }
 }
 

@@ -14,7 +14,7 @@ extension PlanDocument {
             warnings: change.warnings.map(\.message), based_on_revision: change.revision)
         matches = change.matches.map {
             KeyOperationResultDocument(
-                $0.found.result, slotsDone: $0.found.slots.count, of: $0.slotCount)
+                $0.found.result, slotsDone: $0.found.slots.count, of: $0.slotCount, in: $0.database)
         }
         restore = change.restore.map(RestorePreviewDocument.init)
     }

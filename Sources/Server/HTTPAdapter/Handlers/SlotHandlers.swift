@@ -52,11 +52,13 @@ extension ControlHandlers {
     }
 
     func getKeySlot(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
-        let query = try request.query("consistency", "key")
+        let query = try request.query("consistency", "key", "database")
         guard let key = query.bytes("key") else {
             throw Problem(parameter: "key", "is required")
         }
-        return try reply(KeySlotDocument(key, in: reading.view.state), from: reading)
+        let state = reading.view.state
+        let database = try query.database(in: state)
+        return try reply(KeySlotDocument(key, of: database, in: state), from: reading)
     }
 
     func assignSlots(_ request: HTTPRequest) async throws -> Change {

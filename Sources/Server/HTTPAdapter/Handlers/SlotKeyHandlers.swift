@@ -42,6 +42,18 @@ extension ControlHandlers {
         return try reply(document, from: reading)
     }
 
+    /// It runs at the primary.
+    func listDatabases(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        _ = try request.listQuery()
+        let reading = localReading
+        let databases = try await result(of: await service.databaseStatistics(in: reading.view))
+        let page = try request.page(of: databases) { $0.key(in: .slot) }
+        let document = DatabaseListDocument(
+            node_id: reading.view.selfID.description,
+            databases: page.items.map(DatabaseDocument.init), next_page_token: page.nextToken)
+        return try reply(document, from: reading)
+    }
+
     private func statisticsOfCluster() async throws(Problem) -> [SlotStatistics] {
         let (slots, silent) = try await result(of: await service.slotStatisticsOfCluster())
         guard let primary = silent.first else { return slots }

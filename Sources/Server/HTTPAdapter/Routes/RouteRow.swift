@@ -35,6 +35,8 @@ struct RouteRow: Sendable {
         case primaryOfShard(timeout: Duration = Forwarder.timeout)
         /// The primary that serves `{slot}`.
         case primaryOfSlot
+        /// The primary that serves all databases.
+        case primaryOfDatabases
     }
 
     /// The object whose revision `If-Match` names.

@@ -329,6 +329,9 @@ extension ControlHandlers {
 
     private var dataRoutes: [Row] {
         [
+            Row(
+                .get, "/v1/databases", "listDatabases", .viewer, .later(listDatabases), .polls,
+                at: .primaryOfDatabases),
             Row(.get, "/v1/keys", "listKeys", .admin, .later(listKeys), .polls),
             Row(.get, "/v1/keys/hot", "getHotKeys", .admin, .later(getHotKeys), .waits),
             Row(

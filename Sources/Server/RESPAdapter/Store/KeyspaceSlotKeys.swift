@@ -29,8 +29,8 @@ package struct KeyspaceSlotKeys: SlotKeys {
         keyspace.keys(in: slot, from: cursor, limit: limit, byteLimit: 1 << 20)
     }
 
-    package func describe(_ key: [UInt8]) -> ValueDescription? {
-        keyspace.describe(key, now: NodeClock.wallMilliseconds()).map {
+    package func describe(_ key: [UInt8], in database: Database?) -> ValueDescription? {
+        keyspace.describe(key, in: database, now: NodeClock.wallMilliseconds()).map {
             ValueDescription(type: "\($0.type.name)", length: $0.length, memoryBytes: $0.byteCount)
         }
     }

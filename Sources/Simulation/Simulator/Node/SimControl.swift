@@ -61,8 +61,8 @@ package struct SimKeys: SlotKeys, InspectedKeyspace, RDBSource, @unchecked Senda
         process.keyspace.keys(in: slot, from: cursor, limit: limit, byteLimit: .max)
     }
 
-    package func describe(_ key: [UInt8]) -> ValueDescription? {
-        process.keyspace.describe(key, now: .min).map {
+    package func describe(_ key: [UInt8], in database: Database?) -> ValueDescription? {
+        process.keyspace.describe(key, in: database, now: .min).map {
             ValueDescription(type: "\($0.type.name)", length: $0.length, memoryBytes: $0.byteCount)
         }
     }
@@ -82,7 +82,9 @@ package struct SimKeys: SlotKeys, InspectedKeyspace, RDBSource, @unchecked Senda
         process.keyspace.advance(&scan, opening: opening, body)
     }
 
-    package func beginSampling(_ id: UInt64) -> Bool { process.keyspace.beginSampling(id) }
+    package func beginSampling(_ id: UInt64, in database: Database?) -> Bool {
+        process.keyspace.beginSampling(id, in: database)
+    }
 
     package func endSampling(_ id: UInt64, limit: Int) -> HotKeys {
         process.keyspace.endSampling(id, limit: limit)

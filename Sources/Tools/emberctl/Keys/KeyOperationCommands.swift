@@ -13,12 +13,15 @@ struct KeySelection: ParsableArguments {
             valueName: "count"))
     var keysPerSecond: KeyRate?
 
+    @OptionGroup var scope: DatabaseOption
+
     func request(
         _ action: KeyOperationRequestDocument.Action, pattern: String?
     ) -> KeyOperationRequestDocument {
         var body = KeyOperationRequestDocument(
             action: action.rawValue, pattern: pattern, type: type)
         body.keys_per_second = keysPerSecond?.count
+        body.database = scope.database
         return body
     }
 }
@@ -44,7 +47,11 @@ struct KeyChangeOptions: ParsableArguments {
     func start(_ body: KeyOperationRequestDocument, _ options: GlobalOptions) throws {
         var operation = Change(try APIRequest("POST", "/v1/key_operations", json: body))
         operation.describe = { plan, _ in
-            let step: StyledText = "\(body.summary), in \(Format.count(plan.plan.count, "shard"))"
+            var order = body
+            order.database = plan.matches?.database
+            let shards =
+                order.database == nil ? ", in \(Format.count(plan.plan.count, "shard"))" : ""
+            let step: StyledText = "\(order.summary)\(shards)"
             guard let matches = plan.matches else { return [step] }
             let hint: StyledText = "more keys may match; 'emberctl keys count' counts all"
             return [step] + matches.lines + (matches.is_complete ? [] : [hint])
@@ -122,7 +129,7 @@ struct KeysResult: ParsableCommand {
     func run() throws {
         let client = try options.client()
         let result = try client.keyResult(of: client.operation(named: id))
-        try options.output.print(result) { result.analysis?.lines(by: by) ?? result.lines }
+        try options.output.print(result) { result.analysisLines(by: by) ?? result.lines }
         guard result.analysis != nil, !result.is_complete else { return }
         Terminal.note("\("warning:", .yellow) this is the result \(result.extent)")
     }
@@ -149,7 +156,8 @@ extension KeyOperationRequestDocument {
 
     /// The order as a clause.
     var summary: String {
-        let keys = "the \(type.map { $0 + " " } ?? "")keys that match '\(pattern ?? "*")'"
+        let scope = database.map { " of database \($0)" } ?? ""
+        let keys = "the \(type.map { $0 + " " } ?? "")keys\(scope) that match '\(pattern ?? "*")'"
         guard let ttl_ms else { return "\(action) \(keys)" }
         let time = Format.duration(.milliseconds(ttl_ms))
         return switch condition.flatMap(Condition.init(rawValue:)) ?? .ifSooner {
@@ -162,7 +170,8 @@ extension KeyOperationRequestDocument {
 
 extension KeyOperationResultDocument {
     fileprivate var extent: String {
-        "in \(Format.count(slots_done)) of \(Format.count(slots_total, "slot"))"
+        if let database, let percent { return "in \(Int(percent))% of database \(database)" }
+        return "in \(Format.count(slots_done)) of \(Format.count(slots_total, "slot"))"
     }
 
     fileprivate var lines: [StyledText] {
@@ -176,7 +185,9 @@ extension KeyOperationResultDocument {
 
 extension KeyOperationDocument: OperationText {
     func prefix(of operation: OperationDocument) -> String {
-        operation.request?.key_operation?.pattern.map { "'\($0)': " } ?? ""
+        let request = operation.request?.key_operation
+        let scope = request?.database.map { " in database \($0)" } ?? ""
+        return request?.pattern.map { "'\($0)'\(scope): " } ?? ""
     }
 
     func result(of operation: OperationDocument, in topology: TopologyDocument?) -> String? {

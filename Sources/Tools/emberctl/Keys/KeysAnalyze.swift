@@ -24,14 +24,22 @@ struct KeysAnalyze: ParsableCommand {
         var body = selection.request(.analyze, pattern: pattern)
         body.analysis = AnalysisOptionsDocument(top_count: top, delimiter: delimiter, depth: depth)
         let result = try body.inspect(with: options.client(), output: options.output)
-        try options.output.print(result) { result.analysis?.lines(by: by) ?? ["No key matches."] }
+        try options.output.print(result) { result.analysisLines(by: by) ?? ["No key matches."] }
+    }
+}
+
+extension KeyOperationResultDocument {
+    /// Nil unless the operation has analyzed keys.
+    func analysisLines(by ranking: KeysAnalyze.Ranking) -> [StyledText]? {
+        analysis?.lines(by: ranking, place: database == nil ? "SLOT" : "DATABASE")
     }
 }
 
 extension KeyAnalysisDocument {
-    func lines(by ranking: KeysAnalyze.Ranking) -> [StyledText] {
+    /// - Parameter place: The title of the column with the slots of the keys.
+    fileprivate func lines(by ranking: KeysAnalyze.Ranking, place: String) -> [StyledText] {
         guard total.key_count > 0 else { return ["No key matches."] }
-        let tables = [typeTable, prefixTable, keyTable(by: ranking)]
+        let tables = [typeTable, prefixTable, keyTable(by: ranking, place: place)]
         return Array(tables.map(\.lines).joined(separator: [""]))
     }
 
@@ -64,8 +72,8 @@ extension KeyAnalysisDocument {
         return table
     }
 
-    private func keyTable(by ranking: KeysAnalyze.Ranking) -> Table {
-        let numbers = ["MEMORY", "SIZE", "SLOT"]
+    private func keyTable(by ranking: KeysAnalyze.Ranking, place: String) -> Table {
+        let numbers = ["MEMORY", "SIZE", place]
         var table = Table(["TYPE"] + numbers + ["KEY"], rightAligned: Set(numbers))
         for one in types {
             for key in ranking == .memory ? one.largest : one.longest {

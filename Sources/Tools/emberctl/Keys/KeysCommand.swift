@@ -7,8 +7,19 @@ struct KeysCommand: ParsableCommand {
         commandName: "keys", abstract: "Works on the keys of the whole cluster.",
         subcommands: [
             KeysList.self, KeysWhere.self, KeysHot.self, KeysAnalyze.self, KeysCount.self,
-            KeysDelete.self, KeysExpire.self, KeysResult.self,
+            KeysDelete.self, KeysExpire.self, KeysResult.self, KeysDatabases.self,
         ], aliases: ["key"])
+}
+
+/// The option of every command that names or lists keys.
+struct DatabaseOption: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "The database, in a cluster that has several. (default: 0)", valueName: "number"))
+    var database: Int?
+
+    /// Older releases refuse the parameter, so it is sent only if it was given.
+    var query: [String: String] { database.map { ["database": "\($0)"] } ?? [:] }
 }
 
 extension Format {

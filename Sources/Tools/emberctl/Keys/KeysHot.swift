@@ -12,11 +12,14 @@ struct KeysHot: ParsableCommand {
     @Option(help: ArgumentHelp("How long to measure, up to 60s.", valueName: "duration"))
     var window = TimeSpan(.seconds(2))
     @Option(help: ArgumentHelp("The number of keys, up to 100.", valueName: "number")) var top = 20
+    @OptionGroup var scope: DatabaseOption
     @OptionGroup var options: GlobalOptions
 
     func run() throws {
         let client = try options.client()
-        let query = ["window": "\(window.duration.milliseconds)ms", "top_count": "\(top)"]
+        var query = scope.query
+        query["window"] = "\(window.duration.milliseconds)ms"
+        query["top_count"] = "\(top)"
         var request = APIRequest("GET", "/v1/keys/hot", query: query)
         request.timeout += window.duration
         let hot: HotKeysDocument = try client.send(request).decode()
@@ -29,8 +32,9 @@ struct KeysHot: ParsableCommand {
 
     private static func lines(of hot: HotKeysDocument) -> [StyledText] {
         let window = Format.duration(.milliseconds(hot.window_ms))
-        guard !hot.keys.isEmpty else { return ["No client has used a key in \(window)."] }
-        let numbers = ["READS/S", "WRITES/S", "SHARE", "SLOT"]
+        let scope = hot.database.map { " of database \($0)" } ?? ""
+        guard !hot.keys.isEmpty else { return ["No client has used a key\(scope) in \(window)."] }
+        let numbers = ["READS/S", "WRITES/S", "SHARE", hot.database == nil ? "SLOT" : "DATABASE"]
         var table = Table(numbers + ["KEY"], rightAligned: Set(numbers))
         for key in hot.keys {
             let (reads, writes) = (key.reads_per_second, key.writes_per_second)
@@ -41,7 +45,7 @@ struct KeysHot: ParsableCommand {
             ])
         }
         let total = rate(hot.commands_per_second)
-        return table.lines + ["", "\(total) commands on keys per second, over \(window)."]
+        return table.lines + ["", "\(total) commands on keys\(scope) per second, over \(window)."]
     }
 
     private static func rate(_ perSecond: Double) -> String {

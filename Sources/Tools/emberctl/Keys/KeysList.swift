@@ -15,6 +15,7 @@ struct KeysList: ParsableCommand {
     @Option(help: "Only this type: string, list, set, zset, hash or stream.") var type: String?
     @Option(help: ArgumentHelp("Stops after so many keys.", valueName: "number")) var limit: Int?
     @Flag(help: "Also shows type, size, memory and time to live.") var long = false
+    @OptionGroup var scope: DatabaseOption
     @OptionGroup var options: GlobalOptions
 
     func validate() throws {
@@ -25,7 +26,7 @@ struct KeysList: ParsableCommand {
         let client = try options.client()
         // The scan then goes on at another node if this one is lost.
         try client.topology()
-        var query: [String: String] = [:]
+        var query = scope.query
         query["pattern"] = pattern
         query["type"] = type
         var left = limit ?? .max

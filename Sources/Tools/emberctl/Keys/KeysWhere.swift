@@ -12,12 +12,14 @@ struct KeysWhere: ParsableCommand {
 
     @Argument(help: "The key's name.") var key: String
     @Flag(help: "The name is in hexadecimal, for a key that is not text.") var hex = false
+    @OptionGroup var scope: DatabaseOption
     @OptionGroup var options: GlobalOptions
 
     func run() throws {
         let query = "?key=" + APIRequest.escape(bytes: try bytes())
         let client = try options.client()
-        let location: KeySlotDocument = try client.get("/v1/keyslot" + query)
+        let database = scope.database.map { "&database=\($0)" } ?? ""
+        let location: KeySlotDocument = try client.get("/v1/keyslot" + query + database)
         // The location is shown also to a viewer, and while the primary is down.
         var request = APIRequest("GET", "/v1/slots/\(location.slot)/keys" + query)
         request.isRetried = false
@@ -76,7 +78,7 @@ struct KeysWhere: ParsableCommand {
             let remark = health == "alive" ? "" : " (\(health))"
             return "\(topology.name(ofNode: id))\(remark, .red)"
         }
-        var fields: Fields = [("Slot", "\(location.slot)")]
+        var fields: Fields = [(location.database == nil ? "Slot" : "Database", "\(location.slot)")]
         guard let shard = location.shard_id.flatMap({ topology.shard(withID: $0) }) else {
             return fields + [("Shard", "\("none has this slot", .red)")]
         }

@@ -129,7 +129,7 @@ struct StubKeys: SlotKeys {
         isStalled ? nil : read()
     }
 
-    func describe(_ key: [UInt8]) -> ValueDescription? { nil }
+    func describe(_ key: [UInt8], in database: Database?) -> ValueDescription? { nil }
     func load(of slot: HashSlot) -> SlotLoad { SlotLoad() }
     func keys(in slot: HashSlot, from cursor: UInt64, limit: Int) -> (keys: [[UInt8]], next: UInt64)
     { ([], 0) }

@@ -18,6 +18,7 @@ extension Exchanges {
                 allowKeyJobs($0)
                 $0.follow { $0.refusal = .idempotencyKeyReused("k") }
             },
+            Exchange("startKeyOperation", 400, .post(path, #"{"action":"count","database":1}"#)),
             Exchange("listKeyOperations", 404, .get(path + "?shard_id=eeee")),
             Exchange("updateKeyOperation", 200, .patch(one, rate), setUp: runKeyJob),
             Exchange("updateKeyOperation", 404, .patch(one, rate)),

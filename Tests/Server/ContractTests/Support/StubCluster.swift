@@ -354,7 +354,7 @@ struct StubKeys: SlotKeys {
         let rest = (slot == keySlot("bar") ? Self.bar : []).dropFirst(Int(clamping: cursor))
         return (Array(rest.prefix(limit)), rest.count > limit ? cursor + UInt64(limit) : 0)
     }
-    func describe(_ key: [UInt8]) -> ValueDescription? {
+    func describe(_ key: [UInt8], in database: Database?) -> ValueDescription? {
         Self.bar.contains(key) ? ValueDescription(type: "hash", length: 2, memoryBytes: 48) : nil
     }
     var totalKeyCount: Int { Self.bar.count }

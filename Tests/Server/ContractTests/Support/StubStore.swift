@@ -49,7 +49,9 @@ struct StubInspection: InspectedKeyspace, Sendable {
         Self.keyspace.advance(&scan, opening: opening, body)
     }
 
-    func beginSampling(_ id: UInt64) -> Bool { Self.keyspace.beginSampling(id) }
+    func beginSampling(_ id: UInt64, in database: Database?) -> Bool {
+        Self.keyspace.beginSampling(id, in: database)
+    }
 
     func endSampling(_ id: UInt64, limit: Int) -> HotKeys {
         Self.keyspace.endSampling(id, limit: limit)

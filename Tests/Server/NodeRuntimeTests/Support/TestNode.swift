@@ -77,7 +77,7 @@ struct TestNode {
 let quietLog = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 
 struct NoKeys: SlotKeys {
-    func describe(_ key: [UInt8]) -> ValueDescription? { nil }
+    func describe(_ key: [UInt8], in database: Database?) -> ValueDescription? { nil }
     func load(of slot: HashSlot) -> SlotLoad { SlotLoad() }
     func keys(in slot: HashSlot, from cursor: UInt64, limit: Int) -> (keys: [[UInt8]], next: UInt64)
     { ([], 0) }

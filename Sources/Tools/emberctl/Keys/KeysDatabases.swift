@@ -1,0 +1,31 @@
+import APIDocuments
+import ArgumentParser
+
+struct KeysDatabases: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "databases",
+        abstract: "Lists the databases with their keys, memory and traffic.")
+
+    @Flag(help: "Also lists those without keys.") var all = false
+    @OptionGroup var options: GlobalOptions
+
+    func run() throws {
+        let databases = try options.client().list("/v1/databases", \DatabaseListDocument.databases)
+        guard !databases.isEmpty else {
+            throw CommandError(
+                "this cluster has the keyspace slots, and so no databases",
+                hint: "'emberctl slots top' lists its largest slots")
+        }
+        let shown = databases.filter { all || $0.key_count > 0 }
+        let titles = ["DATABASE", "KEYS", "EXPIRING", "MEMORY", "TRAFFIC"]
+        var table = Table(titles, rightAligned: Set(titles))
+        for one in shown {
+            table.add(plain: [
+                "\(one.database)", Format.count(one.key_count),
+                Format.count(one.expiring_key_count), Format.bytes(one.memory_bytes),
+                Format.bytes(one.bytes_per_second) + "/s",
+            ])
+        }
+        try options.output.print(shown) { shown.isEmpty ? ["No database has keys."] : table.lines }
+    }
+}
