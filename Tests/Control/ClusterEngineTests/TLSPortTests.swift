@@ -17,4 +17,12 @@ import Testing
             #expect(isKnown, "\(cluster.trace)")
         }
     }
+
+    @Test func `the log of the keyspace slots gets no Sentinel ports`() {
+        var settings = EngineSettings.brisk
+        settings.sentinelPorts = SentinelPorts(plain: 26_379, tls: nil)
+        let cluster = VirtualCluster.bootstrapped(3, seed: 1, settings: settings)
+        cluster.run(for: .seconds(2))
+        #expect(cluster.state(0)?.nodes.map(\.sentinelPorts) == [.closed, .closed, .closed])
+    }
 }

@@ -107,18 +107,20 @@ struct ManualPage {
 
     // MARK: Running
 
-    /// The ports from 7001 that the pages may use, with their HTTP ports from 8001.
+    /// The ports from 7001 that the pages may use, with their Sentinel ports from 7501 and their
+    /// HTTP ports from 8001.
     static let portCount = 20
 
     /// The steps as one script. Each announces itself by a line `@line N`. The ports of the pages
     /// move to `base` and on, and their hosts 10.0.0.x to loopback.
     func script(base: Int) -> String {
         steps.map { step in
-            let moved = step.script.replacing(#/([78])0([0-2][0-9])(?![0-9])|[0-9]+/#) { match in
-                guard let kind = match.1, let number = match.2.flatMap({ Int($0) }),
+            let moved = step.script.replacing(#/(70|75|80)([0-2][0-9])(?![0-9])|[0-9]+/#) { match in
+                guard let hundreds = match.1.flatMap({ Int($0) }),
+                    let number = match.2.flatMap({ Int($0) }),
                     (1...Self.portCount).contains(number)
                 else { return String(match.0) }
-                return String(base + (kind == "8" ? 1_000 : 0) + number - 1)
+                return String(base + (hundreds - 70) * 100 + number - 1)
             }
             return "printf '\\n@line \(step.line)\\n'\n"
                 + moved.replacingOccurrences(of: "10.0.0.", with: "127.0.0.") + "\n"

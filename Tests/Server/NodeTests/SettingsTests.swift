@@ -28,6 +28,32 @@ import Testing
         #expect(settings.bind == "127.0.0.1")
     }
 
+    @Test func `a Sentinel port is announced as the kind of port that it is`() {
+        let (settings, problems) = read([
+            "--data-dir", "/tmp/d", "--sentinel-port", "26379", "--announce-sentinel-port", "99",
+            "--sentinel-name", "jobs",
+        ])
+        #expect(problems == [])
+        #expect(settings.sentinel.port == 26_379 && settings.resp.sentinelName == "jobs")
+        var sentinel = settings.sentinel
+        #expect(sentinel.announced(.init(plain: 1, tls: nil)) == .init(plain: 99, tls: nil))
+        #expect(sentinel.announced(.init(plain: nil, tls: 1)) == .init(plain: nil, tls: 99))
+        sentinel.tlsPort = 2
+        #expect(sentinel.announced(.init(plain: 1, tls: 2)) == .init(plain: 99, tls: 2))
+    }
+
+    @Test(arguments: [
+        ("--sentinel-port 6379", "--port and --sentinel-port are both 6379"),
+        ("--sentinel-tls-port 26379", "needs both --port and --tls-port"),
+        ("--announce-sentinel-port 26379", "needs --sentinel-port"),
+        ("--sentinel-name ä", "is not a name"),
+    ])
+    func `settings of Sentinel that cannot work are refused`(options: String, message: String) {
+        let words = options.split(separator: " ").map(String.init)
+        let problems = read(["--data-dir", "/tmp/d"] + words).problems
+        #expect(problems.count == 1 && problems[0].contains(message), "\(problems)")
+    }
+
     @Test func `the names of the API are a list of hosts`() {
         let (settings, problems) = read(
             ["--data-dir", "/tmp/d", "--thread-timeout-ms", "900"],

@@ -1,0 +1,342 @@
+import ClusterEngine
+import ClusterService
+import DataPath
+import GossipProtocol
+import HostSystem
+import Keyspace
+import NIOCore
+import RaftConsensus
+import TestKit
+import Testing
+import TransportSecurity
+
+@testable import EmberCluster
+@testable import RESPAdapter
+
+/// A primary at port 7001, its replica at 7004 and a spare at 7002, as the primary sees them. TLS
+/// is 100 above these ports, and Sentinel 20,000 above both.
+private struct Scene {
+    var fixture = ClusterFixture.alone()
+    var keyspace = KeyspaceKind.databases
+    var hasLeader = true
+    var hasFailedOver = false
+    var isRestarting = false
+
+    init() {
+        fixture.nodes.append(ClusterFixture.second)
+        (fixture.hasReplica, fixture.isInSync) = (true, true)
+        fixture.leaseLength = .milliseconds(1_500)
+    }
+
+    var view: ClusterView {
+        var state = fixture.state
+        state.settings.keyspace = keyspace
+        for var node in state.nodes {
+            let port = node.address.respPort
+            node.tls = TLSPorts(resp: port + 100, http: port + 1_100)
+            let isSpare = node.id == ClusterFixture.second
+            node.sentinelPorts = SentinelPorts(
+                plain: port + 20_000, tls: isSpare ? nil : port + 20_100)
+            state.nodes[node.id] = node
+        }
+        if hasFailedOver {
+            let id = ShardID(ofFirstPrimary: ClusterFixture.first)
+            state.shards[id]?.primary = ClusterFixture.replica
+            state.shards[id]?.replicas = [ClusterFixture.first]
+            state.revision += 1
+        }
+        let usual = fixture.view(of: state)
+        var raft = usual.raft
+        if !hasLeader { raft.leader = nil }
+        raft.members = (1...3).map {
+            RaftView.Member(id: RaftID($0), isVoter: true, match: nil, lastContact: nil)
+        }
+        return ClusterView(
+            selfID: usual.selfID, selfAddress: usual.selfAddress, boot: usual.boot, state: state,
+            members: usual.members, raft: raft, gossip: usual.gossip, localHealthScore: 0,
+            remembered: isRestarting ? state : nil)
+    }
+
+    func sentinel(isTLS: Bool = false) -> SentinelView {
+        SentinelView(view, name: "mymaster", isTLS: isTLS)
+    }
+
+    func with(_ change: (inout Scene) -> Void) -> Scene {
+        var scene = self
+        change(&scene)
+        return scene
+    }
+
+    func publish(to node: TestNode) { node.control.published.publish(view, at: NodeClock.now()) }
+}
+
+private func values(_ names: String..., of fields: SentinelView.Fields) -> [String?] {
+    names.map { name in fields.first { $0.name.description == name }?.value }
+}
+
+@Suite struct SentinelViewTests {
+    @Test func `the primary has the fields that clients check`() throws {
+        let view = Scene().sentinel()
+        let fields = view.fields(of: try view.primary.get())
+        #expect(
+            values("name", "ip", "port", "flags", "runid", of: fields) == [
+                "mymaster", "127.0.0.1", "7001", "master", "\(ClusterFixture.first)",
+            ])
+        #expect(
+            values("num-slaves", "num-other-sentinels", "quorum", "config-epoch", of: fields)
+                == ["1", "2", "2", "11"])
+        #expect(values("down-after-milliseconds", of: fields) == ["1500"])
+    }
+
+    @Test(arguments: [(MemberHealth.suspect, "master"), (.dead, "s_down,o_down,master")])
+    func `only a primary that is gone is down`(health: MemberHealth, flags: String) throws {
+        var scene = Scene()
+        (scene.hasFailedOver, scene.fixture.health) = (true, [ClusterFixture.replica: health])
+        let view = scene.sentinel()
+        let fields = view.fields(of: try view.primary.get())
+        #expect(values("port", "flags", of: fields) == ["7004", flags])
+    }
+
+    @Test func `a node that cannot know the primary names none, and says why`() {
+        func absence(_ change: (inout Scene) -> Void) -> SentinelView.Absence? {
+            guard case .failure(let why) = Scene().with(change).sentinel().primary else {
+                return nil
+            }
+            return why
+        }
+        #expect(absence { $0.hasLeader = false } == .noLeader)
+        #expect(absence { $0.isRestarting = true } == .unknown)
+        #expect(absence { $0.keyspace = .slots } == .slots)
+        #expect(absence { ($0.keyspace, $0.fixture.slots) = (.slots, []) } == .notFormed)
+    }
+
+    @Test func `a replica that is dead or not in sync is flagged`() throws {
+        func flags(_ change: (inout Scene) -> Void) throws -> [String?] {
+            let view = Scene().with(change).sentinel()
+            return view.replicas(of: try view.primary.get()).flatMap {
+                values("name", "flags", "master-link-status", "master-port", of: $0)
+            }
+        }
+        #expect(try flags { _ in } == ["127.0.0.1:7004", "slave", "ok", "7001"])
+        #expect(try flags { $0.fixture.isInSync = false }[1...2] == ["s_down,slave", "err"])
+        let dead = try flags { $0.fixture.health = [ClusterFixture.replica: .dead] }
+        #expect(dead[1...2] == ["s_down,slave,disconnected", "err"])
+    }
+
+    @Test func `other sentinels are listed where they listen, and counted also when dead`() throws {
+        func ports(_ view: SentinelView) -> [String?] {
+            view.sentinels.flatMap { values("port", of: $0) }
+        }
+        #expect(ports(Scene().sentinel()) == ["27002", "27004"])
+        #expect(ports(Scene().sentinel(isTLS: true)) == ["27104"])
+        #expect(ports(Scene().with { $0.hasLeader = false }.sentinel()) == ["27002", "27004"])
+        let view = Scene().with { $0.fixture.health = [ClusterFixture.second: .dead] }.sentinel()
+        #expect(ports(view) == ["27004"])
+        #expect(values("num-other-sentinels", of: view.fields(of: try view.primary.get())) == ["2"])
+        #expect(view.usableCount == 2)
+    }
+
+    @Test func `each change of the primary is told once, when the node can name it`() {
+        let (before, after) = (Scene(), Scene().with { $0.hasFailedOver = true })
+        let forth = "mymaster 127.0.0.1 7001 127.0.0.1 7004"
+        func told(_ scenes: Scene...) -> [String?] {
+            var switches = PrimarySwitches()
+            return scenes.map { switches.follow($0.sentinel()) }
+        }
+        #expect(told(before, before, after, after) == [nil, nil, forth, nil])
+        #expect(told(before, after.with { $0.hasLeader = false }, after) == [nil, nil, forth])
+        #expect(told(before.with { $0.isRestarting = true }, after) == [nil, forth])
+        #expect(told(before, after, before)[2] == "mymaster 127.0.0.1 7004 127.0.0.1 7001")
+    }
+}
+
+@Suite struct SentinelTests {
+    private let address = "*2\r\n$9\r\n127.0.0.1\r\n$4\r\n7001\r\n"
+    private let question = "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"
+
+    /// Runs the body with a node that sees ``Scene``, and a client of its plain Sentinel port.
+    private func withSentinel(
+        configure: (inout RESPServerSettings) -> Void = { _ in },
+        _ body: (TestNode, RESPClient) async throws -> Void
+    ) async throws {
+        try await withNode(
+            Scene().fixture,
+            configure: {
+                $0.sentinelPort = 0
+                configure(&$0)
+            }
+        ) { node, _ in
+            Scene().publish(to: node)
+            try await body(node, connect(node))
+        }
+    }
+
+    private func connect(_ node: TestNode) async throws -> RESPClient {
+        try await RESPClient.connect(port: try #require(node.server.sentinelPorts.plain))
+    }
+
+    @Test func `replies have the shapes of Sentinel in RESP2 and RESP3`() async throws {
+        try await withSentinel { _, client in
+            let name = "$4\r\nname\r\n$8\r\nmymaster\r\n"
+            for (version, map, null) in [(2, "*", "*-1\r\n"), (3, "%", "_\r\n")] {
+                func head(_ count: Int) -> String { "\(map)\(count * (4 - version))\r\n" }
+                let hello = try await client.askInline("HELLO \(version)")
+                #expect(hello.hasPrefix(head(6)) && hello.contains("mode\r\n$8\r\nsentinel\r\n"))
+                for (line, start) in [
+                    (question, address), ("sentinel get-primary-addr-by-name mymaster", address),
+                    ("SENTINEL GET-MASTER-ADDR-BY-NAME other", null),
+                    ("SENTINEL MASTER mymaster", head(20) + name),
+                    ("SENTINEL PRIMARY mymaster", head(20) + name),
+                    ("SENTINEL MASTERS", "*1\r\n" + head(20) + name),
+                    ("SENTINEL PRIMARIES", "*1\r\n" + head(20) + name),
+                    ("SENTINEL REPLICAS mymaster", "*1\r\n" + head(21)),
+                    ("SENTINEL SLAVES mymaster", "*1\r\n" + head(21)),
+                    ("SENTINEL SENTINELS mymaster", "*2\r\n" + head(14)),
+                    ("SENTINEL CKQUORUM mymaster", "+OK 3 usable Sentinels."),
+                    ("SENTINEL MYID", "$40\r\n\(ClusterFixture.first)\r\n"),
+                    ("ROLE", "*2\r\n$8\r\nsentinel\r\n*1\r\n$8\r\nmymaster\r\n"),
+                    ("PING", "+PONG"), ("CLIENT SETNAME a", "+OK"), ("SENTINEL HELP", "*27\r\n"),
+                ] {
+                    try await client.expectInline(line, begins: start)
+                }
+            }
+            let info = try await client.ask("INFO", "everything")
+            let summary = "name=mymaster,status=ok,address=127.0.0.1:7001,slaves=1,sentinels=3"
+            #expect(info.contains("redis_mode:sentinel\r\n") && info.contains("master0:" + summary))
+            #expect(!info.contains("# Keyspace") && !info.contains("# Replication"))
+            let count = try await client.ask("COMMAND", "COUNT").dropFirst()
+            try await client.expectInline("COMMAND", begins: "*" + count)
+            try await client.expectInline("COMMAND LIST", shows: "sentinel|masters")
+            try await client.expectInline("COMMAND INFO get sentinel", begins: "*2\r\n_\r\n*10\r\n")
+        }
+    }
+
+    @Test func `what Sentinel does by itself is refused, and so are mistakes`() async throws {
+        try await withSentinel(configure: { $0.sentinelName = "jobs" }) { _, client in
+            for (line, start) in [
+                ("SENTINEL GET-MASTER-ADDR-BY-NAME jobs", address),
+                ("SENTINEL MASTER mymaster", "-ERR No such master with that name\r\n"),
+                ("SENTINEL FAILOVER mymaster", "-ERR No such master with that name\r\n"),
+                ("SENTINEL FAILOVER jobs FORCE", "-ERR syntax error"),
+                ("SENTINEL MONITOR a 127.0.0.1 1 2", "-ERR SENTINEL MONITOR is not supported: "),
+                ("SENTINEL set jobs quorum 1", "-ERR SENTINEL SET is not supported: "),
+                ("SENTINEL REMOVE jobs", "-ERR SENTINEL REMOVE is not supported: "),
+                ("SENTINEL RESET *", "-ERR SENTINEL RESET is not supported: "),
+                ("SENTINEL x", "-ERR unknown subcommand 'x'. Try SENTINEL HELP.\r\n"),
+                ("SENTINEL MASTER", "-ERR wrong number of arguments for 'sentinel|master' command"),
+                ("SENTINEL", "-ERR wrong number of arguments for 'sentinel' command"),
+            ] {
+                try await client.expectInline(line, begins: start)
+            }
+        }
+    }
+
+    @Test func `no primary is named without a leader, or in the keyspace slots`() async throws {
+        try await withSentinel { node, client in
+            Scene().with { $0.hasLeader = false }.publish(to: node)
+            try await client.expectInline(question, is: "*-1\r\n")
+            try await client.expectInline("SENTINEL MASTERS", is: "*0\r\n")
+            try await client.expectInline("ROLE", is: "*2\r\n$8\r\nsentinel\r\n*0\r\n")
+            try await client.expectInline("SENTINEL CKQUORUM mymaster", begins: "-NOQUORUM")
+            for line in ["SENTINEL MASTER mymaster", "SENTINEL FAILOVER mymaster", "INFO"] {
+                try await client.expectInline(line, shows: "knows no leader")
+            }
+            Scene().with { $0.keyspace = .slots }.publish(to: node)
+            for line in [question, "SENTINEL MASTERS", "SENTINEL SENTINELS mymaster", "INFO"] {
+                try await client.expectInline(line, shows: "has the keyspace 'slots'")
+            }
+        }
+    }
+
+    @Test func `no command on keys or on the node is reachable at a Sentinel port`() async throws {
+        let families = [
+            "acl|whoami", "auth", "client", "command", "hello", "info", "ping", "psubscribe",
+            "punsubscribe", "quit", "reset", "role", "sentinel", "subscribe", "unsubscribe",
+        ]
+        try await withSentinel { node, client in
+            for spec in ServerCommand.table.all {
+                let name = spec.fullName.split(separator: "|").map(String.init)
+                guard !spec.id.isAtSentinelPort else {
+                    #expect(families.contains(name[0]) || families.contains(spec.fullName))
+                    continue
+                }
+                let rest = repeatElement("1", count: max(0, abs(spec.arity) - name.count))
+                try await client.send(words: name + rest)
+                #expect(try await client.reply().hasPrefix("-ERR unknown "), "\(spec.fullName)")
+            }
+            try await client.expectInline("CLIENT KILL ID 1", shows: "at a Sentinel port")
+            let other = try await node.client()
+            try await other.expectInline(question, begins: "-ERR unknown command 'SENTINEL'")
+            #expect(try await !other.ask("INFO", "everything").contains("# Sentinel"))
+        }
+    }
+
+    @Test func `subscribers hear of a new primary, and of nothing that clients publish`()
+        async throws
+    {
+        let authority = try CertificateAuthority()
+        let settings = TLSSettings(showing: try authority.issue("node"), trusting: authority.file)
+        let own = try TLSContext(settings)
+        let trust = try TLSContext(TLSSettings(showing: nil, trusting: authority.file))
+        try await withSentinel(configure: {
+            ($0.tls, $0.sentinelTLSPort) = (TLSListening(own, separatePort: 0), 0)
+        }) { node, plain in
+            let port = try #require(node.server.sentinelPorts.tls)
+            let sealed = try await RESPClient.connect(port: port) {
+                try $0.addHandler(TLSHandler(connectingTo: ["127.0.0.1"], trust))
+            }
+            try await sealed.expectInline(question, shows: "7101")
+            try await sealed.expectInline("PSUBSCRIBE *", shows: "psubscribe")
+            try await plain.expectInline("SUBSCRIBE +switch-master", shows: "subscribe")
+            try await plain.expectInline("PING", is: "*2\r\n$4\r\npong\r\n$0\r\n\r\n")
+            try await node.client().expectInline("PUBLISH +switch-master forged", is: ":0\r\n")
+            Scene().with { $0.hasFailedOver = true }.publish(to: node)
+            try await plain.expectReply(
+                is: plain.request([
+                    "message", "+switch-master", "mymaster 127.0.0.1 7001 127.0.0.1 7004",
+                ]))
+            try await sealed.expectReply(
+                is: sealed.request([
+                    "pmessage", "*", "+switch-master", "mymaster 127.0.0.1 7101 127.0.0.1 7104",
+                ]))
+        }
+    }
+
+    @Test func `a Sentinel port asks for logins, rules and roles as the others do`() async throws {
+        try await SecuredCluster.run(configure: { $0.sentinelPort = 0 }) { cluster, admin in
+            try await admin.expectInline("CONFIG SET requirepass x", is: "+OK\r\n")
+            try await admin.setUser("app", "+@handshake")
+            try await admin.setUser("viewer", "+sentinel -sentinel|masters role=viewer")
+            let client = try await connect(cluster.nodes[0])
+            let failover = "SENTINEL FAILOVER mymaster"
+            try await client.expectInline(question, begins: "-NOAUTH")
+            try await client.expect("AUTH", "app", SecuredCluster.password, is: "+OK\r\n")
+            try await client.expectInline(question, shows: "keyspace 'slots'")
+            try await client.expectInline(failover, shows: "to run the 'sentinel|failover'")
+            try await client.expectInline("SUBSCRIBE +switch-master", begins: "-NOPERM")
+            try await client.expect("AUTH", "viewer", SecuredCluster.password, is: "+OK\r\n")
+            try await client.expectInline("SENTINEL MASTERS", begins: "-NOPERM")
+            try await client.expectInline(failover, shows: "needs a user with the role operator")
+        }
+    }
+
+    @Test func `neither a slow script nor a pause holds the answers back`() async throws {
+        try await withSentinel(configure: {
+            ($0.scripts.busyMilliseconds, $0.scripts.limitMilliseconds) = (2, 120_000)
+        }) { node, client in
+            let (slow, other) = try await (node.client(), node.client())
+            let scripts = node.control.published.serving.scripts
+            try await other.expectInline("PING", is: "+PONG\r\n")
+            try await slow.send(words: ["EVAL", "while true do end", "0"])
+            try await client.wait {
+                scripts.slow.busy(at: node.control.now(), scripts.settings) != nil
+            }
+            try await client.expectInline(question, is: address)
+            try await connect(node).expectInline(question, is: address)
+            try await other.expectInline("SCRIPT KILL", is: "+OK\r\n")
+            _ = try await slow.reply()
+            try await slow.expectInline("CLIENT PAUSE 600000 ALL", is: "+OK\r\n")
+            try await client.expectInline(question, is: address)
+        }
+    }
+}
