@@ -13,46 +13,57 @@
 
 import EmberCluster
 
+struct DatabaseState {
+    /// Of this cluster; nil in the keyspace `slots`.
+    var count: Int?
+    /// When the import learned that a database was emptied or swapped.
+    var replacedAt: [Database: Instant] = [:]
+    /// They name keys of this cluster that must be read from the source again.
+    var targetScans = KeyScans()
+    /// The next step of a scan waits for a tick.
+    var isScanRefused = false
+}
+
 extension ImportSession {
     /// The databases of the source that are taken; nil in the keyspace `slots`.
     var importedDatabaseCount: Int? {
-        databaseCount.map { topology?.isCluster == true ? 1 : $0 }
+        databases.count.map { topology?.isCluster == true ? 1 : $0 }
     }
 
     /// The database of all keys of a Redis Cluster.
-    var firstDatabase: Database? { databaseCount == nil ? nil : .zero }
+    var firstDatabase: Database? { databases.count == nil ? nil : .zero }
 
     /// An import that merges cannot distinguish its own keys in this cluster from others.
-    func recheck(_ databases: [Database], areEmpty: Bool, at source: Int) {
-        if merges, !databases.isEmpty {
+    func recheck(_ replaced: [Database], areEmpty: Bool, at source: Int) {
+        if merges, !replaced.isEmpty {
             return end(.anew("the source has emptied or swapped a database"))
         }
-        largeKeys.forgetCopies(in: databases)
-        for database in databases {
-            targetScans.add(database)
+        largeKeys.forgetCopies(in: replaced)
+        for database in replaced {
+            databases.targetScans.add(database)
             if !areEmpty { sources[source].values.list(database) }
-            replacedAt[database] = time.instant
+            databases.replacedAt[database] = time.instant
         }
     }
 
     /// Rule 3.
     func isReplaced(_ database: Database?, since time: Instant) -> Bool {
-        database.flatMap { replacedAt[$0] }.map { $0 >= time } ?? false
+        database.flatMap { databases.replacedAt[$0] }.map { $0 >= time } ?? false
     }
 
     func scanTarget() {
-        guard targetScans.backlog > 0, !isScanRefused, !isFull,
+        guard databases.targetScans.backlog > 0, !databases.isScanRefused, !isFull,
             sources.allSatisfy({ $0.values.backlog < KeyScans.backlogLimit }),
-            let target = target(of: Database.zero.slot), let step = targetScans.nextStep()
+            let target = target(of: Database.zero.slot), let step = databases.targetScans.nextStep()
         else { return }
         targets[target].writer.scan(step)
     }
 
     /// - Parameter reply: Of the primary, to a step of the scan; nil if none comes.
     func take(scanned reply: Reply?) {
-        guard let reply, let names = targetScans.take(reply) else {
-            targetScans.restart()
-            isScanRefused = true
+        guard let reply, let names = databases.targetScans.take(reply) else {
+            databases.targetScans.restart()
+            databases.isScanRefused = true
             return
         }
         for name in names { reread(name) }

@@ -191,7 +191,7 @@ extension ImportSession {
 
     /// - Throws: Unless the import may leave things out.
     package func leaveOut(_ thing: LeftOut) throws(ImportError) {
-        let takesDatabases = databaseCount != nil && topology?.isCluster != true
+        let takesDatabases = databases.count != nil && topology?.isCluster != true
         guard isPartial else {
             throw ImportError(leavingOut: thing, takesDatabases: takesDatabases)
         }

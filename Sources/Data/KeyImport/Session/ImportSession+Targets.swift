@@ -18,7 +18,7 @@ extension ImportSession {
     package func follow(_ routes: ImportRoutes) {
         newRoutes = routes
         targetCredentials = routes.credentials
-        databaseCount = routes.databaseCount
+        databases.count = routes.databaseCount
         for source in sources { source.stream.databaseCount = importedDatabaseCount }
         adoptRoutes()
     }
@@ -50,7 +50,7 @@ extension ImportSession {
             return targets.count - 1
         }
         let former = exchange(&owners, with: routes.owners.map { $0.map { positions[$0] } })
-        if former != owners { targetScans.restart() }
+        if former != owners { databases.targetScans.restart() }
         upload?.targets = zip(positions, routes.replicaCounts).map {
             UploadState.Target(position: $0, replicaCount: $1)
         }
@@ -129,7 +129,7 @@ extension ImportSession {
         }
         unlisted = unlisted.union(refusedListings)
         refusedListings = SlotSet()
-        isScanRefused = false
+        databases.isScanRefused = false
     }
 
     /// A listing follows the earlier writes to its slot on the same connection, so it shows them.

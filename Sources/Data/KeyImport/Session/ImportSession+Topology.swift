@@ -159,7 +159,7 @@ extension ImportSession {
             return end(.anew("the source has moved or emptied slots without naming their keys"))
         }
         if !merges, let firstDatabase {
-            targetScans.add(firstDatabase, slots: slots)
+            databases.targetScans.add(firstDatabase, slots: slots)
         } else if !merges {
             unlisted = unlisted.union(slots)
         }

@@ -76,7 +76,7 @@ extension ImportSession {
         let open = upload.targets.filter { $0.keyCount == nil }
         for target in open where targets[target.position].writer.isIdle {
             targets[target.position].writer.confirm(
-                replicaCount: target.replicaCount, hasDatabases: databaseCount != nil)
+                replicaCount: target.replicaCount, hasDatabases: databases.count != nil)
         }
         guard open.isEmpty else { return }
         // Beside other keys the sum proves nothing, and a cache need not keep what it has taken.

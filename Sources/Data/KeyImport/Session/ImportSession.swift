@@ -72,15 +72,12 @@ package final class ImportSession {
     var sourceSlots = [SourceSlot](repeating: SourceSlot(), count: HashSlot.count)
     /// Keys that the source did not serve. They are read again within a second.
     var postponed: [KeyName] = []
-    /// When the import learned that a database was emptied or swapped.
-    var replacedAt: [Database: Instant] = [:]
     var largeKeys = LargeKeys()
     /// The changes of function libraries that the owner has not taken yet.
     var libraryCommands: [(command: LibraryCommand, source: Int)] = []
     var libraryByteCount = 0
 
-    /// Of this cluster; nil in the keyspace `slots`.
-    var databaseCount: Int?
+    var databases = DatabaseState()
     var targets: [Target] = []
     /// Position in ``targets`` for each slot.
     var owners: [Int?] = []
@@ -94,10 +91,6 @@ package final class ImportSession {
     var unlisted = SlotSet()
     /// The same, from the next tick on.
     var refusedListings = SlotSet()
-    /// In place of these two in the keyspace `databases`.
-    var targetScans = KeyScans()
-    /// The next step waits for a tick.
-    var isScanRefused = false
     var writeDeadline = Instant.distantFuture
 
     var firstKeyAt = Instant.zero
@@ -312,7 +305,7 @@ package final class ImportSession {
                 $0 + $1.values.backlog
             }
             + targets.reduce(unlisted.count + refusedListings.count) { $0 + $1.writer.backlog }
-        progress.waitingKeyCount += targetScans.backlog
+        progress.waitingKeyCount += databases.targetScans.backlog
         if progress.phase == .copying, progress.waitingKeyCount <= Self.followingBacklog,
             topology != nil, sources.allSatisfy({ $0.isRetired || $0.stream.hasCopied })
         {

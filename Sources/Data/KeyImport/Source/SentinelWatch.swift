@@ -13,7 +13,7 @@ package struct SentinelReport: Sendable {
     }
 
     /// - Parameter replies: To ``requests(for:)``.
-    /// - Throws: ``ImportError/refused(_:)`` if the server is no sentinel, or does not know the name.
+    /// - Throws: ``ImportError/refused(_:)`` unless it is a sentinel that knows the name.
     package init(_ replies: [Reply]) throws(ImportError) {
         if let error = replies.lazy.compactMap(\.error).first { throw error }
         let texts = replies.map { ($0.strings ?? []).map { String(decoding: $0, as: UTF8.self) } }
