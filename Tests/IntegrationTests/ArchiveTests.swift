@@ -8,7 +8,7 @@ private struct ArchivedCluster {
 
     /// Runs the body with a new cluster of so many shards, which is gone afterwards.
     static func run<Result>(
-        shards: Int, at location: String, key: Character,
+        shards: Int, at location: String, key: Character, keyspace: String? = nil,
         _ body: (ArchivedCluster) async throws -> Result
     ) async throws -> Result {
         let keyFile = "\(location).\(key)"
@@ -17,12 +17,18 @@ private struct ArchivedCluster {
         chmod(keyFile, 0o600)
         let options = ["--archive-url", location, "--archive-key-file", keyFile]
         return try await withNodes(shards, options: options) { nodes in
-            try await Cluster.bootstrap(nodes.map(\.client))
+            try await Cluster.bootstrap(nodes.map(\.client), keyspace: keyspace)
             return try await body(ArchivedCluster(clients: nodes.map(\.client)))
         }
     }
 
     func get(_ target: String) async throws -> JSON { try await clients[0].get(target).json }
+
+    func waitForWindow() async throws {
+        try await eventually("the archive has a window") {
+            try await !get("/v1/archive")["windows"].list.isEmpty
+        }
+    }
 
     /// Starts an operation, and returns it when it has ended. A failure is a problem.
     func operate(_ path: String, _ body: String? = nil) async throws -> JSON {
@@ -42,6 +48,17 @@ private struct ArchivedCluster {
         try await IntegrationTests.run(
             ["redis-cli", "-c", "-p", "\(clients[0].port)"], input: lines.joined(separator: "\n")
         ).line.split(separator: "\n").filter { !$0.hasPrefix("->") }.map(String.init)
+    }
+
+    /// The output of a command that must succeed.
+    @discardableResult
+    func emberctl(_ words: String...) async throws -> String {
+        let programs = URL(fileURLWithPath: try Environment.node).deletingLastPathComponent()
+        let command = [programs.path + "/emberctl"] + words
+        let output = try await IntegrationTests.run(
+            command, environment: ["EMBER_ENDPOINTS": "127.0.0.1:\(clients[0].httpPort)"])
+        try #require(output.ending == .exited(0), "\(output)")
+        return output.text + output.errors
     }
 
     func keyCount() async throws -> Int {
@@ -96,6 +113,70 @@ extension RealProcesses {
             }
         }
 
+        @Test func `a flushed database comes back, and grows into shards and back`() async throws {
+            try await withFolder { folder in
+                let location = folder + "/archive"
+                try FileManager.default.createDirectory(
+                    atPath: location, withIntermediateDirectories: false)
+                try await ArchivedCluster.run(
+                    shards: 1, at: location, key: "a", keyspace: "databases"
+                ) {
+                    plain in
+                    try await undoFlushOfDatabase(in: plain)
+                    try await restoreDirectory(in: folder, of: plain)
+                    try await ArchivedCluster.run(shards: 2, at: location, key: "a") { sharded in
+                        try await grow(plain, into: sharded, with: folder)
+                    }
+                }
+            }
+        }
+
+        /// Leaves `bar` and `foo` in database 0, and another `foo` in database 3.
+        private func undoFlushOfDatabase(in cluster: ArchivedCluster) async throws {
+            try await cluster.waitForWindow()
+            try await cluster.send(["MSET bar 0 foo 0 gone 0", "SELECT 3", "SET foo 3"])
+            try await cluster.send(["SELECT 3", "FLUSHDB", "SELECT 0", "DEL gone"])
+            let time = try await eventually("the archive has the flush") { () -> String? in
+                try await cluster.get("/v1/audit?action=flush")["records"].list.first?[
+                    "occurred_at"
+                ]
+                .string
+            }
+            let plan = try await cluster.clients[0].send(
+                "POST", "/v1/restores?dry_run", #"{"at":"\#(time)","database":16}"#)
+            #expect(plan.text.contains("raise the setting databases to 17"), "\(plan.text)")
+            #expect(try await cluster.restore(#""at":"\#(time)","database":3"#) == [1, 0, 0])
+            #expect(try await cluster.send(["DBSIZE", "SELECT 3", "GET foo"]) == ["2", "OK", "3"])
+        }
+
+        private func restoreDirectory(in folder: String, of cluster: ArchivedCluster) async throws {
+            try await cluster.emberctl("backup", folder + "/saved")
+            try await cluster.emberctl("backup", "export", folder + "/saved", folder + "/export")
+            try await cluster.send(["FLUSHALL"])
+            try await cluster.emberctl("restore", folder + "/export", "--skip-users", "--yes")
+            try await cluster.send(["SELECT 3", "DEL foo"])
+            try await cluster.emberctl("restore", folder + "/saved", "--database", "3", "--yes")
+            #expect(
+                try await cluster.send(["GET foo", "SELECT 3", "GET foo"]) == ["0", "OK", "3"])
+        }
+
+        private func grow(
+            _ plain: ArchivedCluster, into sharded: ArchivedCluster, with folder: String
+        ) async throws {
+            let source = try #require(await plain.get("/v1/archive")["cluster_id"].string)
+            try await plain.emberctl("restore-point", "create", "grown", "--yes")
+            try await sharded.waitForWindow()
+            let plan = try await sharded.emberctl(
+                "restore", "--from-cluster", source, "--point", "grown", "--yes")
+            #expect(plan.contains("these databases are left out: 3"), "\(plan)")
+            #expect(try await sharded.send(["GET bar", "GET foo"]) == ["0", "0"])
+            try await sharded.emberctl(
+                "restore", folder + "/saved", "--database", "3", "--merge", "--yes")
+            try await sharded.emberctl("backup", folder + "/sharded")
+            try await plain.emberctl("restore", folder + "/sharded", "--database", "7", "--yes")
+            #expect(try await plain.send(["SELECT 7", "MGET bar foo"]) == ["OK", "0", "3"])
+        }
+
         /// Writes 106 keys, and returns their verified backup.
         private func backUp(_ cluster: ArchivedCluster) async throws -> JSON {
             try await cluster.send(
@@ -104,9 +185,7 @@ extension RealProcesses {
                     "SETRANGE large 600000 x", "SET session s PXAT 4000000000000",
                 ])
             // The first base is a backup, too, and there is one at a time.
-            try await eventually("the archive has a window") {
-                try await !cluster.get("/v1/archive")["windows"].list.isEmpty
-            }
+            try await cluster.waitForWindow()
             let operation = try await eventually("a backup succeeds") { () -> JSON? in
                 let operation = try await cluster.operate("/v1/backups")
                 guard operation["state"].string == "succeeded" else {

@@ -21,6 +21,9 @@ package final class ArchiveReader {
         /// Memory of the keys that are replayed at a time. Lower: the effects are read more often.
         /// One slot must fit.
         package var scratchByteLimit = 256 << 20
+        /// The memory that the node could take now, in bytes. A database cannot be replayed in
+        /// parts, so it may use this beyond ``scratchByteLimit``.
+        package var freeByteCount: @Sendable () -> Int = { 0 }
         /// A batch is handed on when it has so many bytes.
         package var batchByteCount = 256 << 10
 
@@ -36,21 +39,35 @@ package final class ArchiveReader {
     private let sources: [RestoreSource]
     private let settings: Settings
     private let seed: UInt64
+    package let mapping: KeyMapping
+    /// The memory for the replay of one slot.
+    private var slotByteLimit: Int
     /// The part that was read last.
     private var part: PartReader?
+    /// Whether ``verify(_:databaseCount:)`` has passed, perhaps with another reader.
+    package var isVerified = false
     /// Called between two reads. It may end the work by an error.
     package var checkpoint: () throws(ArchiveError) -> Void = {}
 
     /// Reads the index of the backup.
     ///
-    /// - Parameter seed: Random.
+    /// - Parameters:
+    ///   - seed: Random.
+    ///   - target: The keyspace that gets the keys; nil for that of the backup.
+    ///   - database: As in ``RestoreOrder/database``.
     package init(
         _ reading: ArchiveReading, in catalog: Catalog, at location: ArchiveLocation,
-        _ settings: Settings, seed: UInt64
+        _ settings: Settings, seed: UInt64, into target: KeyspaceKind? = nil,
+        database: Database? = nil
     ) async throws(ArchiveError) {
         let backup = try catalog.backup(of: reading)
         let index = try await location.index(of: backup, in: catalog)
+        guard index.keyspace == catalog.keyspace else {
+            throw .damaged(catalog.folder(of: backup).index, "is of another keyspace")
+        }
         sources = try catalog.sources(of: reading, over: index)
+        mapping = KeyMapping(from: index.keyspace, to: target ?? index.keyspace, database: database)
+        slotByteLimit = settings.scratchByteLimit
         self.location = location
         names = catalog.names
         folder = catalog.folder(of: backup)
@@ -58,8 +75,17 @@ package final class ArchiveReader {
         self.seed = seed
     }
 
-    /// Reads every frame that the slots need, and checks it.
-    package func verify(_ slots: SlotSet) async throws(ArchiveError) {
+    /// Reads every frame that the slots of the cluster need, and checks it. Databases are replayed,
+    /// to see that they fit.
+    ///
+    /// - Parameter databaseCount: Of the cluster.
+    package func verify(
+        _ targets: SlotSet, databaseCount: Int = HashSlot.count
+    ) async throws(ArchiveError) {
+        let slots = mapping.sourceSlots(for: targets)
+        guard mapping.source == .slots else {
+            return try await verify(databases: slots, databaseCount: databaseCount)
+        }
         for source in sources {
             let own = source.slots.intersection(slots)
             guard !own.isEmpty else { continue }
@@ -76,13 +102,79 @@ package final class ArchiveReader {
         }
     }
 
-    /// Hands on the keys of the slots that match the pattern, until the receiver wants no more.
+    /// A database is in the scratch store while the cluster gets its keys, so it must fit twice.
+    /// After the verification the cluster may have some of them already.
+    private func limitDatabases(toFree byteCount: Int) {
+        slotByteLimit = max(settings.scratchByteLimit, byteCount / 5 * (isVerified ? 4 : 2))
+    }
+
+    /// Each database must fit beside those that are restored before it.
+    private func verify(databases slots: SlotSet, databaseCount: Int) async throws(ArchiveError) {
+        var free = settings.freeByteCount()
+        for source in sources {
+            var rest = source.slots.intersection(slots)
+            while !rest.isEmpty {
+                limitDatabases(toFree: free)
+                let scratch = source.ranges.isEmpty ? nil : try await replay(rest, of: source)
+                let done = scratch?.slots ?? rest
+                var used = scratch?.usedSlots ?? SlotSet()
+                for slot in done.slots where scratch == nil {
+                    let count = try await reader(of: slot, in: source)?.readRecords(of: slot) {
+                        _ throws(ArchiveError) in try checkpoint()
+                    }
+                    if count ?? 0 > 0 { used.insert(slot) }
+                }
+                if let refusal = mapping.refusal(of: used, byDatabaseCount: databaseCount) {
+                    throw .refused(refusal)
+                }
+                free -= scratch?.byteCount ?? 0
+                rest = rest.subtracting(done)
+            }
+        }
+    }
+
+    /// The databases that have keys in the backup, or that were written to since. It ends early if
+    /// ``checkpoint`` interrupts it.
+    package func usedDatabases() async throws(ArchiveError) -> (slots: SlotSet, isComplete: Bool) {
+        var used = SlotSet()
+        do throws(ArchiveError) {
+            for part in sources.flatMap(\.parts) {
+                used = used.union(try await PartReader(part, of: folder, in: location).usedSlots)
+            }
+            for range in sources.flatMap(\.ranges) {
+                var scanner = MarkScanner(at: range.listed.start)
+                defer { used = used.union(scanner.databases) }
+                try await location.read(range, in: names) { bytes, name throws(ArchiveError) in
+                    guard bytes.withUnsafeBytes({ scanner.scan($0) }) != nil else {
+                        throw .damaged(name, "has bytes that are no effects")
+                    }
+                    try checkpoint()
+                }
+            }
+        } catch {
+            guard case .interrupted = error else { throw error }
+            return (used, false)
+        }
+        return (used, true)
+    }
+
+    /// Hands on the keys for these slots of the cluster that match the pattern, until the receiver
+    /// wants no more.
     package func read(
-        _ slots: SlotSet, matching pattern: [UInt8]?, into receiver: @escaping Receiver
+        _ targets: SlotSet, matching pattern: [UInt8]?, into receiver: @escaping Receiver
     ) async throws(ArchiveError) {
+        let slots = mapping.sourceSlots(for: targets)
         let open = sources.filter(\.isImport).reduce(SlotSet()) { $0.union($1.slots) }
-        let output = BatchOutput(open: open, pattern, settings.batchByteCount, receiver)
-        output.batch.finished = sources.reduce(slots) { $0.subtracting($1.slots) }
+        let output = BatchOutput(
+            open: open, mapping, to: targets, pattern, settings.batchByteCount, receiver)
+        // Across keyspaces, the last key that is read can be of any slot.
+        let keepsSlots = mapping.source == mapping.target
+        if keepsSlots {
+            output.batch.finished = sources.reduce(targets) {
+                $0.subtracting($1.slots.intersection(slots))
+            }
+        }
+        if mapping.source == .databases { limitDatabases(toFree: settings.freeByteCount()) }
         for source in sources {
             var rest = source.slots.intersection(slots)
             while !rest.isEmpty, output.isWanted {
@@ -93,7 +185,7 @@ package final class ArchiveReader {
                         try checkpoint()
                         try await output.add(keys, of: slot)
                     }
-                    if source.isImport || !open.contains(slot) {
+                    if keepsSlots, source.isImport || !open.contains(slot) {
                         output.batch.finished.insert(slot)
                     }
                 }
@@ -101,6 +193,7 @@ package final class ArchiveReader {
                 rest = rest.subtracting(done)
             }
         }
+        if !keepsSlots { output.batch.finished = targets }
         try await output.flush()
     }
 
@@ -117,7 +210,7 @@ package final class ArchiveReader {
     private func replay(
         _ slots: SlotSet, of source: RestoreSource
     ) async throws(ArchiveError) -> ScratchStore {
-        let scratch = ScratchStore(for: source, seed: seed)
+        let scratch = ScratchStore(for: source, in: mapping.source, seed: seed)
         // The effects get the last quarter of the room, before slots are given up again.
         for slot in slots.slots where scratch.byteCount < settings.scratchByteLimit / 4 * 3 {
             guard let reader = try await reader(of: slot, in: source) else {
@@ -148,14 +241,17 @@ package final class ArchiveReader {
     private func makeRoom(in scratch: ScratchStore) throws(ArchiveError) {
         try checkpoint()
         scratch.freeDropped()
-        while scratch.byteCount > settings.scratchByteLimit {
-            guard scratch.slots.count > 1 else {
-                throw .refused(
-                    "slot \(scratch.slots) needs more than \(settings.scratchByteLimit) bytes for "
-                        + "its replay; start the primaries with a higher --restore-memory")
-            }
+        while scratch.byteCount > settings.scratchByteLimit, scratch.slots.count > 1 {
             try scratch.shrink()
         }
+        guard scratch.byteCount > slotByteLimit else { return }
+        let need = "\(scratch.slots) needs more than \(slotByteLimit) bytes for its replay; "
+        guard mapping.source == .databases else {
+            throw .refused("slot \(need)start the primaries with a higher --restore-memory")
+        }
+        throw .refused(
+            "database \(need)give the node more free memory or a higher --restore-memory, or "
+                + "restore a backup, which needs no replay")
     }
 
     /// Nil if the source has no part with the slot.
@@ -178,22 +274,29 @@ private final class BatchOutput {
     private(set) var isWanted = true
     private var halves: OpenSlotFilter
     private var matcher = GlobMatcher()
+    private let mapping: KeyMapping
+    private let targets: SlotSet
     private let pattern: [UInt8]?
     private let byteLimit: Int
     private let receiver: ArchiveReader.Receiver
 
     init(
-        open: SlotSet, _ pattern: [UInt8]?, _ byteLimit: Int,
-        _ receiver: @escaping ArchiveReader.Receiver
+        open: SlotSet, _ mapping: KeyMapping, to targets: SlotSet, _ pattern: [UInt8]?,
+        _ byteLimit: Int, _ receiver: @escaping ArchiveReader.Receiver
     ) {
         halves = OpenSlotFilter(open: open)
+        self.mapping = mapping
+        self.targets = targets
         self.pattern = pattern
         self.byteLimit = byteLimit
         self.receiver = receiver
     }
 
     func add(_ keys: [ImportedKey], of slot: HashSlot) async throws(ArchiveError) {
-        for key in halves.filter(keys, of: slot) where matches(key.name) {
+        for found in halves.filter(keys, of: slot) {
+            guard let key = mapping.map(found),
+                mapping.source == mapping.target || targets.contains(key.slot), matches(key.name)
+            else { continue }
             batch.keys.append(key)
             batch.byteCount += key.name.count + (key.payload?.count ?? 0)
         }

@@ -26,6 +26,7 @@ final class ScratchStore {
     private(set) var slots = SlotSet()
     private let source: RestoreSource
     private let keyspace: EmbeddedKeyspace<UnguardedPartitions>
+    private let kind: KeyspaceKind
     private let emptyByteCount: Int
     private var progress = [Progress](repeating: Progress(), count: HashSlot.count)
     private var leaving: [RestoreSource.Share]
@@ -35,8 +36,9 @@ final class ScratchStore {
     private var offset: UInt64 = 0
 
     /// - Parameter seed: Random, because clients have chosen the keys.
-    init(for source: RestoreSource, seed: UInt64) {
+    init(for source: RestoreSource, in kind: KeyspaceKind, seed: UInt64) {
         self.source = source
+        self.kind = kind
         keyspace = EmbeddedKeyspace(
             UnguardedPartitions(partitionCount: 1, seed: HashSeed(low: seed, high: ~seed)))
         emptyByteCount = keyspace.bytesUsed()
@@ -47,6 +49,11 @@ final class ScratchStore {
     }
 
     var byteCount: Int { keyspace.bytesUsed() - emptyByteCount }
+
+    /// The slots that have keys.
+    var usedSlots: SlotSet {
+        SlotSet(slots.slots.filter { keyspace.keyCount(in: $0) > 0 }.map { SlotRange($0) })
+    }
 
     // MARK: The base
 
@@ -193,6 +200,7 @@ final class ScratchStore {
         guard progress[slot.index].start != nil else {
             throw .refused("the archive has no whole copy of slot \(slot); choose another time")
         }
+        let database = kind.database(of: slot)
         var cursor: UInt64 = 0
         guard keyspace.keyCount(in: slot) > 0 else { return }
         repeat {
@@ -202,7 +210,9 @@ final class ScratchStore {
                 let (keys, count) = keyspace.dump(names, in: slot, byteLimit: 256 << 10, now: 0)
                 names = names.dropFirst(count)
                 try await body(
-                    keys.map { ImportedKey($0.key, payload: $0.payload, expiry: $0.expiry) })
+                    keys.map {
+                        ImportedKey($0.key, in: database, payload: $0.payload, expiry: $0.expiry)
+                    })
             }
             cursor = page.next
         } while cursor != 0

@@ -56,6 +56,8 @@ struct MarkScanner {
     typealias Found = (mark: TimeMark, offset: UInt64, followsEffects: Bool)
 
     private(set) var offset: UInt64
+    /// The databases that the commands so far have written to.
+    private(set) var databases = SlotSet()
     /// The beginning of a head, or of a mark.
     private var partial: [UInt8] = []
     /// Bytes that are left of a unit that is no mark.
@@ -72,6 +74,7 @@ struct MarkScanner {
             let rest = UnsafeRawBufferPointer(rebasing: bytes[position...])
             if skipped == 0, partial.isEmpty, let head = EffectHead(rest), head.kind != .mark {
                 (skipped, hasEffects) = (head.unitByteCount, true)
+                note(head)
             }
             if skipped > 0 {
                 position += min(skipped, rest.count)
@@ -84,6 +87,7 @@ struct MarkScanner {
             guard let head = partial.withUnsafeBytes({ EffectHead($0) }) else { return nil }
             if head.kind != .mark {
                 (skipped, hasEffects, partial) = (head.bodyByteCount, true, [])
+                note(head)
             } else if partial.count == Int(TimeMark.byteCount) {
                 let mark = partial[EffectHead.byteCount...].withUnsafeBytes { TimeMark(body: $0) }
                 guard let mark, head.unitByteCount == partial.count else { return nil }
@@ -93,6 +97,12 @@ struct MarkScanner {
         }
         offset += UInt64(bytes.count)
         return found
+    }
+
+    private mutating func note(_ head: EffectHead) {
+        guard head.kind == .commands, let slot = head.database?.slot, !databases.contains(slot)
+        else { return }
+        databases.insert(slot)
     }
 }
 

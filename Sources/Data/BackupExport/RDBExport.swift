@@ -37,7 +37,9 @@ package struct RDBExport: Sendable {
     private var unread: SlotSet.Slots
     /// Nil after the last slot.
     private var reader: RDBSlotReader?
-    private var bytes = StreamMark.streamHeader
+    private var bytes: [UInt8]
+    /// The database whose `SELECTDB` was sent last.
+    private var selected: Database?
     /// Of the bytes that were sent.
     private var checksum = CRC64()
     /// The end in the last checkpoint.
@@ -59,6 +61,7 @@ package struct RDBExport: Sendable {
         self.claim = claim
         self.loadCount = loadCount
         self.pieceByteCount = pieceByteCount
+        bytes = StreamMark.streamHeader(of: claim.keyspace)
         unread = claim.slots.slots
         beginNextSlot()
     }
@@ -132,6 +135,7 @@ package struct RDBExport: Sendable {
             phase = hasMark ? .confirming(isLast: true) : .ended(isWhole: false)
             return
         }
+        if bytes.count > start { select(reader.slot, at: start) }
         unconfirmedByteCount += bytes.count - start
         guard reader.isAtEnd else {
             self.reader = reader
@@ -144,6 +148,15 @@ package struct RDBExport: Sendable {
         if unconfirmedByteCount >= checkpointDistance * pieceByteCount {
             phase = .confirming(isLast: false)
         }
+    }
+
+    /// Puts `SELECTDB` before the first keys of a database.
+    private mutating func select(_ slot: HashSlot, at position: Int) {
+        guard let database = claim.keyspace.database(of: slot), database != selected else { return }
+        let record = RDBFile.selection(of: database)
+        let mark = StreamMark.keys(slot: slot.index, keyCount: 0, byteCount: record.count)
+        bytes.insert(contentsOf: mark.bytes + record, at: position)
+        selected = database
     }
 
     private mutating func fill(_ position: Int, _ mark: StreamMark) {

@@ -18,6 +18,7 @@ package struct SlotClaim: Sendable {
     package let slots: SlotSet
     /// The generation that the keys of each slot must have.
     let generations: SlotGenerations
+    let keyspace: KeyspaceKind
     private let cluster: ClusterID
     /// The last entry that the state of step 1 had.
     private let index: Revision
@@ -47,6 +48,7 @@ package struct SlotClaim: Sendable {
         }
         let imported = state.openSlots.filter { $0.target == shard }
         generations = state.generations.importing(imported)
+        keyspace = state.settings.keyspace
         cluster = state.id
         self.slots = slots
         self.index = index

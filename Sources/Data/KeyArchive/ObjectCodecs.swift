@@ -293,7 +293,8 @@ extension Catalog: WireCodable {
         writer.list(states)
         writer.list(spans)
         writer.bool(isSpanOpen)
-        if retentionTime != 0 { writer.signedVarint(retentionTime) }
+        if retentionTime != 0 || keyspace != .slots { writer.signedVarint(retentionTime) }
+        if keyspace != .slots { writer.uint8(keyspace.rawValue) }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -314,5 +315,6 @@ extension Catalog: WireCodable {
         spans = try reader.list("spans", limit: listLimit)
         isSpanOpen = try reader.bool("is span open") && !spans.isEmpty
         if reader.remaining > 0 { retentionTime = try reader.time("retention time") }
+        if reader.remaining > 0 { keyspace = try reader.choice("keyspace") }
     }
 }

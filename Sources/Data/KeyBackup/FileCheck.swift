@@ -10,13 +10,14 @@ package struct FileCheck {
 
     private let slots: SlotSet
     private let expectedKeyCount: Int
-    private var parser = RDBStream()
+    private var parser: RDBStream
     private var input = InputBytes()
     private var keyCount = 0
     private var hasEnded = false
 
-    package init(slots: SlotSet, keyCount: Int) {
+    package init(slots: SlotSet, keyCount: Int, in keyspace: KeyspaceKind = .slots) {
         self.slots = slots
+        parser = RDBStream(of: keyspace)
         expectedKeyCount = keyCount
     }
 
@@ -26,7 +27,7 @@ package struct FileCheck {
         while let item = try next() {
             switch item {
             case .key(let key):
-                let slot = keySlot(key.name)
+                let slot = key.slot
                 guard slots.contains(slot) else {
                     throw Fault(
                         description: "has a key of slot \(slot), which is not one of its own")

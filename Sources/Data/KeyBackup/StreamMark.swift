@@ -11,8 +11,11 @@
 //
 // Slots are ascending, and one slot may have several runs of keys. The checksum is the CRC-64 of
 // the stream before the mark. Numbers are little-endian. Offsets stay within a node.
+//
+// In the keyspace `databases`, FA "ember-keyspace" "databases" follows the header. The first run of
+// each database has no key, and holds its `SELECTDB`.
 
-import EmberCluster
+package import EmberCluster
 import RDBFormat
 
 /// One mark in the stream of a shard's keys.
@@ -26,7 +29,11 @@ package enum StreamMark: Hashable {
     case checkpoint(end: Int, checksum: UInt64)
 
     /// The bytes with which a stream begins.
-    package static let streamHeader = RDBFile.header(now: nil)
+    package static func streamHeader(of keyspace: KeyspaceKind) -> [UInt8] {
+        let name = RDBFile.field("ember-keyspace", Array("databases".utf8))
+        return RDBFile.header(now: nil) + (keyspace == .databases ? name : [])
+    }
+
     private static let valueByteCount = 15
     private static let prefix = Array(
         RDBFile.field("ember", Array(repeating: 0, count: valueByteCount)).dropLast(valueByteCount))

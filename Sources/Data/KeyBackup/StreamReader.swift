@@ -21,6 +21,7 @@ package struct StreamReader {
     }
 
     private let slots: SlotSet
+    private let header: [UInt8]
     private var hasHeader = false
     /// The beginning of the header, or of a mark.
     private var partial: [UInt8] = []
@@ -34,7 +35,10 @@ package struct StreamReader {
     private var confirmedEnd = 0
 
     /// - Parameter slots: The slots that were asked for.
-    package init(of slots: SlotSet) { self.slots = slots }
+    package init(of slots: SlotSet, in keyspace: KeyspaceKind) {
+        self.slots = slots
+        header = StreamMark.streamHeader(of: keyspace)
+    }
 
     /// Whether the node has confirmed all slots. Only the end of the file follows.
     package var isWhole: Bool { confirmedEnd == HashSlot.count }
@@ -54,7 +58,7 @@ package struct StreamReader {
                 try handle(.records(records))
                 continue
             }
-            let size = hasHeader ? StreamMark.byteCount : StreamMark.streamHeader.count
+            let size = hasHeader ? StreamMark.byteCount : header.count
             let piece = rest.prefix(size - partial.count)
             partial += piece
             rest = rest.dropFirst(piece.count)
@@ -83,7 +87,7 @@ package struct StreamReader {
     }
 
     private mutating func takeHeader() throws(DamagedStream) {
-        guard partial == StreamMark.streamHeader else {
+        guard partial == header else {
             throw DamagedStream("the reply is no RDB file of a version that this program knows")
         }
         hasHeader = true

@@ -113,7 +113,7 @@ public struct Blocker: Hashable, Sendable {
         case noMemory = "no_memory"
         /// The bus of the node has no secret, which users need.
         case noClusterSecret = "no_cluster_secret"
-        /// The cluster has as many users, or tokens, as it takes.
+        /// The cluster has as many users or tokens as it takes, or too few databases.
         case limitReached = "limit_reached"
         /// A token would have a higher role than its user.
         case roleTooHigh = "role_too_high"

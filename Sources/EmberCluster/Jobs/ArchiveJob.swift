@@ -79,6 +79,8 @@ package struct RestoreOrder: Hashable, Sendable {
     package let reading: ArchiveReading
     /// A glob, as in `SCAN MATCH`; nil for all keys.
     package var pattern: [UInt8]?
+    /// The one database that is read or written. Nil for all, and between two sharded clusters.
+    package var database: Database?
     package var onConflict = Conflict.refuse
     package var takesUsers = false
     package var takesFunctions = false
@@ -107,6 +109,8 @@ package struct BackupPart: Hashable, Sendable {
     /// Only these count. The object may have more.
     package var slots = SlotSet()
     package var half = Half.whole
+    /// In `databases`, the keys of each slot follow a `SELECTDB`.
+    package var keyspace = KeyspaceKind.slots
     /// The revision of the topology when it was read. For a half, that of its open slot.
     package var revision: Revision = 0
     /// No slot was read at a later offset of the stream.
@@ -233,7 +237,7 @@ extension ArchiveOrder: JobOrder {
         return [
             ("action", name), ("backup", reading?.backup),
             ("at_ms", reading.flatMap { $0.cuts.isEmpty ? nil : $0.time }),
-            ("on_conflict", restore?.onConflict),
+            ("on_conflict", restore?.onConflict), ("database", restore?.database),
             (
                 "pattern",
                 restore?.pattern.map { String(decoding: $0, as: UTF8.self).debugDescription }

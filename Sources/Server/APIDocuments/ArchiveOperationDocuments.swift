@@ -25,6 +25,8 @@ public struct KeyRestoreRequestDocument: Codable, Hashable, Sendable {
     public var pattern: String?
     /// `base64` for a pattern that is no text.
     public var pattern_encoding: String?
+    /// Only this database is restored, or all keys go into it. Across keyspaces it is 0 by default.
+    public var database: Int?
     /// A ``Conflict``. By default `refuse`.
     public var on_conflict: String?
     /// Each a ``Part``. By default none.

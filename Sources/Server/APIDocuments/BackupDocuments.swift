@@ -18,6 +18,8 @@ public struct BackupDocument: Codable, Hashable, Sendable {
     public var id: String
     /// The cluster that has written it.
     public var cluster_id: String
+    /// `databases` if that cluster has this keyspace. Missing for `slots`.
+    public var keyspace: String?
     /// An ``Origin``.
     public var origin: String
     /// The name of its schedule. Missing for other origins.

@@ -28,7 +28,7 @@ public enum BlockerCode: String, Hashable, Sendable, CaseIterable {
     case contradictsSpec = "contradicts_spec"
     /// Users need a bus that is protected by `--cluster-secret-file`.
     case noClusterSecret = "no_cluster_secret"
-    /// The cluster has as many users, or tokens, as it takes.
+    /// The cluster has as many users or tokens as it takes, or too few databases.
     case limitReached = "limit_reached"
     /// A token would have a higher role than its user.
     case roleTooHigh = "role_too_high"

@@ -8,7 +8,7 @@ import Keyspace
 package final class ArchivedCluster {
     package let objects = MemoryStore()
     package let location: ArchiveLocation
-    package var log = TopologyLog.formed
+    package var log: TopologyLog
     package private(set) var catalog: Catalog
     package private(set) var primaries: [ArchivedPrimary] = []
     /// In Unix milliseconds.
@@ -16,11 +16,12 @@ package final class ArchivedCluster {
     private var lastID: UInt64 = 0
 
     /// The stores are empty, and their streams begin with a mark that says so.
-    package init() {
+    package init(_ formed: TopologyLog = .formed) {
+        log = formed
         var sizes = ObjectSizes()
         (sizes.frameByteCount, sizes.partByteCount, sizes.readByteCount) = (2_048, 8_192, 3_000)
         location = objects.location(sizes: sizes)
-        catalog = Catalog(of: log.state.id)
+        catalog = Catalog(of: formed.state.id)
         primaries = (0..<3).map { makePrimary(RecordedStream(log.history(of: $0))) }
     }
 
@@ -45,6 +46,11 @@ package final class ArchivedCluster {
             let owner = log.state.slots.owner(of: keySlot(String(command.split(separator: " ")[1])))
             primaries[log.shards.firstIndex(of: owner!)!].store.execute([command], at: time)
         }
+    }
+
+    /// Executes the commands as one transaction in a database.
+    package func run(in database: Int, _ commands: String...) {
+        primaries[0].store.execute(commands, in: Database(database), at: time)
     }
 
     /// Time passes. All primaries follow the log, unless they lag, and write a mark.
@@ -153,6 +159,7 @@ package final class ArchivedCluster {
         let openRevision = half == .whole ? nil : state.revision(ofOpen: slots.ranges[0].start)
         var part = BackupPart(nextID(), in: primary.stream.history)
         (part.half, part.revision) = (half, openRevision ?? state.revision)
+        part.keyspace = state.settings.keyspace
         primary.follow(state)
         var export = RDBExport(
             try SlotClaim(slots, of: shard, openRevision: openRevision, in: state, at: log.index),

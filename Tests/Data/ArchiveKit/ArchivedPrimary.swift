@@ -36,7 +36,8 @@ package final class ArchivedPrimary {
         let slots = state.slots.slots(of: shard).union(SlotSet(imported.map { SlotRange($0.slot) }))
         store.follow(
             OwnedSlots(
-                number: state.revision, cluster: state.id, revision: state.revision,
+                number: state.revision, cluster: state.id, keyspace: state.settings.keyspace,
+                revision: state.revision,
                 memberSince: ClusterState.founderRaftID, slots: slots,
                 generations: state.generations.importing(imported)), at: .zero)
         revision = state.revision
@@ -57,9 +58,13 @@ extension EmbeddedKeyspace<UnguardedPartitions> {
     ///
     /// - Returns: The last reply.
     @discardableResult
-    package func execute(_ commands: [String], at time: Int64) -> String {
+    package func execute(_ commands: [String], in database: Database? = nil, at time: Int64)
+        -> String
+    {
         let requests = commands.map { $0.split(separator: " ").map { Array($0.utf8) } }
-        let slots = requests.map { $0.count > 1 ? keySlot($0[$0[0] == Self.group ? 2 : 1]) : nil }
+        let slots = requests.map {
+            $0.count > 1 ? keySlot($0[$0[0] == Self.group ? 2 : 1], in: database) : nil
+        }
         let scope = slots.count == 1 ? slots[0].map(UnitScope.slot) : nil
         var reply = ReplyWriter()
         withUnit(scope ?? .allSlots) { unit in
@@ -69,7 +74,8 @@ extension EmbeddedKeyspace<UnguardedPartitions> {
                     guard let id = CommandTable.standard.resolve(frame, into: &reply) else {
                         return
                     }
-                    let call = KeyspaceCall(id, frame, slot: slot ?? HashSlot(0)!, now: time)
+                    let call = KeyspaceCall(
+                        id, frame, slot: slot ?? HashSlot(0)!, in: database, now: time)
                     unit.execute(call, into: &reply)
                 }
                 precondition(reply.bytes.first != UInt8(ascii: "-"), "\(commands) fail")

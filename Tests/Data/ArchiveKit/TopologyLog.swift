@@ -1,7 +1,7 @@
 package import EmberCluster
 
 /// The log of a cluster whose archive is on. Shards 0 and 1 have half of the slots each, and
-/// shard 2 has none.
+/// shard 2 has none. With databases, shard 0 has all.
 package struct TopologyLog: Sendable {
     package private(set) var state = ClusterState(id: ClusterID(high: 1, middle: 2, low: 3))
     package private(set) var index: Revision = 0
@@ -10,9 +10,10 @@ package struct TopologyLog: Sendable {
     /// The number with which the leader has claimed the archive.
     package static let writer: UInt64 = 7
     /// Made once, because an assignment visits every slot.
-    package static let formed = TopologyLog()
+    package static let formed = TopologyLog(.slots)
+    package static let withDatabases = TopologyLog(.databases)
 
-    private init() {
+    private init(_ keyspace: KeyspaceKind) {
         for number in 1...3 {
             let id = NodeID(high: UInt64(number), middle: 0, low: 0)
             let address = NodeAddress(host: "h\(number)", respPort: 1, httpPort: 2, busPort: 3)
@@ -27,12 +28,14 @@ package struct TopologyLog: Sendable {
             }
             shards += [state.nodes[id]?.shard].compactMap(\.self)
         }
-        let low = SlotSet.all.first(HashSlot.count / 2)
+        let low = SlotSet.all.first(HashSlot.count / (keyspace == .slots ? 2 : 1))
         apply(
-            .assignSlots([
-                SlotAssignment(shard: shards[0], slots: low),
-                SlotAssignment(shard: shards[1], slots: SlotSet.all.subtracting(low)),
-            ]))
+            .assignSlots(
+                [
+                    SlotAssignment(shard: shards[0], slots: low),
+                    SlotAssignment(shard: shards[1], slots: SlotSet.all.subtracting(low)),
+                ].filter { !$0.slots.isEmpty }))
+        state.settings.keyspace = keyspace
         apply(.archive(.claim(writer: Self.writer)))
     }
 

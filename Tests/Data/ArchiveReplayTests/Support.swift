@@ -80,7 +80,7 @@ extension ArchiveReader {
     func keys(of slots: SlotSet, matching pattern: String? = nil) async throws -> [ImportedKey] {
         var (keys, finished) = ([ImportedKey](), SlotSet())
         try await read(slots, matching: pattern.map { Array($0.utf8) }) { batch in
-            #expect(!batch.keys.contains { finished.contains(keySlot($0.name)) })
+            #expect(!batch.keys.contains { finished.contains($0.slot) })
             #expect(finished.intersection(batch.finished).isEmpty)
             keys += batch.keys
             finished = finished.union(batch.finished)

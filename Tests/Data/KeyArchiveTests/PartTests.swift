@@ -7,7 +7,7 @@ import Testing
 
 /// The stream of a node's keys, made by hand.
 private struct KeyStream {
-    var bytes = StreamMark.streamHeader
+    var bytes = StreamMark.streamHeader(of: .slots)
 
     /// Each key is a string with its name as its value.
     mutating func add(_ names: [String], in slot: HashSlot, count: Int? = nil) {

@@ -55,8 +55,9 @@ extension ArchiveReading: WireCodable {
 extension RestoreOrder: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.value(reading)
-        writer.bool(pattern != nil)
+        writer.uint8((pattern == nil ? 0 : 1) | (database == nil ? 0 : 2))
         if let pattern { writer.counted(pattern) }
+        if let database { writer.value(database.slot) }
         writer.uint8(onConflict.rawValue)
         writer.bool(takesUsers)
         writer.bool(takesFunctions)
@@ -66,9 +67,12 @@ extension RestoreOrder: WireCodable {
 
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(try reader.value(as: ArchiveReading.self))
-        pattern =
-            try reader.bool("pattern")
-            ? reader.counted("pattern", limit: KeyJobOrder.patternByteLimit) : nil
+        let filters = try reader.uint8("filters")
+        guard filters <= 3 else { throw reader.error("filters", .unknownKind(UInt64(filters))) }
+        if filters & 1 != 0 {
+            pattern = try reader.counted("pattern", limit: KeyJobOrder.patternByteLimit)
+        }
+        if filters & 2 != 0 { database = Database(try reader.value(as: HashSlot.self)) }
         onConflict = try reader.choice("on conflict")
         takesUsers = try reader.bool("takes users")
         takesFunctions = try reader.bool("takes functions")
@@ -101,7 +105,7 @@ extension BackupPart: WireCodable {
         writer.uint64(id)
         writer.value(history)
         writer.value(slots)
-        writer.uint8(half.rawValue)
+        writer.uint8(keyspace.rawValue << 4 | half.rawValue)
         writer.varint(revision)
         writer.varint(offset)
         writer.varint(UInt64(keyCount))
@@ -112,7 +116,11 @@ extension BackupPart: WireCodable {
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(try reader.uint64("id"), in: try reader.value())
         slots = try reader.value()
-        half = try reader.choice("half")
+        let kinds = try reader.uint8("half")
+        guard let half = Half(rawValue: kinds & 15),
+            let keyspace = KeyspaceKind(rawValue: kinds >> 4)
+        else { throw reader.error("half", .unknownKind(UInt64(kinds))) }
+        (self.half, self.keyspace) = (half, keyspace)
         revision = try reader.counter("revision")
         offset = try reader.counter("offset")
         keyCount = try reader.number("key count", limit: ArchiveCounts.limit)

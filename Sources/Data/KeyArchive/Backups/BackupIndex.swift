@@ -18,6 +18,7 @@ package struct BackupIndex: Hashable, Sendable {
         self.state = state
     }
 
+    package var keyspace: KeyspaceKind { parts.first?.keyspace ?? .slots }
     /// The slots that it has.
     package var slots: SlotSet { parts.reduce(SlotSet()) { $0.union($1.slots) } }
     /// A key in both halves of an open slot counts twice.

@@ -17,13 +17,15 @@ package final class FetchWriter {
 
     /// - Parameter id: Random.
     package init(
-        _ fetch: BackupPlan.Fetch, id: UInt64, to folder: BackupFolder, in location: ArchiveLocation
+        _ fetch: BackupPlan.Fetch, of keyspace: KeyspaceKind = .slots, id: UInt64,
+        to folder: BackupFolder, in location: ArchiveLocation
     ) {
         self.fetch = fetch
         self.folder = folder
         self.location = location
         self.id = id
-        let first = fetch.part(id, fetch.openRevision == nil ? .whole : .source)
+        var first = fetch.part(id, fetch.openRevision == nil ? .whole : .source)
+        first.keyspace = keyspace
         stream = PartWriter(first, of: fetch.slots, to: folder, in: location)
     }
 

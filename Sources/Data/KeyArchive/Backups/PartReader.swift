@@ -21,6 +21,11 @@ package final class PartReader {
     /// The offset of the shard's stream at which the slot was read; 0 if that is not known.
     package func offset(of slot: HashSlot) -> UInt64 { entry(of: slot)?.offset ?? 0 }
 
+    /// The slots that have keys.
+    package var usedSlots: SlotSet {
+        SlotSet(index.entries.filter { $0.keyCount > 0 }.map { SlotRange($0.slot) })
+    }
+
     /// Calls `body` with the RDB records of the slot, cut anywhere.
     ///
     /// - Returns: The number of their keys.
@@ -43,7 +48,7 @@ package final class PartReader {
         of slot: HashSlot, _ body: ([ImportedKey]) async throws(ArchiveError) -> Void
     ) async throws(ArchiveError) {
         guard entry(of: slot)?.byteCount ?? 0 > 0 else { return }
-        var parser = RDBStream()
+        var parser = RDBStream(of: part.keyspace)
         var input = InputBytes(RDBFile.header(now: nil))
         var keyCount = 0
         let expected = try await readRecords(of: slot) { piece throws(ArchiveError) in
@@ -81,7 +86,7 @@ package final class PartReader {
                 throw .damaged(object.name, "has keys that cannot be read: \(error)")
             }
             guard let item else { return keys }
-            guard case .key(let key) = item, keySlot(key.name) == slot else {
+            guard case .key(let key) = item, key.slot == slot else {
                 throw .damaged(object.name, "has a value that is no key of slot \(slot)")
             }
             keys.append(key)

@@ -35,7 +35,7 @@ package final class PartWriter {
     private var confirmedEnd = 0
 
     /// - Parameters:
-    ///   - part: With its id, history, half and revision.
+    ///   - part: With its id, history, half, keyspace and revision.
     ///   - slots: The slots that the node was asked for.
     package init(
         _ part: BackupPart, of slots: SlotSet, to folder: BackupFolder, in location: ArchiveLocation
@@ -43,7 +43,7 @@ package final class PartWriter {
         object = ObjectWriter(folder.part(part.id), in: location)
         self.slots = slots
         self.part = part
-        reader = StreamReader(of: slots)
+        reader = StreamReader(of: slots, in: part.keyspace)
     }
 
     /// Of the object so far.

@@ -12,6 +12,7 @@ extension Catalog {
     ///   - runs: At most one for each shard.
     package mutating func advance(to state: ClusterState, with runs: [StreamRun]) {
         number += 1
+        keyspace = state.settings.keyspace
         noteBackups(in: state)
         noteDamage(foundBy: state)
         for pending in state.archive.pending where pending.index > appliedIndex {

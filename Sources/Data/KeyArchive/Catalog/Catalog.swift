@@ -90,6 +90,7 @@ struct RunningBackup: Hashable, Sendable {
 /// runs of all manifests after that base's anchor are listed.
 package struct Catalog: Hashable, Sendable {
     package let cluster: ClusterID
+    package internal(set) var keyspace = KeyspaceKind.slots
     /// Of its manifest; 0 before the first one.
     package var number: UInt64 = 0
     /// One of ``ArchiveState/writers``.

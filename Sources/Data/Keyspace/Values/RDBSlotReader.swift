@@ -118,7 +118,9 @@ extension EmbeddedKeyspace {
         of slot: HashSlot, to file: inout RDBFile,
         flush: (inout RDBFile) throws(Failure) -> Void
     ) throws(Failure) {
+        var database: Database?
         let snapshot = withPartition(of: slot) { partition -> SlotSnapshot? in
+            database = partition.keyspace(of: slot).database(of: slot)
             guard partition.keeping.isServed(layout.tableIndex(of: slot)),
                 partition.keyCount(in: slot) > 0
             else { return nil }
@@ -126,6 +128,7 @@ extension EmbeddedKeyspace {
         }
         guard let snapshot else { return }
         let start = file.end
+        if let database { file.append(RDBFile.selection(of: database)) }
         let isWhole = try drain(snapshot) { piece throws(Failure) in
             file.append(piece)
             try flush(&file)

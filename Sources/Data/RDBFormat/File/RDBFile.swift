@@ -6,11 +6,12 @@
 //     FE 00                    the keys of database 0 follow
 //     F5 source                once for each function library
 //     [FC time] type key value once for each key; the time is its expiry in Unix milliseconds
+//     FE number                in the keyspace `databases`, before the keys of each database
 //     FF checksum              CRC-64 of everything before it
 //
 // Numbers are little-endian. Names, keys and strings are written as `RDBString` does it.
 
-import EmberCluster
+package import EmberCluster
 
 /// Composes an RDB file, piece by piece.
 package struct RDBFile: Sendable {
@@ -90,6 +91,13 @@ extension RDBFile {
             bytes += field("ctime", Array("\(now)".utf8))
         }
         return bytes + [RDBOpcode.database.rawValue, 0]
+    }
+
+    /// `SELECTDB`: the keys of this database follow.
+    package static func selection(of database: Database) -> [UInt8] {
+        var bytes = [RDBOpcode.database.rawValue]
+        RDBString.appendLength(database.index, to: &bytes)
+        return bytes
     }
 
     /// An auxiliary field. It may stand between any two keys, and servers skip unknown ones.

@@ -9,7 +9,7 @@
 //
 // Versions 5 and later end with a checksum.
 
-import EmberCluster
+package import EmberCluster
 
 /// Why an RDB file cannot be read. The description is written for the operator.
 package enum RDBError: Error, Hashable, Sendable, CustomStringConvertible {
@@ -81,6 +81,11 @@ package struct RDBStream: Sendable {
     /// - Parameter databaseCount: Nil for the keyspace `slots`, which takes database 0 only.
     ///   Otherwise each key names its database, and those beyond the count are left out.
     package init(databaseCount: Int? = nil) { self.databaseCount = databaseCount }
+
+    /// A reader of the files that a cluster of this keyspace writes.
+    package init(of keyspace: KeyspaceKind) {
+        self.init(databaseCount: keyspace == .databases ? HashSlot.count : nil)
+    }
 
     /// Returns the next item, or nil when more bytes are needed.
     package mutating func next(from input: inout InputBytes) throws(RDBError) -> Item? {

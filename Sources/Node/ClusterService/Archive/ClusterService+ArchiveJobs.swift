@@ -11,6 +11,8 @@ package struct KeyRestoreRequest: Sendable {
     let cluster: ClusterID?
     /// A glob, as in `SCAN MATCH`; nil for all keys.
     package var pattern: [UInt8]?
+    /// As ``KeyMapping`` takes it.
+    package var database: Database?
     package var onConflict = RestoreOrder.Conflict.refuse
     package var takesUsers = false
     package var takesFunctions = false
@@ -53,15 +55,34 @@ extension ClusterService {
         let state = try await archiveView().state
         if let earlier = state.archiveOrder(withKey: key)?.restore {
             var order = request.order(earlier.reading)
+            order.database = try await mapping(of: request, order.reading, in: state).database
             order.keptToken = earlier.keptToken
             return ArchiveOrder(.restore(order))
         }
         var order = request.order(try await reading(of: request.moment, in: request.cluster))
+        order.database = try await mapping(of: request, order.reading, in: state).database
         if order.takesUsers {
             let saved = try await savedState(of: order.reading).state
             order.keptToken = tokenOfCaller(replacedBy: saved, in: state)
         }
         return ArchiveOrder(.restore(order))
+    }
+
+    private func mapping(
+        of request: KeyRestoreRequest, _ reading: ArchiveReading, in state: ClusterState
+    ) async throws(ClusterError) -> KeyMapping {
+        let target = state.settings.keyspace
+        var source = target
+        if reading.cluster != state.id {
+            source = try await catalog(of: reading.cluster)?.keyspace ?? target
+        }
+        let mapping = KeyMapping(from: source, to: target, database: request.database)
+        guard !mapping.hasNoPlace(for: request.database) else {
+            throw .invalidArgument(
+                pointer: "/database",
+                message: "must be 0, because the backup and the cluster have the keyspace slots")
+        }
+        return mapping
     }
 
     /// The order to verify a backup; nil if the archive has none with this id.
@@ -154,7 +175,13 @@ extension ClusterService {
         }
         let catalog = try await catalog(of: order.reading.cluster)
         plan.warnings += catalog?.doubts(about: order.reading).map { .harm($0) } ?? []
-        if order.onConflict == .refuse, let refusal = try await refusalOfKeys(in: state) {
+        let mapping = KeyMapping(
+            from: catalog?.keyspace ?? .slots, to: state.settings.keyspace, database: order.database
+        )
+        try await checkDatabases(of: order.reading, by: mapping, in: state, into: &plan)
+        if order.onConflict == .refuse,
+            let refusal = try await refusalOfKeys(in: mapping.targetSlots, state)
+        {
             plan.blockers.append(refusal)
         }
         // Counting takes seconds, so a real request does it only for a limit of memory.
@@ -179,13 +206,48 @@ extension ClusterService {
             let share = found.first { $0.shard == shard.id }
             whole.slots = whole.slots.union(share?.slots ?? SlotSet())
             whole.counts.add(share?.counts ?? ArchiveCounts())
-            if let share, !share.slots.isEmpty, let memory = memory[shard.primary] {
-                if let harm = Self.shortage(of: memory, for: share, in: state) { plan.add(harm) }
-            } else if memory[shard.primary]?.limit.byteCount != 0 {
+            // Only hashed slots are samples of each other.
+            let owned = state.slots.slots(of: shard.id)
+            let isKnown = mapping == .slots ? share?.slots.isEmpty == false : share?.slots == owned
+            if let share, let memory = memory[shard.primary], isKnown || mapping != .slots {
+                let scale = mapping == .slots ? Double(owned.count) / Double(share.slots.count) : 1
+                if let harm = Self.shortage(of: memory, for: share, times: scale) { plan.add(harm) }
+            }
+            if memory[shard.primary].map({ !isKnown && $0.limit.byteCount != 0 }) ?? true {
                 plan.warnings.append(.roomUnknown(shard.id))
             }
         }
         plan.restore = whole
+    }
+
+    /// Refuses a database that the cluster lacks, and names those that are left out. What the plan
+    /// does not find in time, the job's verification refuses.
+    private func checkDatabases(
+        of reading: ArchiveReading, by mapping: KeyMapping, in state: ClusterState,
+        into plan: inout ChangePlan
+    ) async throws(ClusterError) {
+        var used = SlotSet()
+        let isForeign = mapping.database == nil && reading.cluster != state.id
+        if mapping.source == .databases, isForeign || isDryRun && mapping.database != nil {
+            do throws(ClusterError) {
+                let found = try await usedDatabases(of: reading)
+                used = found.slots
+                if let database = mapping.database, !found.isComplete {
+                    used.insert(database.slot)
+                }
+                plan.warnings += mapping.warnings(about: used).map { .harm($0) }
+                if !found.isComplete, mapping.target == .slots {
+                    plan.warnings.append(.harm("further databases may be left out, too"))
+                }
+            } catch {
+                // The count of the keys, or the verification, names a damaged object.
+                guard case .blocked = error else { throw error }
+            }
+        }
+        if let message = mapping.refusal(of: used, byDatabaseCount: state.settings.databaseCount) {
+            plan.blockers.append(
+                .blocked(by: .limitReached, of: "cluster:\(state.id)", message: message))
+        }
     }
 
     /// Adds what ``takeOver(for:of:)`` will do, as if the caller did it now.
@@ -222,12 +284,15 @@ extension ClusterService {
         return settings
     }
 
-    private func refusalOfKeys(in state: ClusterState) async throws(ClusterError) -> ClusterError? {
+    private func refusalOfKeys(
+        in slots: SlotSet, _ state: ClusterState
+    ) async throws(ClusterError) -> ClusterError? {
         let keys = try await weighSlots(.keys)
-        let count = keys.sum(of: .all)
+        let count = keys.sum(of: slots)
         guard count == 0 else {
+            let holder = slots == .all ? "the cluster" : "database \(slots)"
             let message =
-                "the cluster has \(count) keys already; set on_conflict to keep or replace, which "
+                "\(holder) has \(count) keys already; set on_conflict to keep or replace, which "
                 + "says what becomes of keys of the same name"
             return .blocked(by: .holdsKeys, of: "cluster:\(state.id)", message: message)
         }
@@ -240,12 +305,11 @@ extension ClusterService {
 
     /// A restore evicts no key. A key that replaces another one counts as needing no more memory.
     private static func shortage(
-        of memory: NodeMemory, for share: ShardCounts, in state: ClusterState
+        of memory: NodeMemory, for share: ShardCounts, times scale: Double
     ) -> Harm? {
         let (counts, limit) = (share.counts, memory.limit.byteCount)
         guard limit > 0, counts.createdCount > 0 else { return nil }
         let size = Double(counts.byteCount / max(1, counts.keyCount) + ImportedKey.storeOverhead)
-        let scale = Double(state.slots.slots(of: share.shard).count) / Double(share.slots.count)
         let need = Int(min(Double(counts.createdCount) * size * scale, 1e18))
         guard need > limit - memory.byteCount else { return nil }
         let message =

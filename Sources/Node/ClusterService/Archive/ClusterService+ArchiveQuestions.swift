@@ -120,6 +120,28 @@ extension ClusterService {
         return found
     }
 
+    /// The databases that the moment of a restore may have keys in, as far as some seconds show.
+    func usedDatabases(
+        of reading: ArchiveReading
+    ) async throws(ClusterError) -> (slots: SlotSet, isComplete: Bool) {
+        let end = deadline(ArchiveQuestion.previewTime / 2)
+        return try await withArchive { archive throws(ArchiveError) in
+            let outcome = await withTaskExecutorPreference(archive.executor) {
+                () -> Result<(slots: SlotSet, isComplete: Bool), ArchiveError> in
+                do throws(ArchiveError) {
+                    let reader = try await reader(of: reading, in: archive)
+                    reader.checkpoint = { () throws(ArchiveError) in
+                        if end <= now() { throw .interrupted("the time is over") }
+                    }
+                    return .success(try await reader.usedDatabases())
+                } catch {
+                    return .failure(error)
+                }
+            }
+            return try outcome.get()
+        }
+    }
+
     private func previewHere(_ order: RestoreOrder, in archive: NodeArchive) async -> ArchiveAnswer
     {
         guard !archive.state.withLock({ exchange(&$0.isPreviewing, with: true) }) else {
@@ -129,7 +151,7 @@ extension ClusterService {
         let (view, end) = (view, deadline(ArchiveQuestion.previewTime))
         var (counted, counts) = (SlotSet(), ArchiveCounts())
         do throws(ArchiveError) {
-            let reader = try await reader(of: order.reading, in: archive)
+            let reader = try await reader(of: order.reading, for: order, in: archive)
             reader.checkpoint = { () throws(ArchiveError) in
                 if end <= now() { throw .interrupted("the time is over") }
             }
@@ -148,7 +170,8 @@ extension ClusterService {
     private func count(_ batch: KeyBatch, replacing: Bool) async -> ArchiveCounts {
         let time = wallMilliseconds()
         let alive = batch.keys.filter { $0.expiry == 0 || $0.expiry >= time }
-        let existing = await keys.perform { [keys] in alive.count { keys.describe($0.name) != nil }
+        let existing = await keys.perform { [keys] in
+            alive.count { keys.describe($0.name, in: $0.database) != nil }
         }
         var counts = ArchiveCounts()
         (counts.keyCount, counts.byteCount) = (batch.keys.count, batch.byteCount)

@@ -71,13 +71,14 @@ extension ClusterService {
         guard let reading = job.order.reading else {
             return try await save(share, of: job, in: history, state, to: archive)
         }
-        let reader = try await reader(of: reading, in: archive)
+        let reader = try await reader(of: reading, for: job.order.restore, in: archive)
         reader.checkpoint = { () throws(ArchiveError) in try requireWork(on: job, in: history) }
+        reader.isVerified = job.record.isWriting
         var counts = ArchiveCounts()
         if let order = job.order.restore, job.record.isWriting {
             return try await restore(share.slots, by: order, of: job, from: reader, in: history)
         } else if job.order.restore != nil {
-            try await reader.verify(share.slots)
+            try await reader.verify(share.slots, databaseCount: state.settings.databaseCount)
         } else {
             try await reader.read(share.slots, matching: nil) { batch in
                 counts.keyCount += batch.keys.count
@@ -95,8 +96,9 @@ extension ClusterService {
         else { throw .interrupted("the job has ended, or has another node") }
     }
 
+    /// - Parameter order: Nil to get the keys as the backup has them.
     func reader(
-        of reading: ArchiveReading, in archive: NodeArchive
+        of reading: ArchiveReading, for order: RestoreOrder? = nil, in archive: NodeArchive
     ) async throws(ArchiveError) -> ArchiveReader {
         guard let catalog = try await archive.location.catalog(of: reading.cluster) else {
             throw .unavailable(
@@ -105,7 +107,8 @@ extension ClusterService {
         }
         return try await ArchiveReader(
             reading, in: catalog, at: archive.location, archive.settings.reader,
-            seed: control.randomNumber())
+            seed: control.randomNumber(), into: order == nil ? nil : view.state.settings.keyspace,
+            database: order?.database)
     }
 
     // MARK: Backups
@@ -118,6 +121,7 @@ extension ClusterService {
         try await confirmLocation(of: state)
         var part = BackupPart(control.randomNumber(), in: history)
         (part.half, part.revision) = (share.half, share.openRevision ?? state.revision)
+        part.keyspace = state.settings.keyspace
         let folder = ArchiveNames(of: state.id).backup(job.id, after: job.record.manifest)
         let writer = PartWriter(part, of: share.slots, to: folder, in: archive.location)
         let saved: BackupPart?
@@ -194,8 +198,8 @@ extension ClusterService {
             )
         }
         try await reader.read(slots, matching: order.pattern) { batch throws(ArchiveError) in
-            let result = try await stream.write(
-                batch.keys, replacing: order.onConflict == .replace, in: history)
+            let result = try await write(
+                batch, by: order, of: job, in: history, retrying: reader.mapping != .slots)
             counts.add(result.counts)
             counts.keyCount += batch.keys.count
             counts.byteCount += batch.byteCount
@@ -205,6 +209,26 @@ extension ClusterService {
             return true
         }
         try await report()
+    }
+
+    /// - Parameter retrying: Whether a batch that the node does not take is sent again. Otherwise
+    ///   its slots begin anew, which is too much work for a whole database.
+    private func write(
+        _ batch: KeyBatch, by order: RestoreOrder, of job: ArchiveJob, in history: History,
+        retrying: Bool
+    ) async throws(ArchiveError) -> WrittenKeys {
+        let (stream, start) = (try requireArchive().stream, now())
+        while true {
+            do throws(ArchiveError) {
+                return try await stream.write(
+                    batch.keys, replacing: order.onConflict == .replace, in: history)
+            } catch {
+                guard retrying, case .unavailable = error else { throw error }
+                _ = await report(error, of: job, failingFor: start.duration(to: now()))
+            }
+            await control.sleep(for: archiveSettings.interval)
+            try requireWork(on: job, in: history)
+        }
     }
 }
 

@@ -69,7 +69,7 @@ struct RestoreWriter {
         case .disturbed(let reason):
             error = .unavailable("it cannot finish a large value, because \(reason)")
         case .refused(let line):
-            let slot = keySlot(calls[0].keys[calls[0].position].name)
+            let slot = calls[0].keys[calls[0].position].slot
             error = .refused("a value of slot \(slot) is refused: \(line)")
         case .created, .replaced, .kept, .expired, .unfinished, nil:
             guard calls[0].position == calls[0].keys.count else { return nil }
@@ -104,7 +104,7 @@ struct RestoreWriter {
             }
             guard let gate, gate.mayRead else { return .blocked("it may not serve its slots") }
             let key = call.keys[call.position]
-            let (slot, size) = (keySlot(key.name), restorer.neededByteCount(for: key))
+            let (slot, size) = (key.slot, restorer.neededByteCount(for: key))
             var request = ServingGate.Request(.slot(slot), isWrite: true)
             request.write = WriteSize(byteCount: size, .grows)
             switch gate.admit(request) {

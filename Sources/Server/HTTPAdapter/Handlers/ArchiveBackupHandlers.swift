@@ -74,6 +74,7 @@ extension ControlHandlers {
             path: catalog.folder(of: backup).path)
         if case .schedule(let name) = backup.origin { document.schedule = name }
         (document.is_partial, document.is_damaged) = (backup.isPartial, backup.isDamaged)
+        if catalog.keyspace != .slots { document.keyspace = "\(catalog.keyspace)" }
         document.verified_at = backup.verifiedAt.map(RFC3339.string)
         return document
     }

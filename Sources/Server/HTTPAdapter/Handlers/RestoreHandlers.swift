@@ -20,6 +20,9 @@ extension KeyRestoreRequestDocument {
         var request = KeyRestoreRequest(
             of: try moment(), in: try ClusterID(ifGiven: cluster_id, at: "/cluster_id"))
         request.pattern = try KeyPattern(text: pattern, encoding: pattern_encoding).bytes
+        request.database = try database.flatMap { number throws(Problem) in
+            Database(try number.limited(to: 0...1_023, at: "/database"))
+        }
         request.onConflict =
             try on_conflict?.choice(\RestoreOrder.Conflict.name, at: "/on_conflict") ?? .refuse
         for (position, part) in (with ?? []).enumerated() {
@@ -68,6 +71,7 @@ extension KeyRestoreRequestDocument {
         let shown = order.pattern.map { reader.role == .admin ? KeyPattern($0) : .redacted }
         pattern = shown?.text
         pattern_encoding = shown?.encoding
+        database = order.database?.index
     }
 }
 

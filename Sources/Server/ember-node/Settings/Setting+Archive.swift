@@ -3,6 +3,7 @@
 
 import ArchiveReplay
 import ClusterService
+import HostSystem
 import KeyArchive
 import ObjectStorage
 
@@ -19,7 +20,9 @@ struct ArchiveConfiguration {
 
     /// Nil without a location.
     func open(stream: any PrimaryStream) -> NodeArchive? {
-        location.map {
+        var settings = settings
+        settings.reader.freeByteCount = { FreeMemory.byteCount() }
+        return location.map {
             NodeArchive(
                 at: $0, url: url, stream: stream, settings: settings,
                 executor: BackgroundExecutor(name: "archive", threadCount: 2))
@@ -60,7 +63,7 @@ extension Setting {
                 "restore-memory", \.archive.settings.reader.scratchByteLimit,
                 .bytes(1 << 20...1 << 40),
                 help: "memory for the keys that a restore replays at a time, beside max-memory; "
-                    + "the largest slot must fit"),
+                    + "the largest slot must fit; a database may also use free memory"),
         ]
     }
 }

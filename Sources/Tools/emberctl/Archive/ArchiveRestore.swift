@@ -1,5 +1,6 @@
 import APIDocuments
 import ArgumentParser
+import EmberCluster
 import HostSystem
 
 /// The options of a restore from the archive, which the nodes carry out.
@@ -73,13 +74,18 @@ struct ArchiveRestore: ParsableArguments {
     }
 
     /// Shows the keys that would change, asks, and follows the operation.
-    func run(with parts: [Restore.Part], _ change: ChangeOptions, _ options: GlobalOptions) throws {
+    func run(
+        of database: Database?, with parts: [Restore.Part], _ change: ChangeOptions,
+        _ options: GlobalOptions
+    ) throws {
         let client = try options.client()
-        let body = KeyRestoreRequestDocument(
+        var request = KeyRestoreRequestDocument(
             backup_id: try backup.map { try source.backup(named: $0, with: client).id },
             at: at?.text, point: point, cluster_id: try source.id(with: client), pattern: match,
             on_conflict: onConflict?.rawValue,
             with: parts.isEmpty ? nil : parts.map(\.rawValue).withoutRepeats)
+        request.database = database?.index
+        let body = request
         var restore = Change(inArchive: try APIRequest("POST", "/v1/restores", json: body), "")
         restore.describe = { plan, _ in body.lines(with: plan.restore) }
         // `latest` goes on while the question is open.
@@ -107,7 +113,9 @@ extension KeyRestoreRequestDocument {
         let name =
             backup_id.map { "the backup \(Format.operationID($0))" }
             ?? point.map { "the restore point \($0)" }
-        let keys = pattern.map { "the keys that match '\($0)'" } ?? "all keys"
+        let keys =
+            (pattern.map { "the keys that match '\($0)'" } ?? "all keys")
+            + (database.map { " (database \($0))" } ?? "")
         let time = (preview?.at ?? at).map { " as of \($0)" } ?? ""
         var lines: [StyledText] = ["restore \(keys)\(time)"]
         let origin = [name, cluster_id.map { "cluster \(Format.id($0))" }].compactMap(\.self)

@@ -98,12 +98,13 @@ struct Backup: ParsableCommand {
             let anybody: UserDocument = try client.get("/v1/users/default", query: fresh)
             let saved = snapshot.saved(wasClosed: !anybody.is_enabled || anybody.needs_password)
             var random = SystemRandomNumberGenerator()
-            var index = BackupIndex(
-                JobID(at: start, using: &random), of: try saved.decoded().id, state: saved)
+            let state = try saved.decoded()
+            var index = BackupIndex(JobID(at: start, using: &random), of: state.id, state: saved)
             let topology: TopologyDocument = try client.get("/v1/topology", query: fresh)
             try requireOwners(in: topology)
             var collector = KeyCollector(
-                topology, client: client, location: location, parallel: parallel,
+                topology, of: state.settings.keyspace, client: client, location: location,
+                parallel: parallel,
                 timeout: stallTimeout.duration)
             index.parts = try collector.run()
             (index.startedAt, index.finishedAt) = (start, NodeClock.wallMilliseconds())
@@ -188,6 +189,8 @@ struct BackupSummary: Encodable {
 
     let directory: String
     let cluster_id: String
+    /// Missing for `slots`.
+    let keyspace: String?
     let revision: UInt64
     let started_at: String
     let finished_at: String
@@ -199,6 +202,7 @@ struct BackupSummary: Encodable {
 
     init(_ manifest: BackupManifest, in directory: String) {
         self.directory = directory
+        keyspace = manifest.keyspace
         (cluster_id, revision) = (manifest.cluster_id, manifest.revision)
         (started_at, finished_at) = (manifest.started_at, manifest.finished_at)
         (key_count, byte_count) = (manifest.key_count, manifest.byte_count)
@@ -226,6 +230,7 @@ struct BackupSummary: Encodable {
             "\(verb, .green) \(content), \(Format.count(users.count, "user")) and the settings.")
         lines.append(
             "\(directory) has cluster \(Format.id(cluster_id)) as of \(started_at).")
+        if let keyspace { lines.append("Its keyspace is \(keyspace).") }
         if !unassigned_slots.isEmpty {
             lines.append(
                 "\("warning:", .yellow) the slots \(Format.slots(unassigned_slots)) had no owner")

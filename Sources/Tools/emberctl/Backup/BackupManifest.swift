@@ -25,11 +25,14 @@ struct BackupManifest: Codable, Hashable, Sendable {
     }
 
     static let fileName = "manifest.json"
-    static let currentFormat = 1
+    /// Format 2 has ``keyspace``. The keyspace `slots` stays at 1, which 0.6.0 reads.
+    static let currentFormat = 2
     private static let blankChecksum = UInt64.zero.hexadecimal
 
     /// The version of this document. A reader refuses a higher one.
-    var format = BackupManifest.currentFormat
+    var format = 1
+    /// `databases`; missing for `slots`.
+    var keyspace: String?
     var cluster_id: String
     /// The revision of the topology when the backup began.
     var revision: UInt64
@@ -60,6 +63,11 @@ struct BackupManifest: Codable, Hashable, Sendable {
 extension BackupManifest {
     private struct Version: Decodable {
         var format: Int
+    }
+
+    var keyspaceKind: KeyspaceKind {
+        get { keyspace == "databases" ? .databases : .slots }
+        set { (format, keyspace) = newValue == .databases ? (2, "databases") : (1, nil) }
     }
 
     /// The bytes of the file, with their checksum.

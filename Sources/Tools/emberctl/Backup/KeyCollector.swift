@@ -13,6 +13,7 @@ struct KeyCollector {
 
     private let client: APIClient
     private let location: ArchiveLocation
+    private let keyspace: KeyspaceKind
     private let parallel: Int
     private let timeout: Duration
     private var topology: TopologyDocument
@@ -28,12 +29,14 @@ struct KeyCollector {
 
     /// - Parameter timeout: The collector gives up when no slot has been completed for so long.
     init(
-        _ topology: TopologyDocument, client: APIClient, location: ArchiveLocation, parallel: Int,
+        _ topology: TopologyDocument, of keyspace: KeyspaceKind, client: APIClient,
+        location: ArchiveLocation, parallel: Int,
         timeout: Duration
     ) {
         self.topology = topology
         self.client = client
         self.location = location
+        self.keyspace = keyspace
         self.parallel = parallel
         self.timeout = timeout
         plan = BackupPlan(
@@ -84,7 +87,7 @@ struct KeyCollector {
         for fetch in plan.start(in: shards, openings: openings, limit: parallel) {
             let nodes = fetch.sources.compactMap { topology.node(withID: $0.node.description) }
             let clients = nodes.map { client.pinned(to: client.endpoint(of: $0)) }
-            downloads.append(ShardDownload(fetch, from: clients, to: location))
+            downloads.append(ShardDownload(fetch, of: keyspace, from: clients, to: location))
         }
         // Slots may be waiting for an owner, or for their keys to return.
         if plan.running.isEmpty { stalledSince = stalledSince ?? .now }

@@ -36,7 +36,7 @@ struct PartsBackup: SavedBackup {
             files.append(file)
             parts[file.name] = own
         }
-        manifest = BackupManifest(
+        var manifest = BackupManifest(
             cluster_id: index.cluster.description, revision: state.revision,
             started_at: RFC3339.string(milliseconds: index.startedAt),
             finished_at: RFC3339.string(milliseconds: index.finishedAt),
@@ -45,6 +45,8 @@ struct PartsBackup: SavedBackup {
             settings: ClusterConfigDocument(state.settings, at: state.featureLevel),
             users: state.access.users.map(\.name), was_closed: index.state.wasClosed,
             snapshot: SnapshotDocument(of: state, bytes: index.state.bytes))
+        manifest.keyspaceKind = index.keyspace
+        self.manifest = manifest
         self.name = name
         self.folder = folder
         self.location = location

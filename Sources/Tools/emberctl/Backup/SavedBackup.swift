@@ -34,7 +34,9 @@ extension SavedBackup {
         var (keyCount, faults) = (0, [String]())
         for file in manifest.files {
             let input = open(file)
-            var check = FileCheck(slots: SlotSet(documents: file.slots), keyCount: file.key_count)
+            var check = FileCheck(
+                slots: SlotSet(documents: file.slots), keyCount: file.key_count,
+                in: manifest.keyspaceKind)
             var isAtEnd = false
             while !isAtEnd {
                 let bytes: [UInt8]

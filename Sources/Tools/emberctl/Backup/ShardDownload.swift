@@ -29,11 +29,14 @@ final class ShardDownload: Sendable {
     private let isStopped = Mutex(false)
 
     /// - Parameter clients: One for each source of the fetch.
-    init(_ fetch: BackupPlan.Fetch, from clients: [APIClient], to location: ArchiveLocation) {
+    init(
+        _ fetch: BackupPlan.Fetch, of keyspace: KeyspaceKind, from clients: [APIClient],
+        to location: ArchiveLocation
+    ) {
         self.fetch = fetch
         let thread = startThread { [self] in
             let writer = FetchWriter(
-                fetch, id: .random(in: 0 ... .max), to: BackupFolder(), in: location)
+                fetch, of: keyspace, id: .random(in: 0 ... .max), to: BackupFolder(), in: location)
             var outcome = Outcome()
             do { try run(writer, from: clients, location.sizes) } catch { outcome.error = error }
             outcome.parts = writer.parts

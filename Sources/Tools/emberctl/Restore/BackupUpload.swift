@@ -1,6 +1,7 @@
 import APIDocuments
 import EmberCluster
 import HostSystem
+import KeyArchive
 import KeyBackup
 import RDBFormat
 
@@ -10,6 +11,9 @@ final class BackupUpload {
     /// The backup, for people.
     let summary: String
     let tally: KeyTally
+    /// The slots of the backup that have keys.
+    let usedSlots: SlotSet
+    let mapping: KeyMapping
     private let backup: any SavedBackup
     private let files: [(file: BackupManifest.File, byteCount: Int)]
     /// The last piece and what was read beyond it, from this offset of the upload on.
@@ -18,7 +22,8 @@ final class BackupUpload {
     private var input: (next: SavedBackup.Input, end: Int)?
 
     /// Verifies all files, and takes those that have keys of the slots.
-    init(verifying backup: any SavedBackup, slots: SlotSet) throws {
+    init(verifying backup: any SavedBackup, slots: SlotSet, by mapping: KeyMapping = .slots) throws
+    {
         let manifest = backup.manifest
         let chosen = manifest.files.filter {
             !SlotSet(documents: $0.slots).intersection(slots).isEmpty
@@ -26,15 +31,21 @@ final class BackupUpload {
         guard !chosen.isEmpty else {
             throw CommandError("no shard had these slots when the backup was made")
         }
-        let keyCount = chosen.reduce(0) { $0 + $1.key_count }
+        var keyCount = chosen.reduce(0) { $0 + $1.key_count }
+        var (used, converted) = (SlotSet(), MappedFile(by: mapping))
         var values = ValueCheck()
         var memory = [UInt64](repeating: 0, count: HashSlot.count)
         var (isDamaged, sizes) = (false, [String: Int]())
         let now = NodeClock.wallMilliseconds()
         var tally = KeyTally(at: now)
-        try backup.verify { key in
+        try backup.verify { found in
+            if let slot = found.database?.slot, !used.contains(slot) { used.insert(slot) }
+            guard let key = mapping.map(found) else {
+                keyCount -= 1
+                return
+            }
             guard key.expiry == 0 || key.expiry >= now else { return }
-            let slot = keySlot(key.name)
+            let slot = key.slot
             if !key.hasExpiringFields {
                 tally.count(in: slot, expiry: key.expiry == 0 ? nil : key.expiry)
             }
@@ -44,19 +55,24 @@ final class BackupUpload {
                 isDamaged = true
             }
         } copy: { file, piece in
-            sizes[file.name, default: 0] += piece.count
+            sizes[file.name, default: 0] += try converted.convert(piece).count
+            if piece.isEmpty { converted = MappedFile(by: mapping) }
         }
         if isDamaged { throw CommandError(ImportedKey.damagedValue) }
         self.tally = tally
+        self.mapping = mapping
+        usedSlots = used
         self.backup = backup
         files = chosen.map { ($0, sizes[$0.name] ?? 0) }
         let byteCount = files.reduce(0) { $0 + $1.byteCount }
         summary =
             "\(Format.count(chosen.count, "file")) of \(manifest.started_at), with "
             + "\(Format.count(keyCount, "key")) (\(Format.bytes(byteCount)))"
+        let targets = slots.intersection(mapping.targetSlots)
         document = UploadDocument(
-            name: "backup-\(backup.identity)", byte_count: byteCount, key_count: keyCount,
-            slots: slots == .all ? nil : slots.ranges.map { SlotRangeInput($0) },
+            name: "backup-\(backup.identity)" + (mapping.database.map { "-database-\($0)" } ?? ""),
+            byte_count: byteCount, key_count: keyCount,
+            slots: targets == .all ? nil : targets.ranges.map { SlotRangeInput($0) },
             slot_byte_counts: memory)
     }
 
@@ -85,10 +101,23 @@ final class BackupUpload {
     /// The next bytes. The offset is behind the last ones, or the start of a file.
     private func read(at offset: Int) throws -> [UInt8] {
         let (file, range) = file(at: offset)
-        if offset == range.lowerBound { input = (backup.open(file), range.upperBound) }
+        if offset == range.lowerBound { input = (open(file), range.upperBound) }
         guard let bytes = try input?.next(), (1...range.upperBound - offset).contains(bytes.count)
         else { throw CommandError("\(backup.name) has changed since it was verified") }
         return bytes
+    }
+
+    private func open(_ file: BackupManifest.File) -> SavedBackup.Input {
+        let input = backup.open(file)
+        var converted = MappedFile(by: mapping)
+        return {
+            while case let piece = try input(), !piece.isEmpty {
+                let bytes = try converted.convert(piece)
+                if !bytes.isEmpty { return bytes }
+                try Interrupt.check()
+            }
+            return []
+        }
     }
 
     private func file(at offset: Int) -> (file: BackupManifest.File, range: Range<Int>) {

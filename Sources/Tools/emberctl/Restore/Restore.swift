@@ -2,6 +2,7 @@ import APIDocuments
 import ArgumentParser
 import EmberCluster
 import HostSystem
+import KeyArchive
 
 struct Restore: ParsableCommand {
     /// What a backup has beside its keys.
@@ -31,6 +32,20 @@ struct Restore: ParsableCommand {
             "Restores only the keys of these slots, as in 0-99,200, and nothing else.",
             valueName: "ranges"), transform: SlotSet.parse)
     var slots: SlotSet?
+
+    @Option(
+        help: ArgumentHelp(
+            """
+            Restores only this database. A sharded cluster gets its keys, and the keys of a sharded \
+            cluster go into it; there it is 0 by default.
+            """, valueName: "number"),
+        transform: {
+            guard let number = Int($0), number < 1_024, let database = Database(number) else {
+                throw ValidationError("a database is a number from 0 to 1023")
+            }
+            return database
+        })
+    var database: Database?
 
     @Flag(
         help: """
@@ -90,24 +105,34 @@ struct Restore: ParsableCommand {
     /// A cluster that takes a merge is in use, so it keeps what it has unless the operator asks.
     private func takes(_ part: Part) -> Bool {
         let isSkipped = [Part.users: skipUsers, .settings: skipSettings, .functions: skipFunctions]
-        return slots == nil && isSkipped[part] == false && (!merge || additions.contains(part))
+        return isSkipped[part] == false && (!merge || additions.contains(part))
     }
 
     func run() throws {
-        guard let directory else { return try archive.run(with: additions, change, options) }
+        guard let directory else {
+            return try archive.run(of: database, with: additions, change, options)
+        }
         let backup = try keys.backup(in: directory)
         let client = try options.client()
         // A wrong address or token shows before the files are read.
         try client.topology()
-        let upload = try BackupUpload(verifying: backup, slots: slots ?? .all)
+        let config: ClusterConfigDocument = try client.get("/v1/cluster/config")
+        let mapping = try mapping(from: backup.manifest.keyspaceKind, to: config)
+        let upload = try BackupUpload(verifying: backup, slots: slots ?? .all, by: mapping)
+        let count = config.values["databases"].flatMap { Int("\($0)") } ?? 1
+        if let refusal = mapping.refusal(of: upload.usedSlots, byDatabaseCount: count) {
+            throw CommandError(refusal)
+        }
+        // The other slots or databases of the cluster may be in use.
+        let isWhole = slots == nil && (database == nil || mapping.target == .slots || merge)
         var order = ImportRequestDocument(upload: upload.document, merge: merge)
         order.allow_eviction = allowEviction ? true : nil
         var plan = try RestorePlan(order, client: client)
-        if slots == nil { try plan.addUsers(of: backup.manifest, areSkipped: !takes(.users)) }
-        if takes(.settings) { try plan.addSettings(of: backup.manifest) }
-        if takes(.functions) { try plan.addFunctions(of: backup.manifest) }
+        if isWhole { try plan.addUsers(of: backup.manifest, areSkipped: !takes(.users)) }
+        if isWhole, takes(.settings) { try plan.addSettings(of: backup.manifest) }
+        if isWhole, takes(.functions) { try plan.addFunctions(of: backup.manifest) }
         try plan.addKeys(upload)
-        if merge, slots == nil {
+        if merge, isWhole {
             plan.noteKept(Part.allCases.filter { !takes($0) }.map(\.rawValue))
         }
         guard try plan.review(change, options.output) else { return }
@@ -118,6 +143,25 @@ struct Restore: ParsableCommand {
             try checkKeyCounts(against: upload.tally, with: client)
         }
         try report(operation)
+    }
+
+    private func mapping(
+        from source: KeyspaceKind, to config: ClusterConfigDocument
+    ) throws -> KeyMapping {
+        let hasDatabases = config.values["keyspace"].map { "\($0)" } == "databases"
+        let mapping = KeyMapping(
+            from: source, to: hasDatabases ? .databases : .slots, database: database)
+        guard !mapping.hasNoPlace(for: database) else {
+            throw CommandError(
+                "the backup and the cluster have the keyspace slots, with database 0 only",
+                hint: "leave --database out", status: .usage)
+        }
+        guard slots == nil || mapping == .slots else {
+            throw CommandError(
+                "--slots needs a backup and a cluster of the keyspace slots",
+                hint: "--database restores one database", status: .usage)
+        }
+        return mapping
     }
 
     /// Compares the number of keys in each slot with the backup's. An open slot has keys on two

@@ -1,5 +1,6 @@
 import APIDocuments
 import EmberCluster
+import KeyArchive
 
 /// The requests of a restore, with the result of their dry runs.
 ///
@@ -89,7 +90,12 @@ struct RestorePlan {
             }
         }
         lines.append("load \(upload.summary)")
-        for step in own.plan {
+        let mapping = upload.mapping
+        warnings += mapping.warnings(about: upload.usedSlots)
+        if let database = mapping.database {
+            lines.append("  \(mapping.source == .slots ? "into" : "of") database \(database)")
+        }
+        for step in own.plan where mapping.target == .slots {
             let shard = topology.name(ofSubject: step.subject)
             lines.append("  slots \(Format.slots(step.slots)) into \(shard)")
         }

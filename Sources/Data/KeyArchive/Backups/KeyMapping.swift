@@ -1,0 +1,112 @@
+// Which keys a restore takes, and where they go (DESIGN D29).
+//
+//     backup      cluster     database
+//     slots       slots       none
+//     databases   databases   only this one is restored, under its number; none for all
+//     databases   slots       this one is spread over the slots; by default 0
+//     slots       databases   all keys go into this one; by default 0
+
+package import EmberCluster
+package import RDBFormat
+
+/// The way from the keyspace of a backup to that of the cluster which restores it.
+package struct KeyMapping: Hashable, Sendable {
+    package let source: KeyspaceKind
+    package let target: KeyspaceKind
+    /// Nil if all keys stay in their slots.
+    package let database: Database?
+
+    /// Between two sharded clusters.
+    package static let slots = KeyMapping(from: .slots, to: .slots, database: nil)
+
+    /// - Parameter database: The one that the operator has named. It is ignored between two sharded
+    ///   clusters; see ``hasNoPlace(for:)``.
+    package init(from source: KeyspaceKind, to target: KeyspaceKind, database: Database?) {
+        self.source = source
+        self.target = target
+        self.database = source != target ? database ?? .zero : source == .slots ? nil : database
+    }
+
+    /// Whether the operator has named a database that neither side can have.
+    package func hasNoPlace(for named: Database?) -> Bool {
+        self == .slots && named ?? .zero != .zero
+    }
+
+    /// The slots of the cluster that can get keys.
+    package var targetSlots: SlotSet {
+        target == .databases ? database.map { SlotSet($0.slot) } ?? .all : .all
+    }
+
+    /// The slots of the backup that can have keys for these slots of the cluster.
+    package func sourceSlots(for slots: SlotSet) -> SlotSet {
+        let wanted = slots.intersection(targetSlots)
+        guard source != target, !wanted.isEmpty, let database else { return wanted }
+        return source == .slots ? .all : SlotSet(database.slot)
+    }
+
+    /// The key as the cluster gets it; nil if it is left out.
+    package func map(_ key: ImportedKey) -> ImportedKey? {
+        guard let database else { return key }
+        guard key.database ?? database == database else { return nil }
+        var mapped = key
+        mapped.database = target == .databases ? database : nil
+        return mapped
+    }
+
+    /// A sentence if the cluster has too few databases.
+    ///
+    /// - Parameter used: The slots of the backup that have keys.
+    package func refusal(of used: SlotSet, byDatabaseCount count: Int) -> String? {
+        guard target == .databases, let highest = (database?.slot ?? used.ranges.last?.end)?.index,
+            highest >= count
+        else { return nil }
+        return "the restore needs database \(highest), but the cluster has \(count) databases; "
+            + "raise the setting databases to \(highest + 1)"
+            + (database == nil ? ", or restore one database at a time" : "")
+    }
+
+    /// Sentences that name the databases which a sharded cluster does not get, and say if the
+    /// chosen one is empty.
+    ///
+    /// - Parameter used: The slots of the backup that have keys.
+    package func warnings(about used: SlotSet) -> [String] {
+        guard source == .databases, let database else { return [] }
+        var warnings = used.contains(database.slot) ? [] : ["database \(database) has no keys"]
+        let others = used.subtracting(SlotSet(database.slot))
+        if target == .slots, !others.isEmpty {
+            let numbers = others.ranges.map(\.description).joined(separator: ", ")
+            warnings.append(
+                "a sharded cluster takes only database \(database); these databases are left out: "
+                    + numbers)
+        }
+        return warnings
+    }
+}
+
+/// Makes the RDB file that a cluster must load from a file of a backup, piece by piece. The same
+/// file always gives the same bytes.
+package struct MappedFile {
+    private let mapping: KeyMapping
+    private var parser: RDBStream
+    private var input = InputBytes()
+    private var file = RDBFile(now: 0)
+
+    package init(by mapping: KeyMapping) {
+        self.mapping = mapping
+        parser = RDBStream(of: mapping.source)
+        if mapping.target == .databases, let database = mapping.database {
+            file.append(RDBFile.selection(of: database))
+        }
+    }
+
+    /// Takes the next bytes of a verified file, and returns the next bytes of the new one, if any.
+    package mutating func convert(_ bytes: [UInt8]) throws(RDBError) -> [UInt8] {
+        guard mapping.database != nil else { return bytes }
+        input.append(bytes)
+        while let item = try parser.next(from: &input) {
+            if item == .end { return file.finish() }
+            if case .key(let found) = item, let key = mapping.map(found) { file.append(key) }
+        }
+        return file.take()
+    }
+}
