@@ -122,23 +122,26 @@ public final class MigrationNode {
 
     /// Executes a Redis command on keys, such as `SET`, `GET` or `DBSIZE`.
     ///
-    /// Commands about connections, transactions or the server get an error reply.
+    /// Commands about connections, transactions or the server get an error reply. In a cluster with
+    /// databases, all keys are in database 0.
     ///
     /// - Parameter arguments: The name of the command, then its arguments. It must not be empty.
     public func execute(_ arguments: [[UInt8]]) -> Outcome {
         var reply = ReplyWriter()
+        let database = state?.settings.keyspace.firstDatabase
         let diversion: Outcome? = withCommandFrame(arguments) { frame in
             guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return nil }
             guard id.isExecutedByKeyspace else { return .error("ERR not a command on keys") }
             var slot = SlotRange.all.start
-            switch CommandTable.standard.routing(of: frame, for: id, in: nil) {
+            switch CommandTable.standard.routing(of: frame, for: id, in: database) {
             case .crossSlot: return .error("CROSSSLOT Keys in request don't hash to the same slot")
             case .anywhere: if id.touchesAllKeys, isHandingOver { return .wait }
             case .slot(let keySlot):
                 if let diversion = self.diversion(of: keySlot) { return diversion }
                 slot = keySlot
             }
-            keyspace.execute(KeyspaceCall(id, frame, slot: slot, now: wallClock()), into: &reply)
+            let call = KeyspaceCall(id, frame, slot: slot, in: database, now: wallClock())
+            keyspace.execute(call, into: &reply)
             return nil
         }
         return diversion ?? .reply(Array(reply.bytes))

@@ -8,6 +8,7 @@ import Testing
 @testable import Simulator
 
 /// One process after the other writes to one disk, and each ends in the middle of something.
+/// The seeds from 13 on have databases.
 @Suite struct CrashTests {
     private struct Run {
         /// The digest of the keys at each offset of the stream that was the end of a command.
@@ -46,7 +47,7 @@ import Testing
         #expect(run.digests[offset] == kept.digest, "other keys at \(offset)")
     }
 
-    @Test(arguments: 1...12) func `a killed process loses nothing that it had written`(
+    @Test(arguments: 1...15) func `a killed process loses nothing that it had written`(
         seed: UInt64
     ) throws {
         var generator = SplitMix64(seed: seed)
@@ -56,13 +57,14 @@ import Testing
             volume.operationsUntilCrash = nil
             let kept = try KeptStore(volume)
             expectKept(kept, from: run.written, run)
+            kept.use(seed > 12 ? .databases : .slots)
             kept.lead(since: bootCount)
             volume.operationsUntilCrash = generator.below(120)
             live(kept, &run, &generator)
         }
     }
 
-    @Test(arguments: 1...12) func `a power cut loses only what was not flushed`(
+    @Test(arguments: 1...15) func `a power cut loses only what was not flushed`(
         seed: UInt64
     ) throws {
         var generator = SplitMix64(seed: seed)
@@ -72,6 +74,7 @@ import Testing
             volume.operationsUntilCrash = nil
             let kept = try KeptStore(volume)
             expectKept(kept, from: run.flushed, run)
+            kept.use(seed > 12 ? .databases : .slots)
             kept.lead(since: bootCount)
             volume.operationsUntilCrash = generator.below(120)
             live(kept, &run, &generator)

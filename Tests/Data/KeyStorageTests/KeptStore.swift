@@ -5,6 +5,7 @@ import Keyspace
 import RESPCodec
 import ShardReplication
 @testable import Simulator
+import TestKit
 
 /// A store whose journal goes to a simulated disk, as one process has them.
 final class KeptStore: KeyLogHost {
@@ -22,6 +23,8 @@ final class KeptStore: KeyLogHost {
     let repair: String?
     private(set) var writer: KeyLogWriter<SimDisk>
     private(set) var failure: String?
+    /// The one that the client has selected; nil in the keyspace `slots`.
+    var database: Database?
     private let signature: JournalWriter
     private let now: Int64 = 1_700_000_000_000
 
@@ -73,6 +76,12 @@ final class KeptStore: KeyLogHost {
         store.boot = Boot(epoch: since, nonce: 1)
         store.lead(
             History(shard: Self.shard, since: since, boot: store.boot), isFollowed: isFollowed)
+    }
+
+    /// The node's cluster has this keyspace. Call it before ``lead(since:isFollowed:)``.
+    func use(_ keyspace: KeyspaceKind) {
+        (store.keyspaceKind, database) = (keyspace, keyspace.firstDatabase)
+        if keyspace == .databases { store.keyspace.follow(.everySlot(in: keyspace), at: .zero) }
     }
 
     // MARK: The disk
@@ -155,8 +164,11 @@ final class KeptStore: KeyLogHost {
             let table = CommandTable.standard
             guard let id = table.resolve(frame, into: &reply) else { return }
             var slot = HashSlot(0)!
-            if case .slot(let found) = table.routing(of: frame, for: id, in: nil) { slot = found }
-            store.keyspace.execute(KeyspaceCall(id, frame, slot: slot, now: now), into: &reply)
+            if case .slot(let found) = table.routing(of: frame, for: id, in: database) {
+                slot = found
+            }
+            store.keyspace.execute(
+                KeyspaceCall(id, frame, slot: slot, in: database, now: now), into: &reply)
         }
         return String(decoding: reply.bytes, as: UTF8.self)
     }
@@ -165,12 +177,14 @@ final class KeptStore: KeyLogHost {
     func write(using generator: inout SplitMix64) {
         let key = "{t\(generator.below(3))}\(generator.below(12))"
         let value = String(repeating: "v", count: generator.below(60))
+        if database != nil { database = Database(Self.slots[generator.below(3)]) }
         switch generator.below(8) {
         case 0: send("APPEND", key, value)
         case 1: send("INCR", key + "n")
         case 2: send("DEL", key)
         case 3: send("SET", key, value, "PX", "\(1 + generator.below(100_000))")
         case 4 where generator.below(20) == 0: send("FLUSHALL")
+        case 4 where database != nil && generator.below(10) == 0: send("FLUSHDB")
         case 5 where generator.below(10) == 0:
             send("SET", "{t0}large", String(repeating: value, count: 200))
         case 6 where generator.below(4) == 0: send("APPEND", "{t0}large", value)

@@ -3,7 +3,7 @@ import Keyspace
 import RESPCodec
 import Testing
 
-/// A client that can wait, with all its keys in slot 0.
+/// A client that can wait, with all its keys in slot 0, which may be database 0.
 final class BlockedClient: @unchecked Sendable {
     private let keyspace: EmbeddedKeyspace<UnguardedPartitions>
     private let now: Int64

@@ -16,6 +16,11 @@ import Testing
     func `copies and replicas end equal to their source`(seed: UInt64) throws {
         try CopyWorld(seed: seed).run(stepCount: 1_000)
     }
+
+    /// Only the primary has a topology.
+    @Test(arguments: seeds) func `so they do with databases`(seed: UInt64) throws {
+        try CopyWorld(seed: seed, hasDatabases: true).run(stepCount: 1_000)
+    }
 }
 
 /// A store and the stream of its effects.
@@ -115,12 +120,15 @@ private final class CopyWorld {
     private var copies: [RunningCopy] = []
     private var finishedCount = 0
 
-    init(seed: UInt64) {
+    private var hasDatabases: Bool { primary.server.store.database != nil }
+
+    init(seed: UInt64, hasDatabases: Bool = false) {
         self.seed = seed
         var writer = RandomWriter(seed: seed)
         primary = Source(.random(&writer))
         replica = Source(.random(&writer))
         replica.server.keyspace.take(.replica)
+        if hasDatabases { primary.server.store.useDatabases() }
         self.writer = writer
     }
 
@@ -135,7 +143,7 @@ private final class CopyWorld {
         try expectEqual(replica.server, primary.server, "the replica")
         #expect(replica.tape.bytes == primary.tape.bytes, "seed \(seed)")
         #expect(finishedCount > 0, "seed \(seed)")
-        try expectRestoredValuesAreEqual()
+        if !hasDatabases { try expectRestoredValuesAreEqual() }
     }
 
     private func followPrimary() throws {
@@ -164,7 +172,9 @@ private final class CopyWorld {
     }
 
     private func newCopy() -> RunningCopy {
-        let kind = RunningCopy.Kind.allCases[writer.below(3)]
+        var kind = RunningCopy.Kind.allCases[writer.below(3)]
+        // A database never migrates.
+        if hasDatabases, kind == .migration { kind = .synchronization }
         return RunningCopy(
             kind, of: kind == .baseOfReplica ? replica : primary,
             into: .random(&writer),
@@ -197,8 +207,13 @@ private final class CopyWorld {
         let now = source.store.now
         defer { source.store.now = now }
         (copy.store.now, source.store.now) = (0, 0)
-        let difference = try copy.firstDifference(from: source)?.after(writer.history)
-        try #require(difference == nil, "seed \(seed), \(what): \(difference?.description ?? "")")
+        let databases: [Database?] = hasDatabases ? RandomWriter.slots.map { Database($0) } : [nil]
+        for database in databases {
+            (copy.store.database, source.store.database) = (database, database)
+            let difference = try copy.firstDifference(from: source)?.after(writer.history)
+            let text = difference?.description ?? ""
+            try #require(difference == nil, "seed \(seed), \(what): \(text)")
+        }
         for slot in RandomWriter.slots {
             let digests = [copy, source].map { $0.keyspace.digest(of: slot).digest }
             try #require(digests[0] == digests[1], "seed \(seed), \(what), slot \(slot)")

@@ -29,7 +29,8 @@ struct TapeText {
                 position += EffectHead.byteCount + head.bodyByteCount
                 let body = UnsafeRawBufferPointer(
                     rebasing: bytes[EffectHead.byteCount...].prefix(head.bodyByteCount))
-                let slotsText = head.slot.map { "\($0)" } ?? "all"
+                let slotsText =
+                    head.database.map { "db\($0)" } ?? head.slot.map { "\($0)" } ?? "all"
                 guard head.kind == .commands else {
                     return "\(slotsText): \(head.kind) \(body.first.map { "\($0)" } ?? "none")"
                 }

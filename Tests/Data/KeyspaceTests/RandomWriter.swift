@@ -6,7 +6,7 @@ import TestKit
 
 /// Sends random commands of the grammar, some of them in units, and lets time pass.
 struct RandomWriter {
-    /// Of all keys that it writes to.
+    /// Of all keys that it writes to. They are also its databases, if the store has such.
     static let slots = tags.map { keySlot($0) }
     private static let tags = ["{t0}", "{t1}", "{t2}"]
 
@@ -33,14 +33,20 @@ struct RandomWriter {
         let index = slot.flatMap { below(4) > 0 ? Self.slots.firstIndex(of: $0) : nil } ?? below(3)
         generator.tag = Self.tags[index]
         defragment(Self.slots[index], of: store)
+        if store.database != nil {
+            // All databases have keys of the same names.
+            (store.database, generator.tag) = (Database(Self.slots[index]), Self.tags[0])
+            if below(12) == 0 { return runUnitOfDatabases(on: store) }
+        }
         switch below(80) {
         case 0: store.now += Int64(below(3_000))
         case 1: _ = store.keyspace.expireSome(now: store.now, limit: 3)
         case 2: generator.chooseRows()
         case 3, 4, 5, 6:
-            let slot = Self.slots[index]
+            let (slot, database) = (Self.slots[index], store.database)
             let requests = (0...below(4)).map { _ in next() }
-            _ = store.unit(.slot(slot), requests.filter { Self.routing($0) == .slot(slot) })
+            _ = store.unit(
+                .slot(slot), requests.filter { Self.routing($0, in: database) == .slot(slot) })
         case 7, 8:
             let requests = (0...below(4)).map { _ in
                 generator.tag = Self.tags[below(3)]
@@ -50,6 +56,19 @@ struct RandomWriter {
         case 9, 10, 11, 12: runScript(in: Self.slots[index], on: store)
         default: send(next(), to: store)
         }
+    }
+
+    /// Commands on several databases, with flushes. Half of those with a savepoint are undone.
+    private mutating func runUnitOfDatabases(on store: borrowing StoreHarness) {
+        let requests = (0...below(6)).map { _ in
+            switch below(40) {
+            case 0: Request(words: "FLUSHALL")
+            case 1..<5: Request(words: "FLUSHDB")
+            case 5..<15: Request(words: "SELECT", "\(Self.slots[below(3)])")
+            default: next()
+            }
+        }
+        _ = store.unitReplies(.allSlots, requests, undoing: [nil, false, true, true][below(4)])
     }
 
     private mutating func defragment(_ slot: HashSlot, of store: borrowing StoreHarness) {
@@ -62,14 +81,15 @@ struct RandomWriter {
     /// Most of these scripts are undone. No copy and no replica may show a trace of them.
     private mutating func runScript(in slot: HashSlot, on store: borrowing StoreHarness) {
         let unit = ScriptUnit(store.keyspace.partitions)
-        let now = store.now
+        let (now, database) = (store.now, store.database)
         var reply = ReplyWriter(capacity: 256)
         unit.hold(below(4) == 0 ? .allSlots : .slot(slot))
         for request in (0...below(6)).map({ _ in next() })
-        where Self.routing(request) == .slot(slot) {
+        where Self.routing(request, in: database) == .slot(slot) {
             withCommandFrame(request) { frame in
                 guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return }
-                unit.execute(KeyspaceCall(id, frame, slot: slot, now: now), into: &reply)
+                let call = KeyspaceCall(id, frame, slot: slot, in: database, now: now)
+                unit.execute(call, into: &reply)
             }
         }
         below(4) == 0 ? unit.commit() : unit.undo()
@@ -97,11 +117,11 @@ struct RandomWriter {
         }
     }
 
-    private static func routing(_ request: Request) -> KeyRouting? {
+    private static func routing(_ request: Request, in database: Database? = nil) -> KeyRouting? {
         var reply = ReplyWriter(capacity: 256)
         return withCommandFrame(request) { frame in
             CommandTable.standard.resolve(frame, into: &reply)
-                .map { CommandTable.standard.routing(of: frame, for: $0, in: nil) }
+                .map { CommandTable.standard.routing(of: frame, for: $0, in: database) }
         }
     }
 }

@@ -1,6 +1,7 @@
 import EmberCluster
 import Keyspace
 import RESPCodec
+import TestKit
 
 /// A store with one client, which sends requests as the adapter would.
 struct StoreHarness: ~Copyable {
@@ -11,11 +12,19 @@ struct StoreHarness: ~Copyable {
     /// cluster.
     var usesOneSlot = false
     var replyByteLimit = Int.max
+    /// The one that the client has selected; nil in the keyspace `slots`.
+    var database: Database?
 
     init(partitionCount: Int = 4, seed: UInt64 = 1) {
         keyspace = EmbeddedKeyspace(
             UnguardedPartitions(
                 partitionCount: partitionCount, seed: HashSeed(low: seed, high: ~seed)))
+    }
+
+    /// The store serves all databases from now on, and the client is in the first.
+    mutating func useDatabases() {
+        keyspace.follow(.everySlot(in: .databases), at: .zero)
+        database = .zero
     }
 
     /// Parses, resolves, routes, executes; the reply as text.
@@ -49,7 +58,7 @@ struct StoreHarness: ~Copyable {
         var reply = ReplyWriter(version: version)
         reply.byteLimit = replyByteLimit
         withCommandFrame(words) { frame in
-            guard var call = call(frame, into: &reply) else { return }
+            guard var call = call(frame, in: database, into: &reply) else { return }
             call.waiter = waiter.map { .passUnretained($0) }
             keyspace.execute(call, into: &reply)
         }
@@ -57,7 +66,7 @@ struct StoreHarness: ~Copyable {
         return Array(reply.bytes)
     }
 
-    /// The replies of the commands, executed as one unit.
+    /// The replies of the commands, executed as one unit. A `SELECT` holds until its end.
     func unit(_ scope: UnitScope, _ commands: [String]...) -> String {
         unit(scope, commands.map { $0.map { Array($0.utf8) } })
     }
@@ -66,29 +75,40 @@ struct StoreHarness: ~Copyable {
         String(decoding: unitReplies(scope, commands), as: UTF8.self)
     }
 
-    func unitReplies(_ scope: UnitScope, _ commands: [[[UInt8]]]) -> [UInt8] {
+    /// - Parameter undoing: Whether to undo the unit. Nil: it has no savepoint.
+    func unitReplies(_ scope: UnitScope, _ commands: [[[UInt8]]], undoing: Bool? = nil) -> [UInt8] {
         var reply = ReplyWriter(version: version)
+        var database = database
+        let savepoint = Savepoint()
         keyspace.withUnit(scope) { unit in
             for words in commands {
+                if database != nil, words[0] == Array("SELECT".utf8) {
+                    database = Database(Int(String(decoding: words[1], as: UTF8.self))!)
+                    continue
+                }
                 withCommandFrame(words) { frame in
-                    guard let call = call(frame, into: &reply) else { return }
-                    unit.execute(call, into: &reply)
+                    guard let call = call(frame, in: database, into: &reply) else { return }
+                    guard undoing != nil else { return unit.execute(call, into: &reply) }
+                    savepoint.execute(call, in: unit, into: &reply)
                 }
             }
+            if undoing == true { savepoint.undo(in: unit) } else { savepoint.commit(in: unit) }
         }
         return Array(reply.bytes)
     }
 
     private func execute(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        guard let call = call(frame, into: &reply) else { return }
+        guard let call = call(frame, in: database, into: &reply) else { return }
         keyspace.execute(call, into: &reply)
     }
 
     /// Nil when the request was answered with an error.
-    private func call(_ frame: CommandFrame, into reply: inout ReplyWriter) -> KeyspaceCall? {
+    private func call(
+        _ frame: CommandFrame, in database: Database?, into reply: inout ReplyWriter
+    ) -> KeyspaceCall? {
         guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return nil }
         var slot = HashSlot(0)!
-        switch CommandTable.standard.routing(of: frame, for: id, in: nil) {
+        switch CommandTable.standard.routing(of: frame, for: id, in: database) {
         case .anywhere: break
         case .slot(let found): slot = found
         case .crossSlot where usesOneSlot: break
@@ -97,7 +117,7 @@ struct StoreHarness: ~Copyable {
             return nil
         }
         if usesOneSlot { slot = HashSlot(0)! }
-        return KeyspaceCall(id, frame, slot: slot, now: now)
+        return KeyspaceCall(id, frame, slot: slot, in: database, now: now)
     }
 
     func checkInvariants() {

@@ -13,9 +13,12 @@ import Testing
         /// A former primary that has not heard of its successor.
         var deposed: Int?
 
-        init(seed: UInt64) {
+        init(seed: UInt64, in keyspace: KeyspaceKind) {
             world = ShardWorld(nodes: 3, backlog: 30_000, seed: seed)
-            for index in 0..<300 { world.nodes[0].send("SET", "key\(index)", "old") }
+            world.keyspace = keyspace
+            for index in 0..<300 {
+                world.nodes[0].send("SET", "key\(index)", "old", in: keyspace.firstDatabase)
+            }
             world.lead(0, since: 1)
         }
 
@@ -40,14 +43,18 @@ import Testing
         private mutating func write() {
             let node = world.nodes[deposed != nil && below(3) == 0 ? deposed! : primary]
             let key = "key\(below(300))"
-            switch below(8) {
-            case 0: node.send("DEL", key)
-            case 1: node.send("APPEND", key, "more")
-            case 2: node.send("SET", key, String(repeating: "x", count: below(20_000)))
-            case 3: node.send("PEXPIREAT", key, "\(1_800_000_000_000 + below(1_000))")
-            case 4: node.send("MSET", "{\(key)}1", "1", "{\(key)}2", "2")
-            default: node.send("SET", key, "\(below(1_000))")
-            }
+            let database = world.keyspace == .databases ? Database(below(3)) : nil
+            let words =
+                switch below(8) {
+                case 0: ["DEL", key]
+                case 1: ["APPEND", key, "more"]
+                case 2: ["SET", key, String(repeating: "x", count: below(20_000))]
+                case 3: ["PEXPIREAT", key, "\(1_800_000_000_000 + below(1_000))"]
+                case 4: ["MSET", "{\(key)}1", "1", "{\(key)}2", "2"]
+                case 5 where database != nil && below(10) == 0: ["FLUSHDB"]
+                default: ["SET", key, "\(below(1_000))"]
+                }
+            node.send(words, in: database)
         }
 
         /// One of the others is promoted, and the old primary hears of it later.
@@ -75,9 +82,23 @@ import Testing
         }
     }
 
-    @Test(arguments: 1...10 as ClosedRange<UInt64>)
+    @Test func `a primary refuses a replica of another keyspace`() {
+        let world = ShardWorld(nodes: 2)
+        world.lead(0, since: 1, to: [1])
+        world.keyspace = .databases
+        world.lead(0, since: 1, to: [0])
+        #expect(!world.converge(0, limit: .seconds(1)))
+        let reason = world.nodes[1].replicator.ended.last?.end.description ?? ""
+        #expect(
+            reason.contains("the primary has the keyspace 'databases', and the replica 'slots'"))
+        world.lead(0, since: 1)
+        #expect(world.converge(0))
+    }
+
+    /// The seeds from 11 on have databases.
+    @Test(arguments: 1...13 as ClosedRange<UInt64>)
     func `after breaks, restarts and failovers all stores are the same`(seed: UInt64) {
-        var run = Run(seed: seed)
+        var run = Run(seed: seed, in: seed > 10 ? .databases : .slots)
         for _ in 0..<3_000 { run.step() }
         run.learn()
         #expect(run.world.converge(run.primary), "seed \(seed)")

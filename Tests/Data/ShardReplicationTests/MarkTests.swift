@@ -29,6 +29,7 @@ private final class MarkedNode {
     var now = Instant(nanoseconds: 1_000_000_000)
     var revision: Revision = 5
     var holdsLease = true
+    var keyspace = KeyspaceKind.slots
 
     init(
         _ number: Int = 1, _ role: ReplicationAssignment.Role = .primary(isFollowed: true),
@@ -41,7 +42,8 @@ private final class MarkedNode {
         driver.marks.routing = { [unowned self] in
             let owned = OwnedSlots(
                 number: revision, cluster: ClusterID(high: 1, middle: 1, low: 1),
-                revision: revision, memberSince: 1, slots: .all, generations: SlotGenerations())
+                keyspace: keyspace, revision: revision, memberSince: 1, slots: .all,
+                generations: SlotGenerations())
             return (owned, holdsLease)
         }
         driver.handle(.archiveStream(StreamAssignment(archived: nil)), at: now)
@@ -179,6 +181,28 @@ private final class Answers<Value: Sendable>: Sendable {
         #expect(node.lastMark?.revision == 5)
         node.send("FLUSHDB")
         #expect(node.driver.store.keyspace.lastFlushMarkTime == nil)
+    }
+
+    @Test func `the flush of a database has its mark, also if another mark takes its time`() {
+        let node = MarkedNode()
+        (node.keyspace, node.revision) = (.databases, 6)
+        let store = node.driver.store
+        node.pass(milliseconds: 1_000)
+        let database = Database(1)!
+        node.ports.node.send("SET", "a", "1", in: database)
+        let report = FlushReport()
+        store.keyspace.withUnit(.slot(database.slot)) { unit in
+            var reply = ReplyWriter()
+            withCommandFrame([Array("FLUSHDB".utf8)]) { frame in
+                let id = CommandTable.standard.resolve(frame, into: &reply)!
+                var call = KeyspaceCall(id, frame, slot: database.slot, in: database, now: 20_000)
+                call.flushReport = .passUnretained(report)
+                unit.execute(call, into: &reply)
+            }
+            store.log.withBacklog { _ = $0.mark(.periodic, at: 20_000, revision: 6) }
+        }
+        #expect(report.keyCount == 1 && report.markTime == 20_000)
+        #expect(node.units.suffix(4) == ["write", "periodic 20000", "flush 20001", "write"])
     }
 
     @Test(arguments: [false, true])

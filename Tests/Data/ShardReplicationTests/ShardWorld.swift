@@ -1,6 +1,7 @@
 import EmberCluster
 import Keyspace
 import RESPCodec
+import TestKit
 
 @testable import ShardReplication
 
@@ -24,20 +25,26 @@ struct TestNode {
     var keyspace: EmbeddedKeyspace<UnguardedPartitions> { replicator.store.keyspace }
 
     @discardableResult
-    func send(_ words: String..., now: Int64 = 1_700_000_000_000) -> String {
-        send(words, now: now)
+    func send(_ words: String..., in database: Database? = nil, now: Int64 = 1_700_000_000_000)
+        -> String
+    {
+        send(words, in: database, now: now)
     }
 
     @discardableResult
-    func send(_ words: [String], now: Int64 = 1_700_000_000_000) -> String {
+    func send(_ words: [String], in database: Database? = nil, now: Int64 = 1_700_000_000_000)
+        -> String
+    {
         var reply = ReplyWriter()
         withCommandFrame(words.map { Array($0.utf8) }) { frame in
             let table = CommandTable.standard
             guard let id = table.resolve(frame, into: &reply) else { return }
             var slot = HashSlot(0)!
-            if case .slot(let found) = table.routing(of: frame, for: id, in: nil) { slot = found }
+            if case .slot(let found) = table.routing(of: frame, for: id, in: database) {
+                slot = found
+            }
             keyspace.execute(
-                KeyspaceCall(id, frame, slot: slot, now: now), into: &reply)
+                KeyspaceCall(id, frame, slot: slot, in: database, now: now), into: &reply)
         }
         return String(decoding: reply.bytes, as: UTF8.self)
     }
@@ -76,6 +83,8 @@ final class ShardWorld {
     lazy var follow: (Int, ReplicationAssignment) -> Void = { [unowned self] index, assignment in
         nodes[index].replicator.follow(assignment, at: now)
     }
+    /// With databases, a node gets a topology only when it becomes the primary.
+    var keyspace = KeyspaceKind.slots
     /// Nodes that nobody reaches.
     var unreachable: Set<Int> = []
     /// Replicas whose processes are stopped: their connections stay open.
@@ -93,7 +102,12 @@ final class ShardWorld {
             let role: ReplicationAssignment.Role =
                 index == primary ? .primary(isFollowed: true) : .replica(of: TestNode.id(primary))
             let boot = nodes[index].replicator.boot
-            follow(index, ReplicationAssignment(role, of: Self.shard, since: since, as: boot))
+            if keyspace == .databases, index == primary {
+                nodes[index].keyspace.follow(.everySlot(in: keyspace), at: now)
+            }
+            follow(
+                index,
+                ReplicationAssignment(role, of: Self.shard, since: since, as: boot, in: keyspace))
             carryOut(index)
         }
     }

@@ -43,15 +43,18 @@ import Testing
         }
 
         /// - Parameter slot: That of all keys; nil for several slots.
-        func send(in slot: HashSlot? = nil, _ commands: [String]...) {
+        func send(in slot: HashSlot? = nil, of database: Database? = nil, _ commands: [String]...) {
             store.keyspace.withUnit(slot.map { .slot($0) } ?? .allSlots) { unit in
                 for words in commands {
                     withCommandFrame(words.map { Array($0.utf8) }) { frame in
                         var reply = ReplyWriter()
                         let command = CommandTable.standard.resolve(frame, into: &reply)!
-                        let slot = command.isKeyed ? keySlot(words[1]) : HashSlot(0)!
+                        let slot =
+                            command.isKeyed
+                            ? keySlot(Array(words[1].utf8), in: database) : HashSlot(0)!
                         unit.execute(
-                            KeyspaceCall(command, frame, slot: slot, now: 0), into: &reply)
+                            KeyspaceCall(command, frame, slot: slot, in: database, now: 0),
+                            into: &reply)
                     }
                 }
             }
@@ -147,6 +150,24 @@ import Testing
         let store = try recover(from: disk)
         #expect(differences(alone, store) == [])
         #expect(store.position == alone.position)
+    }
+
+    @Test func `so do the effects on databases`() throws {
+        let folder = try TemporaryDirectory()
+        let disk = try FileDisk("keys", in: folder)
+        var writer = try Writer(to: disk)
+        writer.store.keyspace.follow(.everySlot(in: .databases), at: .zero)
+        for number in 0..<600 {
+            let (database, append) = (Database(number % 20)!, ["APPEND", "key", "\(number),"])
+            switch number {
+            case 100: writer.send(of: database, append, ["FLUSHALL"], append)
+            case _ where number % 47 == 0: writer.send(of: database, ["FLUSHDB"], append)
+            default: writer.send(in: database.slot, of: database, append)
+            }
+        }
+        try writer.commit()
+        let store = try recover(from: disk)
+        #expect(store.keyspace.storedKeyCount() == 20 && differences(store, writer.store) == [])
     }
 
     @Test(arguments: ["*2\r\n$4\r\nINCR\r\n$4\r\ntext\r\n", "*2\r\n$4\r\nINCR\r\n", "?"])
