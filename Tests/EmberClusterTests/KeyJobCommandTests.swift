@@ -9,29 +9,37 @@ private struct Cluster {
     var shard: Shard { journal.state.shards[journal.state.nodes[node(1)]!.shard]! }
     var record: KeyJobRecord { journal.state.jobRecords.keyJobs[job]! }
 
-    init(_ action: KeyJobOrder.Action) {
-        journal.expectChange(.assignSlots([SlotAssignment(shard: shard.id, slots: .all)]))
+    init(_ action: KeyJobOrder.Action, in database: Database? = nil) {
+        if database == nil {
+            journal.expectChange(.assignSlots([SlotAssignment(shard: shard.id, slots: .all)]))
+        } else {
+            journal.expectChange(.raiseLevel(.seventh, seen: journal.index))
+            journal.expectChange(.formation(.layOutDatabases([node(1)])))
+        }
         for number in 2...3 {
             journal.expectChange(.replicate(node(number), shard.id, expecting: nil))
         }
         journal.expectChange(
             .setInSync(shard.id, primarySince: shard.primarySince, shard.inSync + [member(2)]))
-        #expect(create(job, action) == .job(job))
+        #expect(create(job, action, in: database) == .job(job))
     }
 
     private func member(_ number: Int) -> InSyncMember {
         InSyncMember(node: node(number), boot: Boot(epoch: 1, nonce: 1))
     }
 
-    mutating func create(_ id: JobID, _ action: KeyJobOrder.Action) -> ApplyOutcome {
-        let order = KeyJobOrder(action, matching: Array("a*".utf8))
+    mutating func create(_ id: JobID, _ action: KeyJobOrder.Action, in database: Database? = nil)
+        -> ApplyOutcome
+    {
+        let order = KeyJobOrder(action, matching: Array("a*".utf8), in: database)
         return journal.apply(
             .createJob(Job(id: id, kind: .keyJob(order), createdAt: 0, createdBy: "test")))
     }
 
     /// The primary has found one key in the slots.
-    func report(_ slots: SlotSet) -> ClusterCommand {
+    func report(_ slots: SlotSet, at position: UInt32 = 0) -> ClusterCommand {
         var result = KeyJobResult()
+        result.position = position
         (result.matchedCount, result.samples) = (1, [Array("a".utf8)])
         return .steerKeyJob(
             job, .report(KeyJobReport(by: shard.id, since: shard.primarySince, slots, result)))
@@ -76,6 +84,34 @@ private struct Cluster {
         cluster.promote(3)
         #expect(cluster.record.pending == slots(10, 16_383))
         #expect(cluster.record.result.matchedCount == 1)
+    }
+
+    @Test func `a deletion in a database gets no other one, also after lost writes`() {
+        var cluster = Cluster(.delete, in: Database(3))
+        #expect(cluster.record.pending == slots(3, 3))
+        cluster.journal.expectChange(cluster.report(slots(3, 3)))
+        cluster.promote(3)
+        #expect(cluster.record.pending == slots(3, 3))
+    }
+
+    @Test func `a count of a database shows its progress, and has each key once`() {
+        var cluster = Cluster(.count, in: Database(3))
+        cluster.journal.expectChange(cluster.report(SlotSet(), at: 1 << 30))
+        #expect(cluster.record.result.visitedShare == 0.25)
+        cluster.promote(2)
+        let late = cluster.report(SlotSet(), at: 1 << 31)
+        cluster.journal.expectChange(cluster.report(slots(3, 3)))
+        cluster.journal.expect(.unchanged, of: late)
+        #expect(cluster.record.pending.isEmpty && cluster.record.result.matchedCount == 1)
+    }
+
+    @Test(arguments: zip([Database(0), Database(0), nil], [nil, Database(16), Database(0)]))
+    func `a job must name a database that the cluster has`(first: Database?, wrong: Database?) {
+        var cluster = Cluster(.count, in: first)
+        let error = ClusterError.invalidArgument(
+            pointer: "/database", message: "does not fit the keyspace of this cluster")
+        _ = cluster.journal.apply(.raiseLevel(.seventh, seen: cluster.journal.index))
+        #expect(cluster.create(JobID(high: 2, low: 2), .delete, in: wrong) == .refused(error))
     }
 
     @Test func `a job does not wait for slots without an owner`() {

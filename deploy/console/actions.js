@@ -16,12 +16,12 @@
 
 import { field, openChange, select } from "./change-dialog.js";
 import { el } from "./dom.js";
-import { plural, shortID, shortOperationID, words } from "./format.js";
+import { shortID, shortOperationID, words } from "./format.js";
 import { live } from "./live.js";
-import { cluster, isDown } from "./model.js";
+import { cluster, hasDatabases, isDown } from "./model.js";
 import { hasRole } from "./session.js";
 import { option } from "./shell.js";
-import { nodeName } from "./widgets.js";
+import { holdings, nodeName } from "./widgets.js";
 
 /** Nothing for a viewer, or without an action. */
 export const actionButton = (action) =>
@@ -54,9 +54,11 @@ const rateField = () =>
 const rateOptions = (rate) => (rate ? { bytes_per_second: RATES[rate] } : undefined);
 
 const describe = ({ id, primary_id, slot_count }) =>
-  `${shortID(id)} · ${nodeName(primary_id)} · ${plural(slot_count, "slot")}`;
+  `${shortID(id)} · ${nodeName(primary_id)} · ${holdings(slot_count)}`;
 
+/** Null with databases, as is `rebalance`, because one shard keeps all slots. */
 export function moveSlots(ranges = [], chosen = "") {
+  if (hasDatabases()) return null;
   const list = (text) =>
     text
       .replaceAll("–", "-")
@@ -105,7 +107,9 @@ export function moveSlots(ranges = [], chosen = "") {
   };
 }
 
-export const rebalance = (chosen = "slots") => ({
+export const rebalance = (chosen = "slots") => (hasDatabases() ? null : rebalanceBy(chosen));
+
+const rebalanceBy = (chosen) => ({
   label: "Rebalance",
   startsOperation: true,
   about: "Moves as few slots as it takes to give every shard the same share.",

@@ -27,10 +27,11 @@ const CONDITIONS = {
 export const changesKeys = (action) => action === "delete" || action === "expire";
 
 /** A description as in actions.js. `more` has the fields, the body and the flags of one action. */
-function keyOperation(action, label, about, { pattern = "", type = "" } = {}, more = {}) {
+function keyOperation(action, label, about, { pattern = "", type = "", database }, more = {}) {
   const isChange = changesKeys(action);
   return {
     label,
+    title: database == null ? undefined : `${label} of database ${database}`,
     about,
     role: "admin",
     startsOperation: true,
@@ -65,6 +66,7 @@ function keyOperation(action, label, about, { pattern = "", type = "" } = {}, mo
         action,
         pattern: values.pattern,
         type: values.type || undefined,
+        database,
         all_keys: values.all ? true : undefined,
         keys_per_second: values.rate ? Number(values.rate) : undefined,
         ...more.body?.(values),
@@ -73,6 +75,7 @@ function keyOperation(action, label, about, { pattern = "", type = "" } = {}, mo
     command: (values) => [
       // A leading dash would begin an option. With a backslash the pattern means the same.
       ...["keys", action, values.pattern.replace(/^-/, "\\-")],
+      ...option("--database", database?.toString()),
       ...option("--type", values.type),
       ...option("--keys-per-second", values.rate),
       ...(values.all ? ["--all-keys"] : []),
@@ -83,16 +86,18 @@ function keyOperation(action, label, about, { pattern = "", type = "" } = {}, mo
   };
 }
 
-/** `filter` has the `pattern` and the `type` that the form begins with. */
-export const countKeys = (filter) =>
-  keyOperation("count", "Count keys", "Counts the keys that match, in all shards.", filter);
+const scope = ({ database }) => (database == null ? "all shards" : `database ${database}`);
 
-export const analyzeKeys = () =>
+/** `filter` has the `database`, and the `pattern` and the `type` that the form begins with. */
+export const countKeys = (filter) =>
+  keyOperation("count", "Count keys", `Counts the keys that match, in ${scope(filter)}.`, filter);
+
+export const analyzeKeys = (filter) =>
   keyOperation(
     "analyze",
     "Analyze keys",
     "Finds the largest keys, and memory by prefix. It changes nothing.",
-    {},
+    filter,
     {
       fields: () => [
         field("Delimiter", el("input", { name: "delimiter", value: ":", required: true })),
@@ -107,7 +112,7 @@ export const deleteKeys = (filter) =>
   keyOperation(
     "delete",
     "Delete keys",
-    "Deletes the keys that match, in all shards. That cannot be undone.",
+    `Deletes the keys that match, in ${scope(filter)}. That cannot be undone.`,
     filter,
   );
 
@@ -136,14 +141,19 @@ export const expireKeys = (filter) =>
   });
 
 /** The count and the samples of a result. */
-function found({ is_complete, slots_done, slots_total, keys_matched, memory_bytes, samples }) {
+function found({ is_complete, keys_matched, memory_bytes, samples, ...progress }) {
+  const { database, percent, slots_done, slots_total } = progress;
+  const extent =
+    database == null
+      ? `${count(slots_done)} of ${plural(slots_total, "slot")}`
+      : `${Math.floor(percent)}% of database ${database}`;
   return el(
     "div.matches",
     el(
       "p",
       el("strong", `Found ${plural(keys_matched, "key")}`),
       ` with ${bytes(memory_bytes)}`,
-      !is_complete && ` in ${count(slots_done)} of ${plural(slots_total, "slot")} so far`,
+      !is_complete && ` in ${extent} so far`,
       samples.length > 0 && (samples.length < keys_matched ? ", such as:" : ":"),
     ),
     samples.length > 0 &&
@@ -156,7 +166,7 @@ function found({ is_complete, slots_done, slots_total, keys_matched, memory_byte
 
 /** The order and the counts of a key operation. Only admins see names of keys. */
 export function keyOperationCard({ id, state, request, key_operation: keys }) {
-  const { action, pattern, type, ttl_ms, condition } = request.key_operation;
+  const { action, pattern, type, database, ttl_ms, condition } = request.key_operation;
   const result =
     hasRole("admin") &&
     read(`/v1/key_operations/${id}/result`, { every: state === "running" ? 1_000 : 5_000 });
@@ -164,6 +174,7 @@ export function keyOperationCard({ id, state, request, key_operation: keys }) {
     "Keys",
     {},
     facts(
+      database != null && ["Database", String(database)],
       ["Pattern", el("code", pattern)],
       type && ["Type", type],
       ttl_ms && ["Time to live", duration(ttl_ms)],
@@ -174,5 +185,5 @@ export function keyOperationCard({ id, state, request, key_operation: keys }) {
     ),
     result && (result.value ? found(result.value) : pending(result)),
   );
-  return [counts, result?.value?.analysis && analysisCards(result.value.analysis)];
+  return [counts, result?.value?.analysis && analysisCards(result.value.analysis, database)];
 }

@@ -1,12 +1,13 @@
 // Shortcuts, and the search that leads to any node, shard, slot or key.
 
 import { withQuery } from "./api.js";
+import { chosenDatabase } from "./databases.js";
 import { openDialog } from "./dialog.js";
 import { el, patch } from "./dom.js";
-import { plural, shortID } from "./format.js";
-import { SLOT_COUNT, cluster } from "./model.js";
+import { capitalized, shortID } from "./format.js";
+import { SLOT_COUNT, cluster, slotWord } from "./model.js";
 import { toggleTheme } from "./theme.js";
-import { muted, nodeName } from "./widgets.js";
+import { holdings, muted, nodeName } from "./widgets.js";
 
 const RESULT_LIMIT = 6;
 
@@ -38,7 +39,7 @@ function focusRow(step) {
 
 export function openHelp(sections) {
   const rows = [
-    [["/"], "Find a node, a shard, a slot or a key"],
+    [["/"], `Find a node, a shard, a ${slotWord()} or a key`],
     [["f"], "Filter the table"],
     [["j", "k"], "Next and previous row"],
     [["t"], "Light or dark"],
@@ -64,7 +65,7 @@ export function openHelp(sections) {
 
 export function openSearch() {
   const results = el("div.results");
-  const placeholder = "Address, id, zone, slot or key";
+  const placeholder = `Address, id, zone, ${slotWord()} or key`;
   const input = el("input", {
     placeholder,
     ariaLabel: placeholder,
@@ -93,22 +94,23 @@ function search(text) {
       id.startsWith(term) || `${address} ${zone}`.toLowerCase().includes(term),
   );
   const shards = [...cluster.shards.values()].filter(({ id }) => id.startsWith(term));
+  const key = { name: text, database: chosenDatabase() };
   return [
     nodes
       .slice(0, RESULT_LIMIT)
       .map((node) => result(`#/nodes/${node.id}`, node.address, `${node.role} ${node.zone}`)),
     /^\d+$/.test(term) &&
       term < SLOT_COUNT &&
-      result(`#/slots/${Number(term)}`, `Slot ${Number(term)}`, "slot"),
+      result(`#/slots/${Number(term)}`, `${capitalized(slotWord())} ${Number(term)}`, slotWord()),
     shards
       .slice(0, RESULT_LIMIT)
       .map((shard) =>
         result(
           `#/shards/${shard.id}`,
           `Shard ${shortID(shard.id)}`,
-          `${plural(shard.slot_count, "slot")} on ${nodeName(shard.primary_id)}`,
+          `${holdings(shard.slot_count)} on ${nodeName(shard.primary_id)}`,
         ),
       ),
-    term !== "" && result(`#${withQuery("/key", { name: text })}`, text, "where is this key?"),
+    term !== "" && result(`#${withQuery("/key", key)}`, text, "where is this key?"),
   ];
 }

@@ -3,11 +3,12 @@
 import { actionButton } from "./actions.js";
 import { withQuery } from "./api.js";
 import { select } from "./change-dialog.js";
+import { chosenDatabase, databaseSelector } from "./databases.js";
 import { el } from "./dom.js";
 import { UNKNOWN, bytes, capitalized, count, duration, valueSize } from "./format.js";
 import { TYPES, analyzeKeys, countKeys, deleteKeys, expireKeys } from "./key-operations.js";
 import { read } from "./live.js";
-import { SLOT_COUNT } from "./model.js";
+import { SLOT_COUNT, hasDatabases } from "./model.js";
 import { route, setQuery } from "./route.js";
 import { hasRole } from "./session.js";
 import { pageLinks, table } from "./table.js";
@@ -36,7 +37,8 @@ export function keysPage() {
   if (!hasRole("admin"))
     return [pageHead({ title: "Keys" }), empty("Only an admin can list keys.")];
   const view = { browse: browser, hot: hotKeys, memory: analysis }[chosenValue("view", VIEWS)];
-  return [pageHead({ title: "Keys", actions: choice("view", VIEWS) }), view()];
+  const actions = [databaseSelector(), choice("view", VIEWS)];
+  return [pageHead({ title: "Keys", actions }), view(chosenDatabase())];
 }
 
 /** A name that is cut or in Base64 cannot be looked up, so it gets no link. */
@@ -45,10 +47,13 @@ const linked = (name, path) =>
     ? el("a", { href: `#${path}` }, keyName(name))
     : keyName(name);
 
-const keyLink = (name) => linked(name, withQuery("/key", { name: name.key }));
+const keyLink = ({ name, slot }) =>
+  linked(name, withQuery("/key", { name: name.key, database: hasDatabases() ? slot : null }));
 
-const prefixLink = (prefix) =>
-  linked(prefix, withQuery("/keys", { pattern: `${prefix.key.replace(/[*?[\\]/g, "\\$&")}*` }));
+function prefixLink(prefix, database) {
+  const pattern = `${prefix.key.replace(/[*?[\\]/g, "\\$&")}*`;
+  return linked(prefix, withQuery("/keys", { pattern, database }));
+}
 
 const percent = (part, whole) => Math.min((100 * part) / (whole || 1), 100);
 const share = (part, whole) => `${percent(part, whole).toFixed(1)}%`;
@@ -56,8 +61,10 @@ const shareBar = (part, whole) =>
   el("div.work", share(part, whole), progressBar(percent(part, whole), "info"));
 
 const rowKey = (row) => `${row.slot} ${row.name.key}`;
-const NAME = { title: "Name", kind: "text", cell: (row) => keyLink(row.name) };
+const NAME = { title: "Name", kind: "text", cell: keyLink };
 const SLOT = { title: "Slot", kind: "number.minor", cell: ({ slot }) => slotLink(slot, slot) };
+/** The keys of a table are of one database, so that needs no column. */
+const withSlot = (...columns) => (hasDatabases() ? columns : [...columns, SLOT]);
 const VALUE = [
   { title: "Type", cell: (row) => row.type },
   { title: "Size", kind: "number.minor", cell: valueSize },
@@ -66,19 +73,19 @@ const VALUE = [
 
 // The browser
 
-function browser() {
+function browser(database) {
   const { pattern = "", type = "", page } = route().query;
-  const { list, slot } = findKeys({ pattern, type }, page);
+  const { list, slot } = findKeys({ pattern, type, database }, page);
   const actions = [countKeys, expireKeys, deleteKeys].map((action) =>
-    actionButton(action({ pattern, type })),
+    actionButton(action({ pattern, type, database })),
   );
   return card(
     pattern || type ? "Keys that match" : "All keys",
     { key: "browser", tools: [searchForm(pattern, type), actions] },
     list.value
       ? browserRows(list.value, page)
-      : slot && !list.error
-        ? empty(`Searching… ${share(slot, SLOT_COUNT)} of the slots`)
+      : slot != null && !list.error
+        ? empty(`Searching…${hasDatabases() ? "" : ` ${share(slot, SLOT_COUNT)} of the slots`}`)
         : pending(list),
   );
 }
@@ -132,7 +139,7 @@ function search(event) {
 function browserRows(list, page) {
   const expiry = { title: "Expires in", kind: "number.minor", cell: (row) => duration(row.ttl_ms) };
   return [
-    table([NAME, ...VALUE, expiry, SLOT], list.keys, {
+    table(withSlot(NAME, ...VALUE, expiry), list.keys, {
       key: rowKey,
       none: page ? "No further key matches." : "No key matches.",
     }),
@@ -143,12 +150,13 @@ function browserRows(list, page) {
 // The hottest keys
 
 /** The nodes measure again and again while this view is shown. */
-function hotKeys() {
-  const hot = read("/v1/keys/hot?window=2s&top_count=50", { every: 1_000, isCostly: true });
+function hotKeys(database) {
+  const path = withQuery("/v1/keys/hot?window=2s&top_count=50", { database });
+  const hot = read(path, { every: 1_000, isCostly: true });
   if (!hot.value) return card("Hottest keys", {}, hot.error ? pending(hot) : empty("Measuring…"));
   const { keys, commands_per_second: total, unreported_node_ids: unreported } = hot.value;
   const rate = (value) => (value > 0 && value < 0.5 ? "<1" : count(value));
-  const columns = [
+  const columns = withSlot(
     NAME,
     { title: "Reads/s", kind: "number", cell: (row) => rate(row.reads_per_second) },
     { title: "Writes/s", kind: "number", cell: (row) => rate(row.writes_per_second) },
@@ -157,8 +165,7 @@ function hotKeys() {
       kind: "minor",
       cell: (row) => shareBar(row.reads_per_second + row.writes_per_second, total),
     },
-    SLOT,
-  ];
+  );
   return [
     unreported.length > 0 &&
       notice("warn", "Not measured:", el("div.others", unreported.map(nodeLink))),
@@ -173,18 +180,21 @@ function hotKeys() {
 // Memory
 
 /** The newest analysis, also while it runs. */
-function analysis() {
+function analysis(database) {
   const list = read("/v1/key_operations");
-  const operation = list.value?.operations.find(
-    ({ request }) => request?.key_operation?.action === "analyze",
-  );
+  const operation = list.value?.operations.find(({ request }) => {
+    const order = request?.key_operation;
+    return order?.action === "analyze" && order.database === database;
+  });
   const result = operation && read(`/v1/key_operations/${operation.id}/result`);
   if (operation?.state === "running") result.every = 1_000;
-  const head = (...content) => card("Analysis", { tools: actionButton(analyzeKeys()) }, content);
+  const tools = actionButton(analyzeKeys({ database }));
+  const head = (...content) => card("Analysis", { tools }, content);
   if (!list.value) return head(pending(list));
   if (!operation) return head(empty("An analysis finds the largest keys, and memory by prefix."));
   if (!result.value) return head(pending(result));
   const { analysis: found, slots_done, slots_total, is_complete } = result.value;
+  const done = result.value.percent ?? percent(slots_done, slots_total);
   const { pattern, type } = operation.request.key_operation;
   return [
     head(
@@ -193,16 +203,20 @@ function analysis() {
         ["Started", time(operation.created_at)],
         ["Pattern", el("code", pattern)],
         type && ["Type", type],
-        !is_complete && [capitalized(operation.state), shareBar(slots_done, slots_total)],
+        !is_complete && [capitalized(operation.state), shareBar(done, 100)],
         ["Keys", count(found?.total.key_count)],
         ["Memory", bytes(found?.total.memory_bytes)],
       ),
     ),
-    found && analysisCards(found),
+    found && analysisCards(found, database),
   ];
 }
 
-export const analysisCards = (found) => [prefixesCard(found), typesCard(found), largestCard(found)];
+export const analysisCards = (found, database) => [
+  prefixesCard(found, database),
+  typesCard(found),
+  largestCard(found),
+];
 
 const usageColumns = (total) => [
   { title: "Keys", kind: "number", cell: ({ usage }) => count(usage.key_count) },
@@ -219,9 +233,9 @@ const usageColumns = (total) => [
   },
 ];
 
-function prefixesCard({ prefixes, unlisted, total }) {
+function prefixesCard({ prefixes, unlisted, total }, database) {
   const cell = ({ prefix, uncertain_bytes }) => [
-    prefix?.key ? prefixLink(prefix) : muted(prefix ? "no prefix" : "all others"),
+    prefix?.key ? prefixLink(prefix, database) : muted(prefix ? "no prefix" : "all others"),
     uncertain_bytes > 0 && muted(` up to ${bytes(uncertain_bytes)} more`),
   ];
   const rows = [...prefixes, ...(unlisted.key_count > 0 ? [{ usage: unlisted }] : [])];
@@ -249,6 +263,6 @@ function largestCard({ types }) {
   return card(
     "Largest keys of each type",
     { tools: choice("by", RANKINGS) },
-    table([NAME, ...VALUE, SLOT], rows, { key: rowKey }),
+    table(withSlot(NAME, ...VALUE), rows, { key: rowKey }),
   );
 }

@@ -10,7 +10,7 @@ import { onShortcut, openHelp, openSearch } from "./keyboard.js";
 import { keysPage } from "./keys.js";
 import { live, readSummary, redraw, start } from "./live.js";
 import { maintenancesPage } from "./maintenances.js";
-import { cluster, readCluster } from "./model.js";
+import { cluster, readCluster, slotWord } from "./model.js";
 import { nodePage, nodesPage } from "./nodes.js";
 import { operationPage, operationsPage } from "./operations.js";
 import { overviewPage } from "./overview.js";
@@ -108,7 +108,7 @@ function header() {
       "button.find",
       { onclick: openSearch, disabled: !isReady, ariaLabel: "Search" },
       icon("search"),
-      el("span", "Find a node, slot or key"),
+      el("span", `Find a node, ${slotWord()} or key`),
       el("kbd", "/"),
     ),
     el(

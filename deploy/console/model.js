@@ -49,6 +49,12 @@ export function readCluster() {
   return true;
 }
 
+/** In the keyspace `databases` one shard has all keys, and slot n is database n. */
+export const hasDatabases = () => cluster.summary?.keyspace === "databases";
+
+/** What people call a slot in this cluster. */
+export const slotWord = () => (hasDatabases() ? "database" : "slot");
+
 export const isDown = (nodeOrShard) => ["dead", "left"].includes(nodeOrShard.health);
 
 export const isSpare = (shard) => shard.slot_count === 0 && shard.replica_ids.length === 0;

@@ -16,7 +16,7 @@ import { UNKNOWN, bytes, compact, count, words } from "./format.js";
 import { icon } from "./icons.js";
 import { read } from "./live.js";
 import { startMaintenance } from "./maintenances.js";
-import { cluster, hostOf, isDown } from "./model.js";
+import { cluster, hasDatabases, hostOf, isDown } from "./model.js";
 import { problemsCard } from "./problems.js";
 import { hasRole } from "./session.js";
 import { readSpec } from "./spec.js";
@@ -27,6 +27,7 @@ import {
   card,
   empty,
   facts,
+  holdings,
   lag,
   muted,
   nodeLink,
@@ -126,7 +127,11 @@ export function nodePage(id) {
       "section.card",
       facts(
         ["Shard", shardLink(node.shard_id)],
-        node.role === "primary" ? ["Slots", count(node.slot_count)] : ["Lag", lag(node)],
+        node.role !== "primary"
+          ? ["Lag", lag(node)]
+          : hasDatabases()
+            ? ["Serves", holdings(node.slot_count)]
+            : ["Slots", count(node.slot_count)],
         ["Zone", node.zone || UNKNOWN],
         ["Host", hostOf(node) || UNKNOWN],
         ["Raft", node.is_leader ? "leader" : node.raft_role],

@@ -22,7 +22,7 @@ import {
 import { changesKeys, keyOperationCard } from "./key-operations.js";
 import { read } from "./live.js";
 import { maintenanceActions, maintenanceState, scopeName } from "./maintenances.js";
-import { SLOT_COUNT, cluster } from "./model.js";
+import { SLOT_COUNT, cluster, hasDatabases } from "./model.js";
 import { route } from "./route.js";
 import { slotMap } from "./slot-map.js";
 import { pageLinks, table } from "./table.js";
@@ -233,7 +233,7 @@ export function operationPage(id) {
     failover && failoverCards(failover),
     operation.key_operation && keyOperationCard(operation),
     operation.archive && archiveCard(operation),
-    migration && isRunning(operation) && [slotMap(), movesCard(migration)],
+    migration && isRunning(operation) && !hasDatabases() && [slotMap(), movesCard(migration)],
     eventsCard([id]),
   ];
 }

@@ -2,13 +2,14 @@
 
 import { actionButton, moveSlots, pauseFailover, rebalance, resumeFailover } from "./actions.js";
 import { loadCharts } from "./charts.js";
+import { databasesCard } from "./databases.js";
 import { el } from "./dom.js";
 import { lossSummary } from "./failover.js";
 import { UNKNOWN, age, capitalized, count, plural } from "./format.js";
 import { icon } from "./icons.js";
 import { read } from "./live.js";
 import { maintenancesCard } from "./maintenances.js";
-import { SLOT_COUNT, cluster, pauseOf } from "./model.js";
+import { SLOT_COUNT, cluster, hasDatabases, pauseOf, slotWord } from "./model.js";
 import { runningCard } from "./operations.js";
 import { problemsCard } from "./problems.js";
 import { shardsCard } from "./shards.js";
@@ -32,7 +33,7 @@ export const overviewPage = () => [
   runningCard(),
   shardsCard(),
   loadCharts([...cluster.nodes.keys()]),
-  slotMap(),
+  hasDatabases() ? databasesCard() : slotMap(),
 ];
 
 /** The last failover of the past hour that nobody has asked for or acknowledged. */
@@ -86,7 +87,8 @@ function verdict(summary) {
           el("h1", capitalized(health)),
           el(
             "p",
-            [...new Set(reasons)].join(" ") || "Every slot is served, and every node is alive.",
+            [...new Set(reasons)].join(" ") ||
+              `Every ${slotWord()} is served, and every node is alive.`,
           ),
         ),
       ),
@@ -102,7 +104,9 @@ function verdict(summary) {
         count(summary.serving_shard_count),
         muted(` of ${count([...cluster.shards.values()].filter(hasSlots).length)}`),
       ],
-      ["Slots served", count(summary.slots_served), muted(` of ${count(SLOT_COUNT)}`)],
+      hasDatabases()
+        ? ["Keyspace", "databases"]
+        : ["Slots served", count(summary.slots_served), muted(` of ${count(SLOT_COUNT)}`)],
       ["Spec", el("a.ref", { href: "#/spec" }, shape)],
       [`Raft leader in term ${summary.term}`, leader_id ? nodeLink(leader_id) : "none"],
       ["Quorum survives", leader_id ? plural(summary.failure_tolerance, "failure") : UNKNOWN],

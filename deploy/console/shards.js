@@ -2,12 +2,13 @@
 
 import { actionButton, failOver, moveSlots, rebalance } from "./actions.js";
 import { loadCharts } from "./charts.js";
+import { databasesCard } from "./databases.js";
 import { el } from "./dom.js";
 import { eventsCard } from "./events.js";
 import { SKIP_REASONS, verdictBadge } from "./failover.js";
 import { compact, count, plural, shortID, slotRanges, sum } from "./format.js";
 import { read } from "./live.js";
-import { cluster, isSpare } from "./model.js";
+import { cluster, hasDatabases, isSpare } from "./model.js";
 import { NODE_COLUMNS } from "./nodes.js";
 import { operationsTable } from "./operations.js";
 import { problemsCard } from "./problems.js";
@@ -20,6 +21,7 @@ import {
   card,
   empty,
   facts,
+  holdings,
   lag,
   muted,
   nodeLink,
@@ -83,7 +85,7 @@ const shardColumns = (largest) => [
             el("div.member", nodeLink(node.id), zoneTag(node), lag(node)),
           ),
   },
-  numberColumn("Slots", (shard) => shard.slot_count, count),
+  ...(hasDatabases() ? [] : [numberColumn("Slots", (shard) => shard.slot_count, count)]),
   numberColumn("Keys", (shard) => shard.primary?.usage?.key_count, compact),
   numberColumn("Requests/s", rateOf, compact),
 ];
@@ -155,8 +157,10 @@ export function shardPage(id) {
           count(shard.in_sync_replica_ids.length),
           muted(` of ${shard.replica_ids.length}`),
         ],
-        ["Slots", count(shard.slot_count)],
-        ["Ranges", slotRanges(shard.slots) || "none"],
+        hasDatabases()
+          ? ["Serves", holdings(shard.slot_count)]
+          : ["Slots", count(shard.slot_count)],
+        !hasDatabases() && ["Ranges", slotRanges(shard.slots) || "none"],
         ["Memory", capacity(shard.primary?.usage)],
         ["Epoch", count(shard.epoch)],
       ),
@@ -164,7 +168,7 @@ export function shardPage(id) {
     problemsCard([id, ...members]),
     loadCharts(members),
     membersCard(shard),
-    slotMap({ only: id }),
+    hasDatabases() ? shard.slot_count > 0 && databasesCard() : slotMap({ only: id }),
     card(
       "Operations",
       {},

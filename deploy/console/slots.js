@@ -1,10 +1,12 @@
-// The page of one slot, by its number or by a key.
+// The page of one slot or database, by its number or by a key.
 
 import { actionButton, moveSlots } from "./actions.js";
 import { withQuery } from "./api.js";
+import { chosenDatabase, databaseSelector } from "./databases.js";
 import { el } from "./dom.js";
-import { bytes, plural, valueSize } from "./format.js";
+import { bytes, capitalized, plural, valueSize } from "./format.js";
 import { read } from "./live.js";
+import { slotWord } from "./model.js";
 import { route } from "./route.js";
 import { hasRole } from "./session.js";
 import { pageLinks, table } from "./table.js";
@@ -21,29 +23,35 @@ import {
   shardLink,
 } from "./widgets.js";
 
+const title = () => capitalized(slotWord());
+
 export function keyPage() {
   const { name = "" } = route().query;
-  const place = read(`/v1/keyslot?key=${encodeURIComponent(name)}`);
+  const path = `/v1/keyslot?key=${encodeURIComponent(name)}`;
+  const place = read(withQuery(path, { database: chosenDatabase() }));
   return place.value ? details(place.value, name) : [pageHead({ title: "Key" }), pending(place)];
 }
 
 export function slotPage(number) {
   const place = read(`/v1/slots/${number}`);
-  return place.value ? details(place.value) : [pageHead({ title: "Slot" }), pending(place)];
+  return place.value ? details(place.value) : [pageHead({ title: title() }), pending(place)];
 }
 
 function details({ slot, shard_id, primary_id }, key) {
   return [
     pageHead({
-      title: `Slot ${slot}`,
+      title: `${title()} ${slot}`,
       parent: "shards",
       badges: !shard_id && badge("unassigned", "warn"),
-      actions: shard_id && actionButton(moveSlots([{ start: slot, end: slot }])),
+      actions: [
+        key != null && databaseSelector(),
+        shard_id && actionButton(moveSlots([{ start: slot, end: slot }])),
+      ],
     }),
     el(
       "section.card",
       facts(
-        key != null && ["Slot of the key", el("code", key)],
+        key != null && [`${title()} of the key`, el("code", key)],
         key != null && shard_id && valueFact(slot, key),
         ["Shard", shardLink(shard_id)],
         ["Primary", nodeLink(primary_id)],
@@ -82,7 +90,7 @@ function keysCard(slot) {
     { tools: muted(plural(list.value.key_count, "key")) },
     table(columns, list.value.keys, {
       key: (row) => row.key,
-      none: "The slot has no keys.",
+      none: `The ${slotWord()} has no keys.`,
     }),
     pageLinks(list.value, ["First", "Next"]),
   );

@@ -7,12 +7,13 @@ import {
   capitalized,
   clock,
   duration,
+  plural,
   shortID,
   shortOperationID,
   words,
 } from "./format.js";
 import { icon } from "./icons.js";
-import { cluster, isDown } from "./model.js";
+import { cluster, hasDatabases, isDown, slotWord } from "./model.js";
 import { route, setQuery } from "./route.js";
 
 /** The colour and the icon of a state. Other states are plain. */
@@ -142,6 +143,10 @@ export const keyName = ({ key, encoding, is_truncated }) => [
   encoding !== "text" && [" ", badge(encoding)],
 ];
 
+/** What a shard with so many slots serves. */
+export const holdings = (slotCount) =>
+  hasDatabases() ? `${slotCount > 0 ? "all" : "no"} databases` : plural(slotCount, "slot");
+
 // Links. The object of one may have left the cluster.
 
 export const nodeName = (id) => cluster.nodes.get(id)?.address ?? shortID(id);
@@ -163,7 +168,7 @@ export function shardLink(id) {
   return el("a.ref", { href: `#/shards/${id}` }, el(`span.swatch.${shard.color}`), shortID(id));
 }
 
-export const slotLink = (slot, text = `slot ${slot}`) =>
+export const slotLink = (slot, text = `${slotWord()} ${slot}`) =>
   el("a.ref", { href: `#/slots/${slot}` }, text);
 
 export const operationLink = (id, text = shortOperationID(id)) =>

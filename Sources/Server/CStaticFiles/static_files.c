@@ -59,6 +59,9 @@ static const struct ember_static_file files[] = {
     {"console/console.css", (text){
 #embed "../../../deploy/console/console.css" suffix(, 0)
     }},
+    {"console/databases.js", (text){
+#embed "../../../deploy/console/databases.js" suffix(, 0)
+    }},
     {"console/dialog.js", (text){
 #embed "../../../deploy/console/dialog.js" suffix(, 0)
     }},

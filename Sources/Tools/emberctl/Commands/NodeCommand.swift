@@ -22,18 +22,22 @@ struct NodeCommand: ParsableCommand {
 
         func run() throws {
             let filters = ["role": role, "zone": zone].compactMapValues { $0 }
-            let nodes = try options.client()
-                .list("/v1/nodes", \NodeListDocument.nodes, query: filters)
+            let client = try options.client()
+            let nodes = try client.list("/v1/nodes", \NodeListDocument.nodes, query: filters)
                 .sorted { ($0.host, $0.resp_port) < ($1.host, $1.resp_port) }
+            let hasDatabases = try client.hasDatabases()
+            let title = hasDatabases ? "DATABASES" : "SLOTS"
             var table = Table(
-                ["NODE", "ADDRESS", "API", "ROLE", "SHARD", "SLOTS", "ZONE", "STATE", "RAFT"],
-                rightAligned: ["SLOTS"])
+                ["NODE", "ADDRESS", "API", "ROLE", "SHARD", title, "ZONE", "STATE", "RAFT"],
+                rightAligned: [title])
             for node in nodes {
+                let databases = node.slot_count > 0 ? "all" : "-"
                 let texts = [
                     Format.id(node.id), node.shownAddress,
                     node.host.isEmpty ? "-" : Endpoint.authority(node.host, node.http_port),
                     node.role + (node.is_leaving == true ? ",leaving" : ""),
-                    Format.id(node.shard_id), Format.count(node.slot_count),
+                    Format.id(node.shard_id),
+                    hasDatabases ? databases : Format.count(node.slot_count),
                     node.zone.isEmpty ? "-" : node.zone,
                 ]
                 let raft =

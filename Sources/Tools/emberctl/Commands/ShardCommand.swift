@@ -31,8 +31,12 @@ struct ShardCommand: ParsableCommand {
                     ])
                 }
                 let limit = Format.bytes(state.backlog_limit_bytes)
+                let served: (name: String, value: StyledText) =
+                    try client.hasDatabases()
+                    ? ("Databases", shard.slot_count > 0 ? "all" : "none")
+                    : ("Slots", "\(Format.slots(shard.slots, limit: 6))")
                 return Table.fields([
-                    ("Id", "\(shard.id)"), ("Slots", "\(Format.slots(shard.slots, limit: 6))"),
+                    ("Id", "\(shard.id)"), served,
                     ("Primary", "\(topology.name(ofNode: state.primary_id))"),
                     ("Backlog", "\(Format.bytes(state.backlog_bytes)) of \(limit)"),
                 ]) + (state.replicas.isEmpty ? [] : [""] + table.lines)
@@ -61,6 +65,7 @@ struct ShardCommand: ParsableCommand {
             let result: ShardComparisonDocument = try client.send(request).decode()
             try options.output.print(result) {
                 let topology = try client.topology()
+                let noun = try !result.is_equal && client.hasDatabases() ? "databases" : "slots"
                 let lines = result.replicas.map { replica -> StyledText in
                     let name = topology.name(ofNode: replica.node_id)
                     if let failure = replica.failure {
@@ -69,7 +74,7 @@ struct ShardCommand: ParsableCommand {
                     let slots = Format.slots(replica.different_slots)
                     return replica.different_slots.isEmpty
                         ? "\(name) has the same \(Format.count(result.key_count, "key"))."
-                        : "\(name) \("differs", .red) in the slots \(slots)."
+                        : "\(name) \("differs", .red) in the \(noun) \(slots)."
                 }
                 return lines.isEmpty ? ["The shard has no replicas."] : lines
             }

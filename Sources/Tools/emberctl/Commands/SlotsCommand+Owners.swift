@@ -59,10 +59,13 @@ extension SlotsCommand {
         }
 
         func run() throws {
-            let slots = try options.client().list(
+            let client = try options.client()
+            let slots = try client.list(
                 "/v1/slots/stats", \SlotStatisticsListDocument.slots,
                 query: ["order_by": by.order.rawValue], limit: limit)
-            let titles = ["SLOT", "KEYS", "MEMORY", "TRAFFIC"]
+            let titles = [
+                try client.hasDatabases() ? "DATABASE" : "SLOT", "KEYS", "MEMORY", "TRAFFIC",
+            ]
             var table = Table(titles, rightAligned: Set(titles))
             for slot in slots {
                 table.add(plain: [

@@ -29,3 +29,11 @@ struct KeysDatabases: ParsableCommand {
         try options.output.print(shown) { shown.isEmpty ? ["No database has keys."] : table.lines }
     }
 }
+
+extension APIClient {
+    /// Whether the cluster has the keyspace `databases`, in which slot n is database n.
+    func hasDatabases() throws -> Bool {
+        let cluster: ClusterDocument = try get("/v1/cluster")
+        return cluster.keyspace == KeyspaceArgument.databases.rawValue
+    }
+}
