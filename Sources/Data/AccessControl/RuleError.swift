@@ -23,6 +23,10 @@ package struct RuleError: Error, Hashable, Sendable, CustomStringConvertible {
         case unmatchedParenthesis = "Unmatched parenthesis in acl selector"
         case notText = "A rule must be UTF-8; match other bytes with '?' or '*'"
         case noDatabase = "A cluster has only database 0; take keys away with 'resetkeys'"
+        case databaseRule = """
+            Rules for databases are not enforced in the keyspace 'databases', and are refused \
+            until the cluster has slots; restrict the user with key patterns
+            """
         case unknownRole = "The roles are viewer, operator, admin and none"
         case tooLarge = "The rules of this user are too many or too long; use wider patterns"
     }

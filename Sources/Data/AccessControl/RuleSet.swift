@@ -1,3 +1,5 @@
+package import EmberCluster
+
 /// What one user may do with commands, keys and channels: the rules of Redis 7 without passwords.
 ///
 /// The log keeps it as ``rules``, and a node compiles it to ``Permissions``.
@@ -33,6 +35,26 @@ package struct RuleSet: Hashable, Sendable {
     /// The normal form, in the words and the order of `ACL LIST`. A selector is one element.
     package var rules: [String] {
         root.rules + selectors.map { "(" + $0.rules.joined(separator: " ") + ")" }
+    }
+
+    /// Refuses Valkey's rules for databases where the user could reach more than they allow: in the
+    /// keyspace `databases`, and in a cluster that may still be formed as one.
+    package static func checkDatabases(of words: [[UInt8]], in state: ClusterState)
+        throws(RuleError)
+    {
+        guard state.settings.keyspace == .databases || state.slots.assignedCount == 0 else {
+            return
+        }
+        for rule in try joiningSelectors(words) {
+            let isSelector = rule.first == UInt8(ascii: "(")
+            let inner = rule.dropFirst().dropLast().split(separator: UInt8(ascii: " "))
+            for part in isSelector ? inner.map(Array.init) : [rule] {
+                let word = part.lowercased.text
+                if word.hasPrefix("db=") || word == "resetdbs" {
+                    throw RuleError(part, .databaseRule)
+                }
+            }
+        }
     }
 
     /// Applies one rule, or one whole selector.

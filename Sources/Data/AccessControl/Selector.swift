@@ -43,7 +43,8 @@ package struct Selector: Hashable, Sendable {
         case "resetchannels": (allowsAllChannels, channels) = (false, [])
         case "allcommands", "+@all": (allowsAllCommands, commands) = (true, [])
         case "nocommands", "-@all": (allowsAllCommands, commands) = (false, [])
-        // Valkey names the databases of a user. A cluster has database 0 only.
+        // Valkey names the databases of a user. The keyspace `slots` has database 0 only; for the
+        // other one see ``RuleSet/checkDatabases(of:in:)``.
         case "alldbs": break
         case "resetdbs": throw .noDatabase
         case let word where word.hasPrefix("db="):

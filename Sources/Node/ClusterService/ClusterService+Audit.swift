@@ -28,13 +28,14 @@ extension ClusterService {
     ///
     /// - Parameter markTime: Of the stream's mark before the flush. The record has this time, so a
     ///   restore to it gives the keys that the flush has removed.
-    package func recordFlush(of keyCount: Int, at markTime: Int64?) {
+    package func recordFlush(of keyCount: Int, in database: Database? = nil, at markTime: Int64?) {
         let view = view
         guard keyCount > 0, !caller.isNode, let shard = view.state.nodes[view.selfID]?.shard else {
             return
         }
-        let summary = ChangeSummary(
-            "flush_keys", of: "shard:\(shard)", "shard=\(shard.short) keys=\(keyCount)")
+        var detail = "shard=\(shard.short) keys=\(keyCount)"
+        if let database { detail += " database=\(database)" }
+        let summary = ChangeSummary("flush_keys", of: "shard:\(shard)", detail)
         audit.add(record(.change, of: caller, summary, at: markTime), isFlush: true)
     }
 

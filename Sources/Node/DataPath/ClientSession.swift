@@ -1,11 +1,11 @@
 // `MULTI`, `EXEC`, `DISCARD`, `WATCH` and `UNWATCH`, with the replies and the order of checks of
-// Redis 7.0 in cluster mode.
+// Redis 7.0.
 //
 // A command is checked twice: when it is queued, so that the client learns early where its keys
 // are, and at `EXEC`, because this node may have lost the slot or the lease in between.
 
 import ClusterEngine
-import EmberCluster
+package import EmberCluster
 package import Keyspace
 package import RESPCodec
 
@@ -58,7 +58,7 @@ package final class ClientSession {
             return abort()
         }
         let mark = reply.count
-        let route = thread.commands.routing(of: frame, for: id, in: nil)
+        let route = thread.commands.routing(of: frame, for: id, in: thread.database)
         var request = ServingGate.Request(id, frame, at: route, readsCopies: thread.readsCopies)
         // Only `EXEC` needs room.
         request.write = nil
@@ -82,6 +82,7 @@ package final class ClientSession {
             if isWatchBroken { return }
         }
         self.transaction?.append(spec, frame, route)
+        if thread.database != nil, spec.maySelect { self.transaction?.maySelect = true }
         if let traits = thread.scriptThread?.scriptRunner.traits(of: spec, frame) {
             self.transaction?.noteScript(traits)
         }
@@ -193,7 +194,7 @@ package final class ClientSession {
     ) -> Admission {
         guard transaction.mayNeedMemory else { return .admitted }
         let admission = thread.admitGrowth(
-            of: transaction.expandedByteCount, in: transaction.routing.slot,
+            of: transaction.expandedByteCount, in: transaction.writtenSlot,
             mayNeedMore: transaction.mayOutgrowRequest)
         if admission == .refused {
             reply.error(
@@ -229,9 +230,10 @@ package final class ClientSession {
         _ frame: CommandFrame, byteLimit: Int = watchByteLimit, _ thread: some CommandThread,
         into reply: inout ReplyWriter
     ) {
-        let (slot, keys) = (keySlot(frame[1]), 1..<frame.count)
-        let route: KeyRouting =
-            keys.dropFirst().allSatisfy { keySlot(frame[$0]) == slot } ? .slot(slot) : .crossSlot
+        let (database, keys) = (thread.database, 1..<frame.count)
+        let slot = keySlot(frame[1], in: database)
+        let hasOneSlot = keys.dropFirst().allSatisfy { keySlot(frame[$0], in: database) == slot }
+        let route: KeyRouting = hasOneSlot ? .slot(slot) : .crossSlot
         let request = ServingGate.Request(route, readsCopies: thread.readsCopies)
         let isAdmitted = admit(request, thread, into: &reply) { route in
             OpenSlotRequest(
@@ -311,6 +313,8 @@ package protocol CommandThread {
     var keyspace: EmbeddedKeyspace<Partitions> { get }
     /// Wall clock at the last refresh of the gate, in Unix milliseconds.
     var wallMilliseconds: Int64 { get }
+    /// The database that the client has selected; nil in the keyspace `slots`.
+    var database: Database? { get }
     /// `READONLY`: the client reads from replicas, and knows that they may be behind.
     var readsCopies: Bool { get }
     /// Set if `ASKING` came before the present command, or before its `MULTI`.
@@ -321,6 +325,9 @@ package protocol CommandThread {
     var flushReport: Unmanaged<FlushReport>? { get }
     /// This thread, if its table has the commands that run scripts.
     var scriptThread: (any ScriptThread)? { get }
+
+    /// Takes back the `SELECT`s of a script that has ended, or of a transaction that is undone.
+    func select(_ database: Database)
 
     /// The present command has no reply yet, and is to be executed again.
     func wait(for reason: RequestWait)
@@ -352,6 +359,10 @@ package protocol CommandThread {
 /// Defaults for threads that execute only the commands of the keyspace.
 extension CommandThread {
     package var commands: CommandTable { .standard }
+
+    package var database: Database? { gate.routing.keyspace.firstDatabase }
+
+    package func select(_: Database) {}
 
     package var tracker: Tracker { Tracker() }
 

@@ -105,7 +105,9 @@ extension ServingGate {
             return hasChannels(of: slot) ? .serveWithoutLease : .refuse(refusal(of: slot))
         }
         if mayRead, routing.isOwnedHere(slot) { return .serve }
-        let readsCopy = request.readsCopies && !request.isWrite && mayReadCopy(of: slot)
+        // A standalone replica needs no `READONLY`.
+        let readsCopy =
+            (request.readsCopies || hasDatabases) && !request.isWrite && mayReadCopy(of: slot)
         if let open = routing.openRoute(slot), open.role == .replica ? readsCopy : mayRead {
             return .openSlot(open, isDiskFull: false)
         }
@@ -139,6 +141,7 @@ extension ServingGate {
 
     /// Who serves a slot that this node does not serve, or why nobody does.
     package func refusal(of slot: HashSlot) -> Refusal {
+        if hasDatabases { return routing.isReplica && !isLoading ? .readOnly : outage }
         guard !isHeldBack else { return .down }
         switch routing.route(slot) {
         case .unassigned: return .unassigned
@@ -150,10 +153,10 @@ extension ServingGate {
 
     /// The refusal after ``Verdict/readCopy``, if the store has no whole copy.
     func refusal(ofCopyAt routing: KeyRouting) -> Refusal {
-        routing.slot.map(refusal(of:)) ?? outage
+        hasDatabases ? .loading : routing.slot.map(refusal(of:)) ?? outage
     }
 
-    private var outage: Refusal { isLoading ? .loading : .down }
+    private var outage: Refusal { isLoading ? .loading : hasDatabases ? .notPrimary : .down }
 }
 
 /// The reason why a request is tried again later.
@@ -177,6 +180,8 @@ package enum Refusal: Hashable, Sendable {
     case down
     case loading
     case readOnly
+    /// In the keyspace `databases`: a spare, or a primary without a lease.
+    case notPrimary
     case diskFull
 }
 
@@ -190,6 +195,9 @@ extension ReplyWriter {
         case .down: error("CLUSTERDOWN The cluster is down")
         case .loading: error("LOADING Redis is loading the dataset in memory")
         case .readOnly: error("READONLY You can't write against a read only replica.")
+        // After this code, clients of Sentinel connect again.
+        case .notPrimary:
+            error("READONLY This node is not a primary in service; connect to the primary.")
         case .diskFull: refuseForFullDisk()
         }
     }

@@ -25,6 +25,8 @@ package struct ServingGate {
     /// Whether this node will soon have a lease, or know who has it. Commands wait for that and are
     /// not refused.
     package private(set) var mustWait = false
+    /// Nil in the keyspace `slots`.
+    package private(set) var standalone: StandaloneRole?
     /// Whether this node serves nothing because others do not serve their slots.
     private(set) var isHeldBack = false
     /// The writes that the disk has room for.
@@ -104,6 +106,7 @@ package struct ServingGate {
         isHeldBack = serving.isHeldBack
         holdsLease = holdsLease(at: refreshedAt)
         mustWait = !holdsLease && refreshedAt < term.waitDeadline
+        standalone = StandaloneRole(routing, holdsLease: holdsLease, mustWait: mustWait)
         disk = serving.effects.diskAdmission
         writeByteLimit = disk.requestByteLimit
         isLoading = serving.effects.isLoading
@@ -135,9 +138,15 @@ package struct ServingGate {
     /// Whether keys of a slot that this node holds may be taken out of it.
     package func admitsRemoval(from slot: HashSlot) -> Bool { mayServe && routing.isHeld(slot) }
 
-    /// Whether the slot's sharded channels are here: this node's shard owns the slot.
+    /// Whether the keyspace is `databases`.
+    @inline(__always)
+    package var hasDatabases: Bool { standalone != nil }
+
+    /// Whether the slot's sharded channels are here: this node's shard owns the slot. In the
+    /// keyspace `databases` every node has all channels.
     package func hasChannels(of slot: HashSlot) -> Bool {
-        switch routing.route(slot) {
+        if hasDatabases { return true }
+        return switch routing.route(slot) {
         case .here, .paused, .open: true
         case .moved, .primaryGone, .unassigned: routing.isReplicatedHere(slot)
         }

@@ -22,8 +22,10 @@ package struct Transaction {
     package private(set) var isAborted = false
     /// Whether `EXEC` was undone for another thread. That happens once at most, so that it ends.
     var hasGivenWay = false
-    /// Where the keys of all kept commands are.
+    /// Where the keys of all kept commands are, unless ``maySelect`` holds.
     package private(set) var routing = KeyRouting.anywhere
+    /// Whether a command may select another database. Only `EXEC` finds out where the keys are.
+    var maySelect = false
     /// Whether a command reads or writes keys without naming them, as `FLUSHALL` does.
     private var touchesAllKeys = false
     /// Whether a command may change keys.
@@ -32,13 +34,15 @@ package struct Transaction {
     private var diskUse = DiskUse.deletes
     private var flushes = false
     /// Whether a command may write keys of slots that it does not name.
-    private var writesAllKeys: Bool { flushes || scriptsSpanSlots }
+    private var writesAllKeys: Bool { flushes || scriptsSpanSlots || maySelect }
     /// Whether a command may add to what the store keeps.
     package private(set) var mayNeedMemory = false
     private(set) var mayOutgrowRequest = false
     private var mayExceedBudget = false
     /// Whether a write may be refused while it runs, so that the others must be undone.
-    var needsSavepoint: Bool { mayExceedBudget && count > 1 || hasWrites && isHuge }
+    var needsSavepoint: Bool {
+        mayExceedBudget && count > 1 || hasWrites && (isHuge || maySelect && count > 1)
+    }
     /// Whether its fast commands alone can take seconds, so that the time limit holds for them too.
     var isHuge: Bool { ranges.count > 1 << 21 }
     /// Bytes of the compressed values that the commands restore.
@@ -86,9 +90,12 @@ package struct Transaction {
         return request
     }
 
+    /// The slot that the writes go to; nil if that is not known.
+    var writtenSlot: HashSlot? { maySelect ? nil : routing.slot }
+
     /// The slots that the commands touch.
     var scope: UnitScope {
-        if spansSlots || scriptsSpanSlots { return .allSlots }
+        if spansSlots || scriptsSpanSlots || maySelect { return .allSlots }
         // Without keys it does not matter which slot is held.
         return .slot(routing.slot ?? HashSlot(0)!)
     }
@@ -180,6 +187,10 @@ package struct Transaction {
 }
 
 extension CommandSpec {
+    /// Whether it is `SELECT`, or runs a script.
+    var maySelect: Bool {
+        inTransaction == .inUnit && (script != nil || name.description == "select")
+    }
     fileprivate var changesSlots: Bool { inTransaction == .slotChange }
     fileprivate var isCostly: Bool { changesSlots || id.touchesAllKeys && id.isWrite }
 }

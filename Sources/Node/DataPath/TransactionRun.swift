@@ -25,6 +25,7 @@ struct TransactionRun {
     /// All commands see this time, in Unix milliseconds.
     private var now: Int64 = 0
     private var scriptsLackMemory = false
+    private var written = WrittenDatabase()
 
     init(_ transaction: Transaction, _ reply: borrowing ReplyWriter) {
         self.transaction = transaction
@@ -38,7 +39,7 @@ struct TransactionRun {
     mutating func admitScripts(_ thread: some CommandThread) -> Bool {
         guard transaction.hasScripts, transaction.hasWrites else { return true }
         let admission = thread.admitGrowth(
-            of: transaction.byteCount, in: transaction.routing.slot, mayNeedMore: false)
+            of: transaction.byteCount, in: transaction.writtenSlot, mayNeedMore: false)
         scriptsLackMemory = admission == .refused
         return admission != .postponed
     }
@@ -59,7 +60,7 @@ struct TransactionRun {
             in: unit, savepoint: savepoint, of: transaction, lacksMemory: scriptsLackMemory)
         let (start, transaction) = (reply.count, transaction)
         now = thread.wallMilliseconds
-        let gate = thread.gate
+        let (gate, database) = (thread.gate, thread.database)
         var failure: [UInt8]?
         reply.array(transaction.count)
         transaction.forEach { id, frame in
@@ -72,12 +73,12 @@ struct TransactionRun {
             if !isWhole { failure = Array(reply.bytes[mark...]) }
         }
         guard runner?.hasGivenWay != true else {
-            undo(in: unit, runner, since: start, &reply)
+            undo(in: unit, thread, selecting: database, since: start, &reply)
             return false
         }
         if failure == nil, savepoint != nil { failure = Self.refusalOfReplies(&reply) }
         if let failure {
-            undo(in: unit, runner, since: start, &reply)
+            undo(in: unit, thread, selecting: database, since: start, &reply)
             reply.raw("-EXECABORT Transaction discarded because of: ")
             failure.dropFirst().withUnsafeBytes { reply.raw($0) }
         } else {
@@ -97,8 +98,8 @@ struct TransactionRun {
         gaps.append(reply.count)
     }
 
-    /// - Returns: False if the transaction cannot afford this write. Its reply is the error then.
-    private func execute(
+    /// - Returns: False if the transaction cannot have this write. Its reply is the error then.
+    private mutating func execute(
         _ id: CommandID, _ frame: CommandFrame, in unit: borrowing KeyspaceUnit,
         _ gate: ServingGate, _ thread: some CommandThread, _ isOverdue: () -> Bool,
         into reply: inout ReplyWriter
@@ -110,11 +111,16 @@ struct TransactionRun {
             reply.error("ERR the transaction has taken too long; split it into smaller ones")
             return false
         }
+        let database = thread.database
+        if let refusal = written.refusal(of: id, in: database) {
+            reply.error(text: refusal)
+            return false
+        }
         if id.isExecutedByKeyspace {
-            var slot = HashSlot(0)!
-            if case .slot(let own) = transaction.routing, id.isKeyed { slot = own }
+            let slot = transaction.maySelect ? database?.slot : transaction.routing.slot
             var call = KeyspaceCall(
-                id, frame, slot: slot, now: now, diskByteLimit: gate.diskByteLimit(for: id))
+                id, frame, slot: (id.isKeyed ? slot : nil) ?? HashSlot(0)!, in: database, now: now,
+                diskByteLimit: gate.diskByteLimit(for: id))
             call.tracker = thread.tracker
             if !id.isKeyed { call.flushReport = thread.flushReport }
             if let savepoint {
@@ -123,7 +129,10 @@ struct TransactionRun {
                 unit.execute(call, into: &reply)
             }
         } else {
+            let runner = thread.scriptThread?.scriptRunner
+            runner?.written = written
             thread.executeOther(id, frame, into: &reply)
+            written = runner?.written ?? written
         }
         let isReplyLost = reply.hasOverflowed && id.isWrite
         if isReplyLost, savepoint != nil { reply.refuseForSize() }
@@ -145,13 +154,15 @@ struct TransactionRun {
         return Array(reply.bytes[mark...])
     }
 
-    /// Takes writes, messages and replies back. The commands of the server are not executed.
+    /// Takes writes, messages, replies and `SELECT`s back. The other commands of the server are not
+    /// executed.
     private mutating func undo(
-        in unit: borrowing KeyspaceUnit, _ runner: ScriptRunner?, since start: Int,
-        _ reply: inout ReplyWriter
+        in unit: borrowing KeyspaceUnit, _ thread: some CommandThread,
+        selecting database: Database?, since start: Int, _ reply: inout ReplyWriter
     ) {
         savepoint?.undo(in: unit)
-        runner?.discardMessages()
+        thread.scriptThread?.scriptRunner.discardMessages()
+        if let database { thread.select(database) }
         gaps = []
         reply.version = version
         reply.truncate(to: start)

@@ -7,7 +7,8 @@ package import EmberCluster
 /// `CLUSTERDOWN` while nothing can be decided, else `ERR`.
 package enum RESPErrorTable {
     /// The line without its leading `-` and its line end.
-    package static func line(for error: ClusterError) -> String {
+    package static func line(for error: ClusterError, in keyspace: KeyspaceKind = .slots) -> String
+    {
         switch error {
         case .invalidArgument(_, let message): "ERR \(message)"
         case .unknownNode(let id): "ERR Unknown node \(id)"
@@ -38,8 +39,9 @@ package enum RESPErrorTable {
             "ERR No answer from \(address); check that a node runs there, and that its bus port "
                 + "and that of this node can be reached from each other"
         case .noLeader:
-            "CLUSTERDOWN No leader is known, so nothing can be changed; try again when a majority "
-                + "of the voters is up"
+            (keyspace == .slots ? "CLUSTERDOWN" : "TRYAGAIN")
+                + " No leader is known, so nothing can be changed; try again when a majority of "
+                + "the voters is up"
         case .outcomeUnknown:
             "ERR The change was handed in, but its outcome did not become known in time; look at "
                 + "CLUSTER NODES before you repeat it"

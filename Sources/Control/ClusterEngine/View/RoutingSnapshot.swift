@@ -23,6 +23,8 @@ package final class RoutingSnapshot: Sendable {
     package let owned: OwnedSlots
     /// ``ClusterSettings/parameters``. A thread applies them before it serves by this routing.
     package let parameters: [String: String]
+    /// The keyspace as clients see it. After a restart it is known before the log is applied.
+    package let keyspace: KeyspaceKind
     /// The databases that clients can select. It is 1 in the keyspace `slots`.
     package let databaseCount: Int
     /// On the way into another cluster: nothing is served.
@@ -55,9 +57,11 @@ package final class RoutingSnapshot: Sendable {
     ///   - member: This node's id in the Raft group.
     ///   - address: The address that this node announces.
     ///   - absent: Members that are known to be gone.
+    ///   - remembered: The settings on this node's disk, while `state` is older than they are.
     package init(
         state: ClusterState, selfID: NodeID, member: RaftID, number: UInt64 = 1,
-        at address: NodeAddress = .none, absent: Set<NodeID> = []
+        at address: NodeAddress = .none, absent: Set<NodeID> = [],
+        remembered: ClusterSettings? = nil
     ) {
         let runs = state.slots.runs
         let shard = state.nodes[selfID].flatMap { state.shards[$0.shard] }
@@ -105,7 +109,9 @@ package final class RoutingSnapshot: Sendable {
         }
         self.targets = targets
         parameters = state.settings.parameters
-        databaseCount = state.settings.keyspace == .databases ? state.settings.databaseCount : 1
+        let settings = state.settings.keyspace == .slots ? remembered : nil
+        keyspace = (settings ?? state.settings).keyspace
+        databaseCount = keyspace == .databases ? (settings ?? state.settings).databaseCount : 1
         isSealed = state.seal != nil
         // ``Shard/primarySince`` may change without the revision, and nobody publishes that here.
         primarySince = isPrimary ? shard?.configEpoch ?? 0 : 0
@@ -142,6 +148,7 @@ package final class RoutingSnapshot: Sendable {
         owned = other.owned
         openRoutes = other.openRoutes
         parameters = other.parameters
+        keyspace = other.keyspace
         databaseCount = other.databaseCount
         isSealed = other.isSealed
         primarySince = other.primarySince

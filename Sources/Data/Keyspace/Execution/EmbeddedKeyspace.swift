@@ -296,6 +296,9 @@ extension EmbeddedKeyspace: Sendable where Partitions: Sendable {}
 
 // MARK: Commands that span partitions
 
+/// The reply to a command of Redis Cluster in the keyspace `databases`.
+package let noClusterError = "ERR This instance has cluster support disabled"
+
 extension EmbeddedKeyspace {
     /// `KEYS pattern`. Each partition is seen at one moment, the whole is not.
     func keys(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
@@ -363,13 +366,14 @@ extension EmbeddedKeyspace {
             return unit.detachAll(at: call.time)
         }
         guard removed != nil else {
-            return partitions.withPartition(0) { $0.authority.refuseWrite(into: &reply) }
+            return partitions.withPartition(0) { $0.authority.refuseWrite(call, into: &reply) }
         }
         reply.ok()
     }
 
     /// `CLUSTER COUNTKEYSINSLOT slot`
     func countKeysInSlot(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard call.database == nil else { return reply.error(text: noClusterError) }
         guard let number = integerArgument(call.arguments[2], into: &reply) else { return }
         guard let slot = Int(exactly: number).flatMap({ HashSlot($0) }) else {
             return reply.error("ERR Invalid slot")
@@ -380,6 +384,7 @@ extension EmbeddedKeyspace {
 
     /// `CLUSTER GETKEYSINSLOT slot count`
     func getKeysInSlot(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard call.database == nil else { return reply.error(text: noClusterError) }
         guard let number = integerArgument(call.arguments[2], into: &reply),
             let limit = integerArgument(call.arguments[3], into: &reply)
         else { return }

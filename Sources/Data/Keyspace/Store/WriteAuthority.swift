@@ -42,22 +42,24 @@ struct WriteAuthority {
     var mayWriteUnasked: Bool { takesWrites && !isExpiryPaused }
 
     /// Whether the command may run. Otherwise writes the error.
-    func admit(_ command: CommandID, into reply: inout ReplyWriter) -> Bool {
+    func admit(_ call: KeyspaceCall, into reply: inout ReplyWriter) -> Bool {
         if !role.isReadable {
             reply.refuseWhileLoading()
             return false
         }
         // The adapter sends writes to the primary. This one was on its way when the role changed.
-        if !takesWrites, command.isWrite {
-            refuseWrite(into: &reply)
+        if !takesWrites, call.command.isWrite {
+            refuseWrite(call, into: &reply)
             return false
         }
         return true
     }
 
-    func refuseWrite(into reply: inout ReplyWriter) {
+    func refuseWrite(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         if role == .primary {
             reply.error("NOREPLICAS Not enough good replicas to write.")
+        } else if call.database != nil {
+            reply.error("READONLY You can't write against a read only replica.")
         } else {
             // This error makes clients ask again for the slot's owner.
             reply.error("CLUSTERDOWN The cluster is down")

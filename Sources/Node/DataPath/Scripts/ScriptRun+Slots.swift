@@ -3,6 +3,9 @@
 //
 // If the node cannot go on with a script, it undoes the script and answers for the whole request.
 // So a client may follow `MOVED`, `ASK` and `TRYAGAIN` without doing anything twice.
+//
+// In the keyspace `databases` the slot is the selected database (DESIGN D29). Partitions are locked
+// in their order, so a script that needs a second one is undone, and runs again with all of them.
 
 import ClusterEngine
 @_spi(Mutants) import EmberCluster
@@ -57,6 +60,7 @@ extension ScriptRun {
             reply.error(Self.crossSlotError)
             return false
         case .anywhere:
+            if database != nil, id.isExecutedByKeyspace, !widen() { return false }
             guard !id.touchesAllKeys || admitAllKeys(isWrite: id.isWrite, into: &reply) else {
                 return false
             }
@@ -105,6 +109,17 @@ extension ScriptRun {
         }
     }
 
+    /// Lets the script use every database.
+    ///
+    /// - Returns: False if it holds a single one already, and is interrupted.
+    private func widen() -> Bool {
+        usesAllSlots = true
+        guard case .slot = unit.scope else { return true }
+        precondition(!isInTransaction, "a transaction with a script holds only one database")
+        interruption = .needsAllSlots
+        return false
+    }
+
     /// `KEYS`, `SCAN`, `RANDOMKEY` and `FLUSHALL`. With one slot held they see only that slot.
     private func admitAllKeys(isWrite: Bool, into reply: inout ReplyWriter) -> Bool {
         if case .slot = unit.scope {
@@ -141,6 +156,7 @@ extension ScriptRun {
     /// The script touches its first slot, or another one than before.
     private func move(to slot: HashSlot, isWrite: Bool, into reply: inout ReplyWriter) -> Bool {
         let isFirst = current == nil
+        if database != nil, !isFirst, !widen() { return false }
         guard isFirst || usesAllSlots,
             unit.scope == nil || unit.scope == .allSlots || unit.scope == .slot(slot)
         else {
@@ -150,7 +166,7 @@ extension ScriptRun {
         var verdict = verdict(at: .slot(slot), isWrite: isWrite)
         if Mutant.keylessScriptNotRouted.isPlanted { verdict = .serve }
         // The owner of this slot would send the client back for the first one.
-        if case .refuse = verdict, !isFirst {
+        if case .refuse = verdict, !isFirst, database == nil {
             reply.error(Self.foreignKeyError)
             return false
         }
@@ -170,7 +186,7 @@ extension ScriptRun {
             unit.hold(usesAllSlots ? .allSlots : .slot(slot))
         }
         if case .readCopy = verdict, !unit.withUnit({ $0.isCopy(of: slot) }) {
-            return refuse(gate.refusal(of: slot), into: &reply)
+            return refuse(gate.refusal(ofCopyAt: .slot(slot)), into: &reply)
         }
         current = (slot, verdict)
         return true
@@ -205,7 +221,7 @@ extension ScriptRun {
     /// Makes the error at `mark` the reply of the whole request. If a client must not repeat the
     /// request, because a transaction has other commands for example, the error is a plain one.
     private func interrupt(since mark: Int, _ reply: inout ReplyWriter) -> Bool {
-        if !mayRepeat {
+        if !mayRepeat, database == nil {
             reply.truncate(to: mark)
             reply.error(Self.foreignKeyError)
         }

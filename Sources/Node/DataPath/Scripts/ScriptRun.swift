@@ -15,6 +15,8 @@ final class ScriptRun: ScriptHost {
         case waits(RequestWait)
         /// This error is the reply.
         case refused([UInt8])
+        /// The script holds one database, and needs another. It runs again at once, and holds all.
+        case needsAllSlots
     }
 
     /// A `PUBLISH` or `SPUBLISH` that waits for the end of the unit.
@@ -40,9 +42,12 @@ final class ScriptRun: ScriptHost {
     let now: Int64
     private let mayGiveWay: Bool
     private let commands: CommandTable
+    private let runner: ScriptRunner
     private let watch: ScriptWatch
     private let tracker: Tracker
 
+    /// The database that the script has selected; nil in the keyspace `slots`.
+    private(set) var database: Database?
     /// Whether memory was short at the start.
     var lacksMemory = false
     /// The slot of the last command on keys, and this node's part in it.
@@ -65,6 +70,8 @@ final class ScriptRun: ScriptHost {
         (usesAllSlots, mayRepeat) = (traits.has(.allowCrossSlotKeys), runner.mayRepeat)
         (gate, now, commands) = (thread.gate, thread.wallMilliseconds, thread.commands)
         (unit, watch, tracker) = (runner.unit, runner.watch, thread.tracker)
+        self.runner = runner
+        database = thread.database
         isInTransaction = runner.isInTransaction
         mayGiveWay = runner.mayGiveWay
     }
@@ -76,7 +83,7 @@ final class ScriptRun: ScriptHost {
             refuseUnresolved(frame, into: &reply)
             return .proceed
         }
-        let routing = commands.routing(of: frame, for: id, in: nil)
+        let routing = commands.routing(of: frame, for: id, in: database)
         let isMessage = !id.isExecutedByKeyspace && commands[id].channels == .first
         guard allows(id, frame, isMessage: isMessage, into: &reply),
             admit(id, frame, at: routing, into: &reply)
@@ -145,6 +152,9 @@ final class ScriptRun: ScriptHost {
         } else if id.mayBlock, commands[id].categories.contains(.stream), frame.hasBlockOption {
             let name = String(decoding: frame[0], as: UTF8.self)
             reply.error(text: "ERR \(name) command is not allowed with BLOCK option from scripts")
+        } else if let refusal = runner.written.refusal(of: id, in: database) {
+            reply.error(text: refusal)
+            interruption = .refused(Array(reply.bytes))
         } else {
             return true
         }
@@ -220,10 +230,12 @@ final class ScriptRun: ScriptHost {
             return reply.integer(thread.receiverCount(id, frame))
         }
         guard id.isExecutedByKeyspace else {
-            return thread.executeScripted(id, frame, holdsKeys: unit.scope != nil, into: &reply)
+            thread.executeScripted(id, frame, holdsKeys: unit.scope != nil, into: &reply)
+            database = thread.database
+            return
         }
         var call = KeyspaceCall(
-            id, frame, slot: routing.slot ?? HashSlot(0)!, now: now,
+            id, frame, slot: routing.slot ?? HashSlot(0)!, in: database, now: now,
             diskByteLimit: gate.diskByteLimit(for: id))
         (call.tracker, call.isScripted) = (tracker, true)
         if !id.isWrite { hasRead = true }

@@ -1,5 +1,5 @@
 // `EVAL`, `EVALSHA`, `FCALL` and their `_RO` forms, with the replies and the order of checks of
-// Redis 7.0 in cluster mode (DESIGN D21). `ScriptRun` executes the commands of one script.
+// Redis 7.0 (DESIGN D21). `ScriptRun` executes the commands of one script.
 
 import ClusterEngine
 package import EmberCluster
@@ -16,6 +16,8 @@ package final class ScriptRunner {
 
     let unit: ScriptUnit
     let watch: ScriptWatch
+    /// Of the present script, or of its transaction.
+    var written = WrittenDatabase()
     private let registry: ScriptRegistry
     private let catalog: ScriptCatalog
     /// Nil outside of `EXEC`. Otherwise whether memory was short before its unit.
@@ -50,6 +52,15 @@ package final class ScriptRunner {
         _ id: CommandID, _ frame: CommandFrame, _ thread: any ScriptThread,
         into reply: inout ReplyWriter
     ) {
+        execute(id, frame, thread, holdingAll: false, into: &reply)
+    }
+
+    /// - Parameter holdingAll: Whether an earlier try has shown that the script needs more than one
+    ///   database.
+    private func execute(
+        _ id: CommandID, _ frame: CommandFrame, _ thread: any ScriptThread, holdingAll: Bool,
+        into reply: inout ReplyWriter
+    ) {
         let commands = thread.commands
         guard let naming = commands.script(of: id) else {
             preconditionFailure("\(id) runs no script")
@@ -62,7 +73,10 @@ package final class ScriptRunner {
         let traits = ScriptTraits(
             flags: target.flags, isReadOnlyCommand: commands.flags(of: id).contains(.readOnly))
         let run = ScriptRun(traits, self, thread)
-        let routing = commands.routing(of: frame, for: id, in: nil)
+        let database = run.database
+        if holdingAll { run.usesAllSlots = true }
+        if !isInTransaction { written = WrittenDatabase() }
+        let routing = commands.routing(of: frame, for: id, in: database)
         unit.begin(
             with: UnitBudget(requestByteCount: frame.byteCount, effectByteLimit: effectByteLimit))
         watch.begin(frame, isFunction: naming == .function, on: thread)
@@ -72,7 +86,11 @@ package final class ScriptRunner {
         {
             start(target, as: run, id, frame, keyCount: keyCount, at: routing, into: &reply)
         }
+        if let database, database != run.database { thread.select(database) }
         finish(run, into: &reply)
+        if case .needsAllSlots = run.interruption {
+            execute(id, frame, thread, holdingAll: true, into: &reply)
+        }
     }
 
     /// `SCRIPT LOAD script`
@@ -175,7 +193,7 @@ package final class ScriptRunner {
         into reply: inout ReplyWriter
     ) -> Bool {
         let traits = run.traits
-        if traits.has(.noCluster) {
+        if traits.has(.noCluster), run.database == nil {
             reply.error("ERR Can not run script on cluster, 'no-cluster' flag is set.")
             return false
         }
@@ -257,6 +275,7 @@ package final class ScriptRunner {
         switch run.interruption {
         case .waits where isInTransaction: hasGivenWay = true
         case .waits(let reason): thread.wait(for: reason)
+        case .needsAllSlots: break
         case .refused(let error): error.withUnsafeBytes { reply.raw($0) }
         case nil: if !isInTransaction { publishMessages(thread) }
         }

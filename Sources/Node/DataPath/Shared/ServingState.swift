@@ -68,6 +68,7 @@ package final class ServingState: Sendable {
         guard
             isOtherTopology || previous.state.seal != view.state.seal
                 || !previous.hasSameAbsentMembers(as: view)
+                || previous.remembered?.settings.keyspace != view.remembered?.settings.keyspace
         else {
             if Mutant.pauseTimesOut.isPlanted, routing.hasPausedSlots { dropPauses(of: view) }
             return
@@ -199,6 +200,7 @@ extension RoutingSnapshot {
     fileprivate convenience init(_ view: ClusterView, number: UInt64) {
         self.init(
             state: view.state, selfID: view.selfID, member: view.raft.selfID, number: number,
-            at: view.selfAddress, absent: view.absentMembers)
+            at: view.selfAddress, absent: view.absentMembers,
+            remembered: view.remembered?.settings)
     }
 }

@@ -75,7 +75,7 @@ extension ControlHandlers {
         _ = try request.query()
         let body = try request.json(UserRequestDocument.self)
         let name = try request.name(repeatedAs: body.name)
-        let fields = try body.fields
+        let fields = try body.fields(in: service.view.lastKnown.state)
         let change = try await service.setUser(named: name, to: fields, isReplacing: isReplacing)
         return change.replying { outcome in
             let reading = localReading
@@ -95,25 +95,24 @@ extension ControlHandlers {
 }
 
 extension UserRequestDocument {
-    fileprivate var fields: UserFields {
-        get throws(Problem) {
-            var fields = UserFields()
-            if let role { fields.role = .some(try role.roleOrNone(at: "/role")) }
-            fields.isEnabled = is_enabled
-            fields.needsNoPassword = needs_password.map { !$0 }
-            if passwords != nil || password_hashes != nil { fields.passwordHashes = try hashes }
-            fields.keptPasswordCount = fields.passwordHashes == nil ? password_count : nil
-            if needs_password == false, fields.passwordHashes?.isEmpty == false {
-                throw Problem(fault: "must not be false beside passwords", at: "/needs_password")
-            }
-            do throws(RuleError) {
-                if let rules { fields.rules = try RuleSet(parsing: rules).rules }
-            } catch {
-                let fault = "has the bad rule '\(error.rule)': \(error.reason.rawValue)"
-                throw Problem(fault: fault, at: "/rules")
-            }
-            return fields
+    fileprivate func fields(in state: ClusterState) throws(Problem) -> UserFields {
+        var fields = UserFields()
+        if let role { fields.role = .some(try role.roleOrNone(at: "/role")) }
+        fields.isEnabled = is_enabled
+        fields.needsNoPassword = needs_password.map { !$0 }
+        if passwords != nil || password_hashes != nil { fields.passwordHashes = try hashes }
+        fields.keptPasswordCount = fields.passwordHashes == nil ? password_count : nil
+        if needs_password == false, fields.passwordHashes?.isEmpty == false {
+            throw Problem(fault: "must not be false beside passwords", at: "/needs_password")
         }
+        do throws(RuleError) {
+            try RuleSet.checkDatabases(of: (rules ?? []).map { Array($0.utf8) }, in: state)
+            if let rules { fields.rules = try RuleSet(parsing: rules).rules }
+        } catch {
+            let fault = "has the bad rule '\(error.rule)': \(error.reason.rawValue)"
+            throw Problem(fault: fault, at: "/rules")
+        }
+        return fields
     }
 
     private var hashes: [SecretHash] {

@@ -11,9 +11,9 @@ enum ReplicationCommands {
 
     static func role(_ request: Request, into reply: inout ReplyWriter) {
         let status = request.server.service.replicas.status
-        ReplicationPicture(request.view, status, isTLS: request.sender.isTLS)
-            .writeRole(
-                into: &reply)
+        ReplicationPicture(
+            request.view, status, as: request.server.standalone, isTLS: request.sender.isTLS
+        ).writeRole(into: &reply)
     }
 
     /// `WAIT numreplicas timeout`: how many replicas have what was written before. A timeout of 0

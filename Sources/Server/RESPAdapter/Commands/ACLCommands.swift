@@ -1,6 +1,7 @@
 // The subcommands of `ACL`. The users are those of the log, so a change holds on every node.
 
 import AccessControl
+import ClusterEngine
 import ClusterService
 import EmberCluster
 import HostSystem
@@ -30,6 +31,7 @@ enum ACLCommands {
         .ok { service throws(ClusterError) in
             let outcome = try await service.changeUser(named: name) { user throws(ClusterError) in
                 do throws(RuleError) {
+                    try RuleSet.checkDatabases(of: rules, in: service.view.lastKnown.state)
                     try user.apply(rules, formerPasswords: server.access.formerPasswords(of: name))
                     {
                         SecretHash(hashing: $0)

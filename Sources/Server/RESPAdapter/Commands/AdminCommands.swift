@@ -19,12 +19,17 @@ enum AdminCommands {
         Row(
             "failover", -1, [.admin, .noScript, .stale],
             refusal(
-                "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.")),
+                "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.",
+                inDatabases:
+                    "ERR FAILOVER is not supported; use emberctl failover, or SENTINEL FAILOVER")),
         Row("replicaof", 3, [.admin, .noScript, .stale, .noAsyncLoading], noReplicaOf),
         Row("slaveof", 3, [.admin, .noScript, .stale, .noAsyncLoading], noReplicaOf),
         Row(
             "swapdb", 3, [.write, .fast], acl: [.keyspace, .dangerous],
-            refusal("ERR SWAPDB is not allowed in cluster mode")),
+            refusal(
+                "ERR SWAPDB is not allowed in cluster mode",
+                inDatabases: "ERR SWAPDB is not supported: use DUMP, SELECT and RESTORE to cross databases")
+        ),
         Row("lolwut", -1, [.readOnly, .fast], .now(showVersion)),
         Row("module", -2, [], .container),
     ]
@@ -38,12 +43,17 @@ enum AdminCommands {
     ]
 
     private static let moduleHelp = ["LIST", "    Empty: this server loads no modules."]
-    private static let noReplicaOf = refusal("ERR REPLICAOF not allowed in cluster mode.")
+    private static let noReplicaOf = refusal(
+        "ERR REPLICAOF not allowed in cluster mode.",
+        inDatabases: "ERR REPLICAOF is not supported: the cluster assigns the roles; use emberctl")
     private static let noModules = refusal(
         "ERR MODULE command not allowed. This server loads no modules.")
 
-    private static func refusal(_ line: String) -> ServerCommand.Handler {
-        .now { _, reply in reply.error(text: line) }
+    /// - Parameter other: The line in the keyspace `databases`, if it differs.
+    private static func refusal(_ line: String, inDatabases other: String? = nil)
+        -> ServerCommand.Handler
+    {
+        .now { $1.error(text: $0.server.keyspaceKind == .slots ? line : other ?? line) }
     }
 
     /// `SHUTDOWN [NOSAVE|SAVE] [NOW] [FORCE]` and `SHUTDOWN ABORT`. Success has no reply.

@@ -67,14 +67,14 @@ struct ConfigParameter: Sendable {
         } set: {
             $0.serving.allowsReadsWhenDown = $1
         },
-        .fixed("cluster-enabled") { _ in "yes" },
+        .fixed("cluster-enabled") { $0.keyspaceKind == .slots ? "yes" : "no" },
         .flag("cluster-require-full-coverage") {
             $0.published.requiresFullCoverage
         } set: {
             $0.published.requireFullCoverage($1)
         },
         .fixed("daemonize") { _ in "no" },
-        .fixed("databases") { _ in "1" },
+        .fixed("databases") { "\($0.serving.routing.databaseCount)" },
         .fixed("io-threads") { "\($0.settings.threads)" },
         .number(["latency-monitor-threshold"], 0...Int.max) {
             $0.latency.milliseconds

@@ -41,6 +41,7 @@ enum ConnectionCommands {
         client.logOut()
         client.options.replyMode = .on
         client.options.readsCopies = false
+        client.select(.zero)
         client.options.tracker.touchesKeys = true
         setVersion(.two, request, client, &reply)
         request.sender.details.withLock { $0.name = "" }
@@ -48,10 +49,24 @@ enum ConnectionCommands {
         reply.simple("RESET")
     }
 
-    /// `SELECT index`. A cluster has one database, as in Redis.
-    static func select(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
+    /// `SELECT index`. The keyspace `slots` has one database, as a Redis Cluster has.
+    static func select(
+        _ request: Request, _ client: Client, into reply: inout ReplyWriter
+    ) throws(CommandError) {
         let index = try request.integer(at: 1)
-        index == 0 ? reply.ok() : reply.error("ERR SELECT is not allowed in cluster mode")
+        guard index == 0 || client.gate.hasDatabases else {
+            client.options.hasRefusedSelect = true
+            throw .line("ERR SELECT is not allowed in cluster mode")
+        }
+        guard Int32(exactly: index) != nil else {
+            throw .line(
+                "ERR value is out of range, value must between \(Int32.min) and \(Int32.max)")
+        }
+        guard index < client.gate.routing.databaseCount, let database = Database(index) else {
+            throw .line("ERR DB index is out of range")
+        }
+        client.select(database)
+        reply.ok()
     }
 
     /// `TIME`: seconds since 1970, and microseconds of the second.
@@ -107,10 +122,10 @@ enum ConnectionCommands {
         reply.field("version", ServerContext.redisVersion)
         reply.field("proto", client.options.version.rawValue)
         reply.field("id", request.sender.id)
-        reply.field("mode", isSentinel ? "sentinel" : "cluster")
-        if !isSentinel {
-            reply.field("role", view.state.role(of: view.selfID) == .replica ? "replica" : "master")
-        }
+        reply.field("mode", request.server.mode(for: request.sender))
+        let isPrimary =
+            request.server.standalone?.isPrimary ?? (view.state.role(of: view.selfID) != .replica)
+        if !isSentinel { reply.field("role", isPrimary ? "master" : "replica") }
         reply.bulk("modules")
         reply.array(0)
         if !view.selfZone.isEmpty { reply.field("availability_zone", view.selfZone) }

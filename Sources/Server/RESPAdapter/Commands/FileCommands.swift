@@ -69,7 +69,14 @@ enum FileCommands {
     }
 
     /// The reply to `PSYNC`, and to `SYNC` from a server of Redis.
-    static func refuseReplica(_: Request, into reply: inout ReplyWriter) {
+    static func refuseReplica(_ request: Request, into reply: inout ReplyWriter) {
+        guard request.server.keyspaceKind == .slots else {
+            return reply.error(
+                """
+                ERR this node sends its keys once, to redis-cli --rdb. For a replica, add an \
+                ember-node to the cluster with emberctl
+                """)
+        }
         reply.error(
             """
             ERR this node sends its keys once, to redis-cli --rdb and --cluster backup. For a \

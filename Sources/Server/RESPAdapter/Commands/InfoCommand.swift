@@ -80,13 +80,14 @@ struct InfoCommand {
         case .replication:
             info.section("Replication")
             let view = server.published.view.lastKnown
-            ReplicationPicture(view, server.service.replicas.status, isTLS: sender.isTLS).writeInfo(
-                to: &info)
+            let status = server.service.replicas.status
+            ReplicationPicture(view, status, as: server.standalone, isTLS: sender.isTLS)
+                .writeInfo(to: &info)
         case .cpu: writeCPU(to: &info)
         case .modules: info.section("Modules")
         case .cluster:
             info.section("Cluster")
-            info.field("cluster_enabled", 1)
+            info.field("cluster_enabled", server.keyspaceKind == .slots ? 1 : 0)
         case .keyspace: writeKeyspace(to: &info)
         case .sentinel:
             guard let port = sender.sentinel else { return }
@@ -98,7 +99,7 @@ struct InfoCommand {
         let uptime = server.startedAt.duration(to: NodeClock.now()).components.seconds
         info.section("Server")
         info.field("redis_version", text: ServerContext.redisVersion)
-        info.field("redis_mode", sender.sentinel == nil ? "cluster" : "sentinel")
+        info.field("redis_mode", text: server.mode(for: sender))
         info.field("server_name", "ember-cluster")
         info.field("ember_version", text: server.settings.version)
         info.field("arch_bits", Int.bitWidth)
@@ -161,12 +162,21 @@ struct InfoCommand {
     /// `db0` is there only when keys are: `redis-cli --cluster create` concludes from it that a
     /// node is in use.
     private func writeKeyspace(to info: inout InfoText) {
-        let count = server.keyspace.totalKeyCount()
+        let (keyspace, now) = (server.keyspace, NodeClock.wallMilliseconds())
+        func write(_ index: Int, keys: Int, expiring: Int, ttl: Int64) {
+            info.field("db", number: index, text: "keys=\(keys),expires=\(expiring),avg_ttl=\(ttl)")
+        }
         info.section("Keyspace")
-        guard count > 0 else { return }
-        let expiring = server.keyspace.expiringKeyCount()
-        let ttl = server.keyspace.estimateExpiry(now: NodeClock.wallMilliseconds()).meanMilliseconds
-        info.field("db0", text: "keys=\(count),expires=\(expiring),avg_ttl=\(ttl)")
+        if server.keyspaceKind == .databases {
+            for line in keyspace.databaseStatistics(now: now) {
+                write(
+                    line.database.index, keys: line.keyCount, expiring: line.expiringKeyCount,
+                    ttl: line.meanMilliseconds)
+            }
+        } else if case let count = keyspace.totalKeyCount(), count > 0 {
+            let ttl = keyspace.estimateExpiry(now: now).meanMilliseconds
+            write(0, keys: count, expiring: keyspace.expiringKeyCount(), ttl: ttl)
+        }
     }
 }
 

@@ -15,7 +15,7 @@ enum MigrateCommand {
         _ request: Request, _ client: Client, into reply: inout ReplyWriter
     ) throws(CommandError) {
         let order = try MigrateOrder(request)
-        let slots = Set(order.keys.map { keySlot($0) })
+        let slots = Set(order.keys.map { keySlot($0, in: client.database) })
         guard let slot = slots.first, slots.count == 1 else { return reply.refuse(.crossSlot) }
         var removal = ServingGate.Request(.slot(slot), isWrite: true)
         removal.write = WriteSize(byteCount: request.frame.byteCount, .deletes)

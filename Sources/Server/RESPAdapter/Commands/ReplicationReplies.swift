@@ -3,6 +3,7 @@
 
 import ClusterEngine
 import ClusterService
+import DataPath
 import EmberCluster
 import RESPCodec
 
@@ -14,18 +15,30 @@ struct ReplicationPicture {
     private let primary: NodeAddress?
     private let replicas: [(address: NodeAddress, link: ReplicationStatus.Replica)]
 
-    /// - Parameter isTLS: Whether the client speaks TLS. It gets the ports of its own kind.
-    init(_ view: ClusterView, _ status: ReplicationStatus?, isTLS: Bool) {
+    /// - Parameters:
+    ///   - role: In the keyspace `databases`, clients write to any node that says `master`. So a
+    ///     spare or a primary without a lease shows itself as a replica whose link is down.
+    ///   - isTLS: Whether the client speaks TLS. It gets the ports of its own kind.
+    init(
+        _ view: ClusterView, _ status: ReplicationStatus?, as role: StandaloneRole? = nil,
+        isTLS: Bool
+    ) {
         self.view = view
         let shard = view.selfNode.flatMap { view.state.shards[$0.shard] }
         let status = status?.shard == shard?.id ? status : nil
         self.status = status
-        let leader = shard.flatMap { view.state.nodes[$0.primary] }
-        primary = leader?.id == view.selfID ? nil : leader?.address(forTLS: isTLS)
+        let leader =
+            role == nil
+            ? shard.flatMap { view.state.nodes[$0.primary] }
+            : view.state.primary(of: Database.zero.slot)
+        let other = leader?.id == view.selfID ? nil : leader?.address(forTLS: isTLS)
+        primary = role?.isPrimary == false ? other ?? Self.unknownPrimary : other
         replicas = (status?.replicas ?? []).compactMap { link in
             view.state.nodes[link.node].map { ($0.address(forTLS: isTLS), link) }
         }
     }
+
+    private static let unknownPrimary = NodeAddress(host: "?", respPort: 0, httpPort: 0, busPort: 0)
 
     private var offset: UInt64 { status?.offset ?? 0 }
 

@@ -39,7 +39,7 @@ struct Request {
     func requireMembership() throws(CommandError) {
         let membership = view.membership
         guard membership != .removed, let refusal = membership.refusal else { return }
-        throw .line(RESPErrorTable.line(for: refusal))
+        throw .line(RESPErrorTable.line(for: refusal, in: server.keyspaceKind))
     }
 
     /// Whether the argument is this lower-case keyword, in either case.

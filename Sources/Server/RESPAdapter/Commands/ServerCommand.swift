@@ -80,11 +80,22 @@ struct ServerCommand: Sendable {
         carriesData || frame.byteCount <= Self.controlByteLimit
     }
 
+    /// Whether a standalone Redis refuses it. `READONLY` and `READWRITE` do no harm, and pass.
+    private var needsSlots: Bool {
+        switch (spec.container ?? spec.name).description {
+        case "cluster", "clusterscan", "asking": true
+        default: false
+        }
+    }
+
     /// Runs the handler. The table has checked the number of arguments.
     func execute(_ request: Request, for client: Client, into reply: inout ReplyWriter) {
         guard accepts(sizeOf: request.frame) else {
             return reply.error(
                 text: "ERR this command takes at most \(Self.controlByteLimit) bytes")
+        }
+        if client.database != nil, needsSlots {
+            return reply.error(text: noClusterError)
         }
         do throws(CommandError) {
             switch handler {
@@ -111,6 +122,7 @@ extension CommandID {
     static let flushScripts = named("script|flush")
     static let hello = named("hello")
     static let ping = named("ping")
+    static let select = named("select")
     static let setUser = named("acl|setuser")
     static let unpause = named("client|unpause")
 

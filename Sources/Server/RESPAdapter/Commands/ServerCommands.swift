@@ -41,7 +41,9 @@ extension ServerCommand {
         Row(
             "reset", 1, [.noScript, .always, .fast, .noAuth, .allowBusy], acl: .connection,
             inTransaction: .immediate, .client(ConnectionCommands.reset)),
-        Row("select", 2, [.always, .fast], acl: .connection, .now(ConnectionCommands.select)),
+        Row(
+            "select", 2, [.always, .fast], acl: .connection, inTransaction: .inUnit,
+            .client(ConnectionCommands.select)),
         Row("client", -2, [], .container),
         Row("config", -2, [], .container),
         Row("slowlog", -2, [], .container),

@@ -33,6 +33,10 @@ struct ClientOptions {
 
     var version = RESPVersion.two
     var replyMode = ReplyMode.on
+    /// `SELECT`. It stays 0 in the keyspace `slots`.
+    var database = Database.zero
+    /// Whether a `SELECT` was refused in the keyspace `slots`. Some clients ignore that.
+    var hasRefusedSelect = false
     /// `READONLY`: the client reads from replicas, and knows that they may be behind.
     var readsCopies = false
     /// Set by `ASKING`, until the next command or the next transaction has ended.
@@ -180,10 +184,16 @@ extension Client: CommandThread {
     var gate: ServingGate { thread.gate }
     var keyspace: NodeKeyspace { server.keyspace }
     var wallMilliseconds: Int64 { thread.wallMilliseconds }
+    var database: Database? { connection.database }
     var asking: Asking? { options.asking }
     var readsCopies: Bool { options.readsCopies }
     var tracker: Tracker { options.tracker }
     var flushReport: Unmanaged<FlushReport>? { .passUnretained(thread.flushReport) }
+
+    func select(_ database: Database) {
+        options.database = database
+        connection.info.database.store(database.index, ordering: .relaxed)
+    }
 
     func wait(for reason: RequestWait) { connection.wait(for: reason) }
 
@@ -228,7 +238,7 @@ extension Client: CommandThread {
 
     func changeSlots(_ transaction: Transaction, into reply: inout ReplyWriter) {
         // They are committed together, so one refusal refuses all.
-        var refused: String?
+        var refused = gate.hasDatabases ? noClusterError : nil
         transaction.forEach { refused = refused ?? refusal(ofQueued: $0, $1) }
         if let refused {
             return reply.error(text: "EXECABORT Transaction discarded because of: \(refused)")

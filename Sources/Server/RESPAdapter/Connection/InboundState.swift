@@ -35,6 +35,8 @@ struct InboundState {
     private(set) var isReadingPaused = false
     /// Set when the client sends nothing more, its login is revoked, or the server stops.
     private(set) var closesWhenServed = false
+    /// Set when the client has to look for the primary again. No further request is executed.
+    private(set) var isDismissed = false
 
     var isServing: Bool { phase == .serving }
     var isWaiting: Bool { phase == .waiting }
@@ -162,6 +164,9 @@ struct InboundState {
 
     /// No further request is executed.
     mutating func close() { phase = .closing }
+
+    /// It may be called at any time, also within a batch, so the phase stays.
+    mutating func dismiss() { isDismissed = true }
 
     /// The requests that have arrived are still served.
     mutating func closeWhenServed() { closesWhenServed = true }

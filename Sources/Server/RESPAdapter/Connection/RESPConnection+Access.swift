@@ -290,7 +290,9 @@ extension RESPConnection {
         if id == .flushScripts {
             service.recordChange(ChangeSummary("flush_scripts", of: "node:\(service.view.selfID)"))
         } else {
-            service.recordFlush(of: thread.flushReport.keyCount, at: thread.flushReport.markTime)
+            service.recordFlush(
+                of: thread.flushReport.keyCount, in: id == .flushDatabase ? database : nil,
+                at: thread.flushReport.markTime)
         }
     }
 

@@ -87,7 +87,7 @@ extension RESPConnection {
         guard reply.count == mark else { return releaseWaiter() }
         thread.dependencies.hasKeys = depended
         if isNew, !server.monitors.isEmpty {
-            server.monitors.show(id, frame, from: info.address)
+            server.monitors.show(id, frame, from: info.address, in: options.database)
             calls.noteMonitored()
         }
         beginWait(request)

@@ -24,6 +24,10 @@ extension RESPConnection {
     func serveBatch(
         _ input: UnsafeRawBufferPointer, until end: Instant, into reply: inout ReplyWriter
     ) -> (consumed: Int, pause: BatchEnd) {
+        guard !inbound.isDismissed else {
+            inbound.close()
+            return (input.count, .phaseChanged)
+        }
         renewLoginIfStale()
         let isLoggedIn = access.permissions != nil
         let outputLimit =
@@ -64,7 +68,8 @@ extension RESPConnection {
                 let progress = consumed &+ reply.count
                 if progress >= thread.gate.nextRefresh {
                     thread.refresh(at: progress)
-                    if thread.gate.refreshedAt >= end, consumed < input.count {
+                    if thread.gate.refreshedAt >= end || inbound.isDismissed, consumed < input.count
+                    {
                         pause = .turnOver
                         break reading
                     }
@@ -214,7 +219,9 @@ extension RESPConnection {
 
     @inline(__always)
     func executeKeyed(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
-        guard case .slot(let slot) = thread.commands.routing(of: frame, for: id, in: nil) else {
+        let database = database
+        guard case .slot(let slot) = thread.commands.routing(of: frame, for: id, in: database)
+        else {
             return admitAndExecute(id, frame, at: nil, into: &reply)
         }
         thread.timedSlot = slot
@@ -222,7 +229,8 @@ extension RESPConnection {
         guard thread.gate.isClear, thread.gate.routing.isOwnedHere(slot),
             !id.isKeyspaceWrite || frame.byteCount < thread.gate.writeByteLimit && !id.mayTakeLong
         else { return admitAndExecute(id, frame, at: .slot(slot), into: &reply) }
-        executeInKeyspace(makeCall(id, frame, slot, thread.gate.writeByteLimit), into: &reply)
+        executeInKeyspace(
+            makeCall(id, frame, slot, database, thread.gate.writeByteLimit), into: &reply)
         // `APPEND` sometimes copies the whole value, even for a few new bytes.
         if id.mayTakeLong { thread.gate.nextRefresh = 0 }
     }
@@ -233,11 +241,11 @@ extension RESPConnection {
     private func admitAndExecute(
         _ id: CommandID, _ frame: CommandFrame, at known: KeyRouting?, into reply: inout ReplyWriter
     ) {
-        let routing = known ?? thread.commands.routing(of: frame, for: id, in: nil)
+        let routing = known ?? thread.commands.routing(of: frame, for: id, in: database)
         let verdict = thread.gate.admit(
             ServingGate.Request(id, frame, at: routing, readsCopies: options.readsCopies))
         var call = makeCall(
-            id, frame, routing.slot ?? HashSlot(0)!, thread.gate.diskByteLimit(for: id))
+            id, frame, routing.slot ?? HashSlot(0)!, database, thread.gate.diskByteLimit(for: id))
         call.flushReport = .passUnretained(thread.flushReport)
         if id.mayTakeLong || !id.isKeyed { thread.gate.nextRefresh = 0 }
         // This way is compiled for the locks of the node.
@@ -252,10 +260,12 @@ extension RESPConnection {
 
     @inline(__always)
     private func makeCall(
-        _ id: CommandID, _ frame: CommandFrame, _ slot: HashSlot, _ diskByteLimit: Int
+        _ id: CommandID, _ frame: CommandFrame, _ slot: HashSlot, _ database: Database?,
+        _ diskByteLimit: Int
     ) -> KeyspaceCall {
         var call = KeyspaceCall(
-            id, frame, slot: slot, now: thread.wallMilliseconds, diskByteLimit: diskByteLimit)
+            id, frame, slot: slot, in: database, now: thread.wallMilliseconds,
+            diskByteLimit: diskByteLimit)
         call.waiter = waiter
         call.tracker = options.tracker
         return call

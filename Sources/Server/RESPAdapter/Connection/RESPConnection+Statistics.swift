@@ -135,7 +135,7 @@ extension RESPConnection {
         let nanoseconds = thread.timer.endCall()
         countExecution(of: id, nanoseconds: nanoseconds, errorCode: Self.errorCode(of: reply))
         guard nanoseconds >= thread.slowNanoseconds else { return }
-        server.monitors.show(id, frame, from: "lua")
+        server.monitors.show(id, frame, from: "lua", in: options.database)
         countSlowCall(id, frame, nanoseconds: nanoseconds)
     }
 
@@ -150,7 +150,7 @@ extension RESPConnection {
     private func showToMonitors(_ id: CommandID, _ frame: CommandFrame) {
         guard !calls.takeMonitored(id), !thread.commands.flags(of: id).contains(.skipMonitor)
         else { return }
-        server.monitors.show(id, frame, from: info.address)
+        server.monitors.show(id, frame, from: info.address, in: options.database)
     }
 
     private func countExecution(of id: CommandID, nanoseconds: Int64, errorCode: String?) {

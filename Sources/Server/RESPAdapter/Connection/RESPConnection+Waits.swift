@@ -2,6 +2,7 @@
 // pending reply is written when its work has ended. Later requests wait behind both, so that
 // replies keep their order.
 
+import ClusterEngine
 import ClusterService
 import DataPath
 import EmberCluster
@@ -76,7 +77,8 @@ extension RESPConnection {
         }
         // Otherwise only a restart could end a pause that was too long by mistake.
         if id == .unpause || ServerCommand.table[id].flags.contains(.noAuth) { return false }
-        let route = transaction?.routing ?? ServerCommand.table.routing(of: frame, for: id, in: nil)
+        let route =
+            transaction?.routing ?? ServerCommand.table.routing(of: frame, for: id, in: database)
         let request = ServingGate.Request(
             route, isWrite: isWrite, readsCopies: options.readsCopies)
         guard case .slot = route, case .refuse = thread.gate.admit(request) else {
@@ -143,7 +145,7 @@ extension RESPConnection {
         case .success(.end): break
         case .failure(let error):
             if case .forbidden = error { recordMissingRole() }
-            reply.error(text: RESPErrorTable.line(for: error))
+            reply.error(text: RESPErrorTable.line(for: error, in: thread.gate.routing.keyspace))
         }
     }
 

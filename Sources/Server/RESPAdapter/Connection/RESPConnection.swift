@@ -79,6 +79,17 @@ final class RESPConnection: ChannelInboundHandler {
         access = ConnectionAccess(isConfined: info.sentinel != nil)
     }
 
+    /// The selected database; nil in the keyspace `slots`. It follows the gate, because the cluster
+    /// may be formed between any two commands.
+    @inline(__always)
+    var database: Database? { thread.gate.hasDatabases ? options.database : nil }
+
+    /// Whether the client has begun something in the keyspace `slots` that cannot go on in another.
+    var dependsOnSlots: Bool {
+        options.hasRefusedSelect || isInTransaction || session?.isWatching == true
+            || keyWait?.waiter.request != nil
+    }
+
     // MARK: Events
 
     func handlerAdded(context: ChannelHandlerContext) {
@@ -154,11 +165,23 @@ final class RESPConnection: ChannelInboundHandler {
         guard isInputClosed || event is ServerStopping else {
             return context.fireUserInboundEventTriggered(event)
         }
+        drain(context, isInputClosed: isInputClosed)
+        if isInputClosed { endWaits(context) }
+    }
+
+    /// Closes a dismissed connection after the replies that may still leave (DESIGN D29). Requests
+    /// that wait get no reply: some clients end at an error, but all connect again.
+    func closeDismissed() {
+        guard let context else { return }
+        blocked.task?.cancel()
+        drain(context, isInputClosed: false)
+    }
+
+    private func drain(_ context: ChannelHandlerContext, isInputClosed: Bool) {
         // The last reply closes the connection, so this thread has to send it.
         if outbound.hasHeldReplies { thread.held.endDelegation() }
         if inbound.drain(isInputClosed: isInputClosed) { finishBatch(context) }
         resumeWait()
-        if isInputClosed { endWaits(context) }
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {

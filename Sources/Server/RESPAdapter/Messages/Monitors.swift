@@ -1,3 +1,4 @@
+import EmberCluster
 import HostSystem
 import Keyspace
 import RESPCodec
@@ -32,12 +33,12 @@ final class Monitors: Sendable {
     /// Shows a command to all monitors. As in Redis, they see no administrative command.
     ///
     /// - Parameter source: The address of the client, or `lua`.
-    func show(_ id: CommandID, _ frame: CommandFrame, from source: String) {
+    func show(_ id: CommandID, _ frame: CommandFrame, from source: String, in database: Database) {
         guard !isEmpty, !ServerCommand.table[id].flags.contains(.admin) else { return }
         let (seconds, rest) = NodeClock.wallMicroseconds()
             .quotientAndRemainder(dividingBy: 1_000_000)
         let fraction = String(1_000_000 + rest).dropFirst()
-        var line = Array("+\(seconds).\(fraction) [0 \(source)]".utf8)
+        var line = Array("+\(seconds).\(fraction) [\(database) \(source)]".utf8)
         Self.appendArguments(of: id, frame, to: &line)
         line += "\r\n".utf8
         // The lock keeps a line from following the reply to `RESET`.

@@ -146,7 +146,7 @@ enum PubSubCommands {
         of request: Request, _ client: Client, into reply: inout ReplyWriter
     ) -> Bool {
         var channels = ServingGate.Request(
-            client.commands.routing(of: request.frame, for: request.id, in: nil))
+            client.commands.routing(of: request.frame, for: request.id, in: client.database))
         channels.isOfChannels = true
         switch client.gate.admit(channels) {
         case .serve, .openSlot, .readCopy, .serveWithoutLease: return true

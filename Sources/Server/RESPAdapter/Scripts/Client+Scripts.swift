@@ -20,7 +20,7 @@ extension Client: ScriptThread {
     func runScript(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
         renewPublishBudgets()
         scriptRunner.execute(id, frame, self, into: &reply)
-        chargeTime(to: commands.routing(of: frame, for: id, in: nil))
+        chargeTime(to: commands.routing(of: frame, for: id, in: database))
     }
 
     // MARK: The reply
@@ -40,7 +40,7 @@ extension Client: ScriptThread {
     }
 
     func willRun(_ id: CommandID, _ frame: CommandFrame) {
-        server.monitors.show(id, frame, from: connection.info.address)
+        server.monitors.show(id, frame, from: connection.info.address, in: options.database)
     }
 
     func willCall() { thread.timer.beginCall() }
@@ -58,16 +58,20 @@ extension Client: ScriptThread {
         _ id: CommandID, _ frame: CommandFrame, holdsKeys: Bool, into reply: inout ReplyWriter
     ) {
         let command = ServerCommand.all[id.serverIndex]
-        guard command.spec.inTransaction == .queued, !holdsKeys || Self.locksNoKeys(command.spec)
+        guard command.spec.inTransaction == .queued || id == .select,
+            !holdsKeys || Self.locksNoKeys(command.spec)
         else { return reply.error("ERR This Redis command is not allowed from script") }
         var request = request(id, frame)
         request.holdsKeys = holdsKeys
-        // As in Redis, `READONLY` and `ASKING` do not outlast the call.
+        // As in Redis, `READONLY` and `ASKING` do not outlast the call. The runner takes `SELECT`
+        // back when the script has ended.
         let saved = options
         let wasInExec = exchange(&connection.isInExec, with: true)
         command.execute(request, for: self, into: &reply)
         connection.isInExec = wasInExec
+        let selected = options.database
         options = saved
+        options.database = selected
         if reply.isEmpty, !reply.hasOverflowed {
             reply.error("ERR This Redis command is not allowed from script")
         }

@@ -36,6 +36,8 @@ final class ClientInfo: Sendable {
     let pushes: PushBuffer
     /// Nanoseconds on the lease clock; written once per batch.
     private let activeAt: Atomic<Int64>
+    /// The number of the selected database.
+    let database = Atomic<Int>(0)
     /// Number of queued commands; -1 outside of a transaction.
     let transactionLength = Atomic<Int>(-1)
     /// Whether a command waits for keys, or `WAIT` for replicas.
@@ -74,8 +76,8 @@ final class ClientInfo: Sendable {
         Instant(nanoseconds: activeAt.load(ordering: .relaxed)).duration(to: now)
     }
 
-    /// One line of `CLIENT LIST`, without its line end. What does not exist here (databases,
-    /// buffers) reads as in Redis when it is unused.
+    /// One line of `CLIENT LIST`, without its line end. What does not exist here (buffers) reads as
+    /// in Redis when it is unused.
     func line(at now: Instant) -> String {
         let details = details.withLock { $0 }
         let age = since.duration(to: now).components.seconds
@@ -94,7 +96,7 @@ final class ClientInfo: Sendable {
         let command = ServerCommand.table[CommandID(rawValue: commandCode.load(ordering: .relaxed))]
         return """
             id=\(id) addr=\(address) laddr=\(localAddress) fd=-1 name=\(details.name) age=\(age) \
-            idle=\(idle) flags=\(flags) db=0 \
+            idle=\(idle) flags=\(flags) db=\(database.load(ordering: .relaxed)) \
             sub=\(counts.channels) psub=\(counts.patterns) ssub=\(counts.shardChannels) \
             multi=\(queued) qbuf=0 qbuf-free=0 argv-mem=0 \
             multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=0 events=r \

@@ -4,6 +4,7 @@ import DataPath
 import EmberCluster
 import HostSystem
 import Keyspace
+import Logging
 import NIOCore
 import NIOPosix
 import RESPCodec
@@ -98,6 +99,8 @@ final class IOThread: @unchecked Sendable {
     private var flushing: [RESPConnection] = []
 
     var gate: ServingGate
+    /// That of the gate, as far as the connections have followed it.
+    private var standalone: StandaloneRole?
     /// Wall clock at the last refresh of the gate, in Unix milliseconds.
     private(set) var wallMilliseconds: Int64 = 0
     /// The commands that `CLIENT PAUSE` holds back, as of the last refresh.
@@ -145,6 +148,7 @@ final class IOThread: @unchecked Sendable {
         if !gate.refreshLease(server.serving, at: progress, clock: NodeClock.now) {
             loadTopology(at: progress)
         }
+        if gate.standalone != standalone { followRole() }
         wallMilliseconds = NodeClock.wallMilliseconds()
         pause = server.pause.scope(at: gate.refreshedAt)
         slowNanoseconds = min(server.slowLog.threshold, server.latency.threshold)
@@ -165,6 +169,29 @@ final class IOThread: @unchecked Sendable {
             server.parameters.follow(server)
         }
         gate = next
+    }
+
+    /// Dismisses the clients that the new role does not keep. They execute nothing from now on, and
+    /// close after the present batch.
+    @inline(never)
+    private func followRole() {
+        let former = exchange(&standalone, with: gate.standalone)
+        var dismissed: [RESPConnection] = []
+        if former?.closesClients(before: standalone) != false {
+            dismissed = pushes.connections.values.filter {
+                // Clients of a Sentinel port stay, to hear of the new primary.
+                $0.info.sentinel == nil && (former != nil || $0.dependsOnSlots)
+            }
+        }
+        for connection in dismissed { connection.inbound.dismiss() }
+        eventLoop.assumeIsolated().execute { [self, dismissed] in
+            if standalone?.isPrimary == true { watchLease() }
+            guard !dismissed.isEmpty else { return }
+            server.logger.notice(
+                "connections closed: the role of this node has changed, or its lease has ended",
+                metadata: ["connections": "\(dismissed.count)"])
+            for connection in dismissed { connection.closeDismissed() }
+        }
     }
 
     /// Makes this thread follow the topology, and report it, even if no client sends commands.
@@ -219,8 +246,8 @@ final class IOThread: @unchecked Sendable {
         if hasMore { eventLoop.run(after: ActiveExpiry.pause, evict) }
     }
 
-    /// Checks the lease from now on, for as long as clients of this node cache keys. Each thread
-    /// with such clients does that, because another thread may be stuck.
+    /// Checks the lease from now on, for as long as clients of this node cache keys, or are closed
+    /// at its end. Each thread with such clients does that, because another thread may be stuck.
     func watchLease() {
         server.keyEvents.noteLease(isHeld: gate.holdsLease, in: server)
         guard !isLeaseCheckDue else { return }
@@ -230,7 +257,8 @@ final class IOThread: @unchecked Sendable {
         eventLoop.run(after: delay) { [self] in
             isLeaseCheckDue = false
             refresh()
-            if server.keyEvents.readTable({ $0.clientCount }) > 0 { watchLease() }
+            let hasCaches = server.keyEvents.readTable { $0.clientCount } > 0
+            if hasCaches || standalone?.isPrimary == true { watchLease() }
         }
     }
 

@@ -1,3 +1,4 @@
+import ClusterEngine
 import ClusterService
 import DataPath
 import EmberCluster
@@ -74,6 +75,15 @@ final class ServerContext: Sendable {
     }
 
     var scripts: ScriptRegistry { serving.scripts }
+    /// It takes a lock. The path of a request asks the gate of its thread.
+    var keyspaceKind: KeyspaceKind { serving.routing.keyspace }
+    /// What this node is to its clients now; nil in the keyspace `slots`.
+    var standalone: StandaloneRole? { ServingGate(serving, at: NodeClock.now()).standalone }
+
+    /// As `INFO` and `HELLO` name it.
+    func mode(for client: ClientInfo) -> String {
+        client.sentinel != nil ? "sentinel" : keyspaceKind == .slots ? "cluster" : "standalone"
+    }
 
     /// Where the client subscribes.
     func broker(of client: ClientInfo) -> Broker { client.sentinel?.broker ?? broker }

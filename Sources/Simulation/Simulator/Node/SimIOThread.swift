@@ -19,7 +19,7 @@ struct SimIOThread: CommandThread {
     func dependOnKeys() {}
 
     func verdict(on id: CommandID, _ frame: CommandFrame) -> ServingGate.Verdict {
-        let routing = commands.routing(of: frame, for: id, in: nil)
+        let routing = commands.routing(of: frame, for: id, in: database)
         return gate.admit(ServingGate.Request(id, frame, at: routing, readsCopies: readsCopies))
     }
 
@@ -27,8 +27,9 @@ struct SimIOThread: CommandThread {
         _ id: CommandID, _ frame: CommandFrame, by verdict: ServingGate.Verdict,
         waiter: Waiter? = nil, into reply: inout ReplyWriter
     ) {
+        let routing = commands.routing(of: frame, for: id, in: database)
         var call = KeyspaceCall(
-            id, frame, slot: commands.routing(of: frame, for: id, in: nil).slot ?? History.watchedSlots[0],
+            id, frame, slot: routing.slot ?? History.watchedSlots[0], in: database,
             now: wallMilliseconds, diskByteLimit: gate.diskByteLimit(for: id))
         call.waiter = waiter.map { .passUnretained($0) }
         let reason = gate.execute(call, by: verdict, asking: asking, in: keyspace, into: &reply)

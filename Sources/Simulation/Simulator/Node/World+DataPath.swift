@@ -337,7 +337,8 @@ extension World {
         let waiter = waiter(of: request, at: node, process)
         thread.execute(id, frame, by: verdict, waiter: waiter, into: &reply)
         guard verdict.dependsOnKeys else { return nil }
-        guard let slot = thread.commands.routing(of: frame, for: id, in: nil).slot else {
+        guard let slot = thread.commands.routing(of: frame, for: id, in: thread.database).slot
+        else {
             return History.watchedSlots[0]
         }
         guard reply.bytes.first != UInt8(ascii: "-") else { return slot }

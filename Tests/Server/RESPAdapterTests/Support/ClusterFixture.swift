@@ -33,6 +33,7 @@ struct ClusterFixture {
     var seal: ClusterSeal?
     var topologyHash: UInt64 = 0
     var parameters: [String: String] = [:]
+    var keyspace = KeyspaceKind.slots
     var leaseLength: Duration?
     /// Revision at which the first node became a primary; nil is 11.
     var primarySince: Revision?
@@ -93,6 +94,7 @@ struct ClusterFixture {
             shards: shards, slots: map, quarantine: [],
             tombstones: tombstones.map { Tombstone(id: $0, revision: 5) }, jobs: jobs, seal: seal)
         state.settings.parameters = parameters
+        state.settings.keyspace = keyspace
         if let leaseLength { state.settings.leaseLength = leaseLength }
         return state
     }
