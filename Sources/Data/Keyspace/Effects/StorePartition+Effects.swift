@@ -38,7 +38,7 @@ extension StorePartition {
     /// effects over, with those of the waiters that it serves.
     @inline(never)
     mutating func executeObserved(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard authority.admit(call, into: &reply) else { return }
+        guard authority.admit(call.command, in: call.database, into: &reply) else { return }
         if !samplers.isEmpty { sample(call) }
         if hasWaiters { beginSignalling(for: call) }
         events?.author = call.tracker.client

@@ -366,7 +366,9 @@ extension EmbeddedKeyspace {
             return unit.detachAll(at: call.time)
         }
         guard removed != nil else {
-            return partitions.withPartition(0) { $0.authority.refuseWrite(call, into: &reply) }
+            return partitions.withPartition(0) {
+                $0.authority.refuseWrite(in: call.database, into: &reply)
+            }
         }
         reply.ok()
     }

@@ -8,7 +8,7 @@ extension StorePartition {
     /// Executes a client's `FLUSHDB`. A unit must hold the partition.
     mutating func flush(_ database: Database, by call: KeyspaceCall, into reply: inout ReplyWriter)
     {
-        guard authority.admit(call, into: &reply) else { return }
+        guard authority.admit(call.command, in: call.database, into: &reply) else { return }
         let report = call.flushReport?.takeUnretainedValue()
         report?.keyCount = keyCount(in: database.slot)
         removeKeys(of: database, at: call.time)

@@ -1,3 +1,4 @@
+import EmberCluster
 import RESPCodec
 
 /// The role of a store. It decides who removes expired keys, and keys of slots that change hands.
@@ -42,23 +43,25 @@ struct WriteAuthority {
     var mayWriteUnasked: Bool { takesWrites && !isExpiryPaused }
 
     /// Whether the command may run. Otherwise writes the error.
-    func admit(_ call: KeyspaceCall, into reply: inout ReplyWriter) -> Bool {
+    func admit(_ command: CommandID, in database: Database? = nil, into reply: inout ReplyWriter)
+        -> Bool
+    {
         if !role.isReadable {
             reply.refuseWhileLoading()
             return false
         }
         // The adapter sends writes to the primary. This one was on its way when the role changed.
-        if !takesWrites, call.command.isWrite {
-            refuseWrite(call, into: &reply)
+        if !takesWrites, command.isWrite {
+            refuseWrite(in: database, into: &reply)
             return false
         }
         return true
     }
 
-    func refuseWrite(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+    func refuseWrite(in database: Database?, into reply: inout ReplyWriter) {
         if role == .primary {
             reply.error("NOREPLICAS Not enough good replicas to write.")
-        } else if call.database != nil {
+        } else if database != nil {
             reply.error("READONLY You can't write against a read only replica.")
         } else {
             // This error makes clients ask again for the slot's owner.

@@ -28,7 +28,8 @@ enum AdminCommands {
             "swapdb", 3, [.write, .fast], acl: [.keyspace, .dangerous],
             refusal(
                 "ERR SWAPDB is not allowed in cluster mode",
-                inDatabases: "ERR SWAPDB is not supported: use DUMP, SELECT and RESTORE to cross databases")
+                inDatabases:
+                    "ERR SWAPDB is not supported: use DUMP, SELECT and RESTORE to cross databases")
         ),
         Row("lolwut", -1, [.readOnly, .fast], .now(showVersion)),
         Row("module", -2, [], .container),
