@@ -89,6 +89,18 @@ def test_a_bucket_gives_settings_that_nodes_know_and_only_nodes_get_its_secrets(
     assert "own-" not in json.dumps([objects["Job"], objects["Pod"]])
 
 
+def test_databases_are_one_shard_of_three_founders(render, helm):
+    assert "EMBER_KEYSPACE" not in variables(render())
+    assert render()["StatefulSet"]["spec"]["replicas"] == 6
+    objects = render(keyspace="databases", spares=1)
+    found = variables(objects)
+    assert (found["EMBER_KEYSPACE"], found["EMBER_REPLICAS_PER_SHARD"]) == ("databases", "2")
+    assert len(found["EMBER_FOUNDERS"].split(",")) == 3
+    assert objects["StatefulSet"]["spec"]["replicas"] == 4
+    for values in ({"shards": 2}, {"founding": {"shards": 3}}):
+        assert "has one shard" in helm({"keyspace": "databases"} | values).stderr
+
+
 def test_a_claim_is_the_directory_of_all_nodes(render):
     objects = render(archive={"existingClaim": "shared"})
     path = variables(objects)["EMBER_ARCHIVE_URL"].removeprefix("file://")

@@ -174,7 +174,7 @@ extension ClusterState {
             // With replicas, the advice is that of the next blocker.
             let advice =
                 hasDatabases
-                ? "; give it a replica, and make that the primary with POST /v1/failovers"
+                ? "; give it a replica first, and then use POST /v1/drains"
                 : "; move them first, with POST /v1/drains"
             blockers.append(
                 Blocker(

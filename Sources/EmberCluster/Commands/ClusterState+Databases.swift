@@ -8,6 +8,9 @@ extension ClusterState {
     /// Whether a slot has or had an owner. Until then no node has keys of this cluster.
     package var hasHadSlots: Bool { slots.assignedCount > 0 || !generations.runs.isEmpty }
 
+    /// A part of a message that names a `CLUSTER` command. With databases there is none.
+    package func clusterAdvice(_ text: String) -> String { hasDatabases ? "" : text }
+
     /// Why the cluster cannot be formed in this keyspace; nil if it can, or has been.
     package func refusal(ofChoosing keyspace: KeyspaceKind) -> ClusterError? {
         guard keyspace != settings.keyspace else { return nil }
@@ -70,8 +73,8 @@ extension ClusterSpec {
         if let shardCount, shardCount > 1 { return .oneShard }
         guard loadMode == .auto else { return nil }
         return .unsupported(
-            "the keyspace databases has one shard, so there is no load to balance; set the "
-                + "spec's mode for the load to off")
+            "the keyspace databases has one shard, so there is no load to balance; set "
+                + "modes.load of the spec to off")
     }
 }
 

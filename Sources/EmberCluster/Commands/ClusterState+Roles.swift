@@ -95,7 +95,7 @@ extension ClusterState {
             slots.slots(of: id).isEmpty
             ? "remove \(left) first, or move \(count == 1 ? "it" : "them") to another shard"
             : "make a replica the primary first, with POST /v1/failovers"
-                + (hasDatabases ? "" : ", or CLUSTER FAILOVER at the replica")
+                + clusterAdvice(", or CLUSTER FAILOVER at the replica")
         return Blocker(
             code: .hasReplicas, subject: "shard:\(id)",
             message: "\(left) would be left without a primary; \(advice)")

@@ -36,7 +36,7 @@ extension FailoverOrder: JobOrder {
             return .invalidArgument(
                 pointer: "",
                 message: "the shard has no replica; give it one with PUT "
-                    + "/v1/nodes/{id}/replication or CLUSTER REPLICATE")
+                    + "/v1/nodes/{id}/replication" + state.clusterAdvice(" or CLUSTER REPLICATE"))
         }
         guard let successor else { return nil }
         if shard.replicas.contains(successor) {

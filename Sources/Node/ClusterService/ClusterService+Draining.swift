@@ -74,6 +74,15 @@ extension ClusterView {
         guard !state.slots.slots(of: shard.id).isEmpty else {
             return .migrate(MigrationPlan([]).draining([shard.id]))
         }
+        if state.hasDatabases {
+            guard shard.replicas.isEmpty else {
+                return .handOver(FailoverOrder(shard: shard.id, mode: .graceful))
+            }
+            throw .blocked(
+                by: .noCandidate, of: "node:\(id)",
+                message: "only a replica can take the databases over; make one with "
+                    + "PUT /v1/nodes/{id}/replication")
+        }
         let preview = FailoverPreview(shard, mode: .graceful, in: self)
         // Without its primary, the slots of a shard cannot move either.
         let canMove = preview.isPrimaryPresent && preview.blocker(of: .graceful) != nil

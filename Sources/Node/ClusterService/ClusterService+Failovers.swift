@@ -40,7 +40,7 @@ extension ClusterService {
                 && (!$0.status.isEnded
                     || idempotencyKey != nil && $0.idempotencyKey == idempotencyKey)
         }
-        if !isRepeated, let blocker = shard.blocker(ofSuccessor: order.successor) {
+        if !isRepeated, let blocker = shard.blocker(ofSuccessor: order.successor, in: view.state) {
             return ChangePlan(
                 steps: [.failOver(order.shard)], blockers: [.blocked([blocker])],
                 revision: view.state.revision)
@@ -84,13 +84,14 @@ extension ClusterService {
 
 extension Shard {
     /// Nil if the shard has this replica, or any replica when none is named.
-    fileprivate func blocker(ofSuccessor node: NodeID?) -> Blocker? {
+    fileprivate func blocker(ofSuccessor node: NodeID?, in state: ClusterState) -> Blocker? {
         guard !replicas.contains(where: { node == nil || $0 == node }) else { return nil }
         let lack =
             node.map { "node \($0) is no replica of the shard" } ?? "the shard has no replica"
         return Blocker(
             code: .noCandidate, subject: "shard:\(id)",
-            message: "\(lack); make one with PUT /v1/nodes/{id}/replication or CLUSTER REPLICATE")
+            message: "\(lack); make one with PUT /v1/nodes/{id}/replication"
+                + state.clusterAdvice(" or CLUSTER REPLICATE"))
     }
 }
 

@@ -9,6 +9,8 @@ package struct FailoverPreview: Hashable, Sendable {
     /// Whether the primary could hand over.
     package let isPrimaryPresent: Bool
     private let forecast: FailoverForecast
+    /// Whether advice may name `CLUSTER FAILOVER`.
+    private let hasClusterCommands: Bool
 
     /// The replicas, best first.
     package var candidates: [FailoverCandidate] { forecast.candidates }
@@ -23,6 +25,7 @@ package struct FailoverPreview: Hashable, Sendable {
         in view: ClusterView
     ) {
         self.shard = shard
+        hasClusterCommands = !view.state.hasDatabases
         isPrimaryPresent = view.health(of: shard.primary).isPresent
         let present = shard.replicas.filter { view.health(of: $0).isPresent }
         forecast = FailoverForecast(
@@ -52,7 +55,8 @@ package struct FailoverPreview: Hashable, Sendable {
         let isAnybodyThere = candidates.contains {
             [.fit, .notInSync, .restarted].contains($0.verdict)
         }
-        let insisting = "; mode unsafe, or CLUSTER FAILOVER TAKEOVER, "
+        let insisting =
+            "; mode unsafe" + (hasClusterCommands ? ", or CLUSTER FAILOVER TAKEOVER, " : " ")
         guard isAnybodyThere else {
             let isForbidden = candidates.contains { $0.verdict == .forbidden }
             return noCandidate(isForbidden ? insisting + "ignores the rule" : "")
@@ -66,8 +70,8 @@ package struct FailoverPreview: Hashable, Sendable {
         guard mode == .graceful else { return nil }
         return Blocker(
             code: .primaryUnreachable, subject: "node:\(shard.primary)",
-            message: "the primary does not answer, so it cannot hand over; use mode forced, or "
-                + "CLUSTER FAILOVER FORCE")
+            message: "the primary does not answer, so it cannot hand over; use mode forced"
+                + (hasClusterCommands ? ", or CLUSTER FAILOVER FORCE" : ""))
     }
 
     private func noCandidate(_ advice: String) -> Blocker {

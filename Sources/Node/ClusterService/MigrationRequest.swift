@@ -32,6 +32,8 @@ extension ClusterService {
         _ request: MigrationRequest, createdBy author: String, idempotencyKey key: String? = nil
     ) async throws(ClusterError) -> PlannedChange<Job> {
         let view = try await viewToPlanOn()
+        // The log refuses only moves, and a rebalance may find none.
+        guard !view.state.hasDatabases else { throw .oneShard }
         // A new plan would lack the slots that the earlier request has moved already.
         if let earlier = try view.state.migration(repeating: key, of: request.slots), !isDryRun {
             return .unchanged(earlier)

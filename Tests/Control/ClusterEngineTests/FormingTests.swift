@@ -42,6 +42,46 @@ import WireCodec
         }
     }
 
+    @Test func `founders of databases make one shard, and take only nodes with that keyspace`()
+        throws
+    {
+        var settings = Self.settings(3, replicas: 1)
+        settings.forming.keyspace = .databases
+        let cluster = VirtualCluster(nodes: 3, seed: 1, settings: settings)
+        #expect(cluster.runUntilAssigned(0..<3), "\(cluster.trace)")
+        #expect(cluster.runUntilAssigned([cluster.addNode()]))
+        let state = try #require(cluster.state(3))
+        #expect(state.hasDatabases && state.layout == [.all])
+        #expect(state.nodes.count { state.isSpare($0.id) } == 2)
+        cluster.settings.forming.keyspace = .slots
+        let other = cluster.addNode()
+        cluster.run(for: .seconds(2))
+        #expect(cluster.obstacle(other)?.hasSuffix("give --keyspace databases") == true)
+    }
+
+    @Test(arguments: ["blank", "has slots", "had slots", "databases", "two nodes"], [0, 1])
+    func `a cluster with databases meets only a blank node`(other: String, asker: Int) throws {
+        let cluster = VirtualCluster(nodes: 3, seed: 1, settings: .brisk)
+        cluster.run(for: .milliseconds(200))
+        for node in other == "databases" ? [0, 1] : [0] {
+            _ = cluster.answer(node, .propose(.formation(.layOutDatabases([cluster.id(node)]))))
+        }
+        if other.hasSuffix("slots") {
+            let shard = try #require(cluster.state(1)?.shards.first).id
+            _ = cluster.answer(1, .propose(.assignSlots([.init(shard: shard, slots: .all)])))
+        }
+        if other == "had slots" { _ = cluster.answer(1, .propose(.unassignSlots(.all, from: nil))) }
+        if other == "two nodes" { _ = cluster.meet(2, 1) }
+        var refusal: ClusterError?
+        if case .failure(let error) = try #require(cluster.meet(asker, 1 - asker)) {
+            refusal = error
+        }
+        cluster.run(for: .seconds(1))
+        #expect(refusal == (other == "blank" ? nil : .joinsDatabases))
+        #expect(cluster.state(0)?.nodes.count == (other == "blank" ? 2 : 1))
+        #expect(cluster.state(0)?.hasDatabases == true)
+    }
+
     @Test func `a silent founder blocks the others, which say so and take no change`() {
         let cluster = VirtualCluster(nodes: 3, seed: 2, settings: Self.settings(3))
         cluster.kill(2)
@@ -58,7 +98,7 @@ import WireCodec
 
     @Test(arguments: [
         "another --founders", "another --replicas-per-shard", "without --founders",
-        "a --bootstrap-token-file",
+        "another --keyspace", "a --bootstrap-token-file",
     ])
     func `a founder with other settings is named`(fault: String) {
         let cluster = VirtualCluster(nodes: 2, seed: 3, settings: Self.settings(2))
@@ -66,6 +106,7 @@ import WireCodec
         switch fault {
         case "another --founders": cluster.settings = Self.settings(3)
         case "another --replicas-per-shard": cluster.settings = Self.settings(2, replicas: 1)
+        case "another --keyspace": cluster.settings.forming.keyspace = .databases
         case "without --founders": cluster.settings = .brisk
         default: break
         }

@@ -85,6 +85,8 @@ import Testing
         ("--founders a,b,A:6379", "A:6379 is named twice"),
         ("--founders a,b,c --replicas-per-shard 1", "3 nodes make no whole shards of 2"),
         ("--replicas-per-shard 1", "needs --founders"),
+        ("--keyspace databases", "needs --founders"),
+        ("--founders a,b --keyspace databases --replicas-per-shard 2", "make no shard of 3"),
         ("--founders a,b:0", "'b:0' is not HOST"),
         ("--founders redis://a", "'redis://a' is not HOST"),
         ("--founders a:60000", "a:60000 needs its ports"),
@@ -94,6 +96,13 @@ import Testing
         let words = options.split(separator: " ").map(String.init)
         let problems = read(["--data-dir", "/tmp/d"] + words).problems
         #expect(problems.count == 1 && problems[0].contains(message), "\(problems)")
+    }
+
+    @Test func `all other founders of databases are replicas, unless a number is given`() {
+        let words = ["--data-dir", "/tmp/d", "--founders", "a,b,c", "--keyspace", "databases"]
+        #expect(read(words).settings.engine.forming.replicasPerShard == 2)
+        let (settings, problems) = read(words + ["--replicas-per-shard", "1"])
+        #expect(problems == [] && settings.engine.forming.replicasPerShard == 1)
     }
 
     @Test func `founders wait longer than a lease for the members of their former cluster`() {

@@ -8,11 +8,17 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
+# `slots`: shards for clients of Redis Cluster. `databases`: one shard for all other clients; see
+# deploy/docs/databases.md. It never changes after the install.
+keyspace: slots
+
 # The cluster that the first pods found. It has shards * (1 + replicasPerShard) founders, so these
 # two never change after the install. Use the next three to grow and to shrink.
 founding:
-  shards: 3
-  replicasPerShard: 1
+  # null: 3, or with databases 1.
+  shards: null
+  # null: 1, or with databases 2, because a failover needs three nodes.
+  replicasPerShard: null
 
 # The shape that the cluster keeps. It has shards * (1 + replicasPerShard) + spares pods.
 # null: as in `founding`.

@@ -314,7 +314,8 @@ extension ClusterService {
         guard need > limit - memory.byteCount else { return nil }
         let message =
             "shard \(share.shard.short) uses \(memory.byteCount) bytes and would get about \(need) "
-            + "more, but its maxmemory is \(limit); raise that limit, add shards, or use a pattern"
+            + "more, but its maxmemory is \(limit); raise that limit, "
+            + (state.hasDatabases ? "" : "add shards, ") + "or use a pattern"
         return Harm(code: .noMemory, subject: "shard:\(share.shard)", message: message)
     }
 }

@@ -43,10 +43,10 @@ extension FindingRules {
                 remedy: "make room on its disk, or drain it", [Self.drain(node)]
             ).part(of: primary == nil ? refusal(.diskFull, in: shard?.id) : [])
         case .memory:
+            let (remedy, commands) = relief(of: "the keys")
             return Finding(
                 .memoryNearlyFull, of: subject, since: since, evidence,
-                remedy: "raise its maxmemory, or spread the keys by their size",
-                [Self.rebalanceByMemory]
+                remedy: "raise its maxmemory, or \(remedy)", commands
             ).part(
                 of: primary.map { [(.memoryNearlyFull, $0)] } ?? refusal(.memoryFull, in: shard?.id)
             )

@@ -104,8 +104,20 @@ package struct FindingRules: Sendable {
     static let addNode = Finding.Command.request(
         method: "POST", path: "/v1/nodes?wait=60s", body: #"{"address": "HOST:PORT"}"#)
 
-    static let rebalanceByMemory = Finding.Command.request(
-        method: "POST", path: "/v1/rebalances", body: #"{"strategy": "memory"}"#)
+    /// The last remedy for a shard that is short of memory.
+    ///
+    /// - Parameter keys: How the clause names them.
+    func relief(of keys: String) -> (remedy: String, commands: [Finding.Command]) {
+        guard !state.hasDatabases else {
+            let usage = Finding.Command.request(method: "GET", path: "/v1/nodes/stats")
+            return (
+                "restore a backup of database 0 into a cluster with the keyspace slots", [usage]
+            )
+        }
+        let rebalance = Finding.Command.request(
+            method: "POST", path: "/v1/rebalances", body: #"{"strategy": "memory"}"#)
+        return ("spread \(keys) by their size", [rebalance])
+    }
 
     // MARK: Causes
 
@@ -278,7 +290,9 @@ package struct FindingRules: Sendable {
     private func slotsUnserved(_ shard: Shard) -> Finding? {
         let service = view.service(of: shard)
         guard service != .alive else { return nil }
-        let slots = "\(state.slots.slots(of: shard.id).count) slots of shard \(shard.id.short)"
+        let owned =
+            state.hasDatabases ? "the databases" : "\(state.slots.slots(of: shard.id).count) slots"
+        let slots = "\(owned) of shard \(shard.id.short)"
         let (subject, primary) = ("shard:\(shard.id)", name(shard.primary))
         let preview = Finding.Command.request(
             method: "GET", path: "/v1/shards/\(shard.id)/failover_preview")
@@ -327,11 +341,12 @@ package struct FindingRules: Sendable {
                 remedy: "bring a replica back, or let shards go on without one",
                 [.request(method: "PATCH", path: "/v1/cluster/config", body: body)])
         case .memoryFull:
+            let (remedy, commands) = relief(of: "them")
             return Finding(
                 .writesRefused, of: "shard:\(id)", since: state.outage(of: shard)?.noticedAt,
                 evidence,
-                remedy: "raise maxmemory of \(name(shard.primary)), delete keys, or spread them by "
-                    + "their size", [Self.rebalanceByMemory])
+                remedy: "raise maxmemory of \(name(shard.primary)), delete keys, or \(remedy)",
+                commands)
         case .diskFull:
             return Finding(
                 .writesRefused, of: "shard:\(id)", since: state.outage(of: shard)?.noticedAt,

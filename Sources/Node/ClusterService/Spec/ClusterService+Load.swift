@@ -106,9 +106,9 @@ extension ClusterService {
 }
 
 extension ClusterView {
-    /// The spec, if this node leads and the mode `load` is not off.
+    /// The spec, if this node leads, the mode `load` is not off, and slots can move.
     fileprivate var specWatchingLoad: ClusterSpec? {
-        guard raft.role == .leader, remembered == nil else { return nil }
+        guard raft.role == .leader, remembered == nil, !state.hasDatabases else { return nil }
         return state.automation.spec.flatMap { $0.loadMode == .off ? nil : $0 }
     }
 }

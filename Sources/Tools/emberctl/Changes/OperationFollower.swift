@@ -41,15 +41,24 @@ struct OperationFollower {
         }
     }
 
+    private var roleOfNewNode: StyledText {
+        if let spec = try? client.spec(), spec.document.modes?.shape != "off" {
+            return "It is a spare. 'emberctl spec plan' shows what follows."
+        }
+        let cluster = try? client.get("/v1/cluster", as: ClusterDocument.self)
+        return cluster?.hasOneShard == true
+            ? "It is a spare. 'emberctl node replicate' makes it a replica."
+            : "'emberctl rebalance' gives the new shard its share of the slots."
+    }
+
     /// Prints the operation as the result of the command, and throws if it has not succeeded.
     func report(_ operation: OperationDocument) throws {
         let hasFailed = !operation.isRunning && operation.state != "succeeded"
         try output.print(operation) {
             guard !hasFailed else { return [] }
-            let spec = operation.kind == OperationKind.join.rawValue ? try? client.spec() : nil
             return operation.outcome(
                 in: operation.failover == nil ? nil : try? client.topology(),
-                hasSpec: spec.map { $0.document.modes?.shape != "off" } ?? false)
+                role: operation.kind == OperationKind.join.rawValue ? roleOfNewNode : nil)
         }
         guard hasFailed else { return }
         let detail = operation.error?.detail ?? ""

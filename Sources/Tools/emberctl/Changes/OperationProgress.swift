@@ -54,7 +54,9 @@ extension OperationDocument {
     }
 
     /// The last words of a command about an operation that runs, or has succeeded.
-    func outcome(in topology: TopologyDocument? = nil, hasSpec: Bool = false) -> [StyledText] {
+    ///
+    /// - Parameter role: What a node that has joined is, or can become.
+    func outcome(in topology: TopologyDocument? = nil, role: StyledText? = nil) -> [StyledText] {
         if awaitsCutOver {
             return [
                 "The \(noun) has copied the keys, and follows their changes.",
@@ -70,12 +72,7 @@ extension OperationDocument {
         let time = Format.duration(from: created_at, to: ended_at)
         let clause = result(in: topology).map { ": " + $0 } ?? ""
         var lines: [StyledText] = ["The \(noun) has \("succeeded", .green) in \(time)\(clause)."]
-        if kind == OperationKind.join.rawValue {
-            lines.append(
-                hasSpec
-                    ? "It is a spare. 'emberctl spec plan' shows what follows."
-                    : "'emberctl rebalance' gives the new shard its share of the slots.")
-        }
+        if let role { lines.append(role) }
         return lines + (text?.advice(after: self) ?? [])
     }
 }

@@ -51,9 +51,26 @@ struct FormationCommand: ParsableCommand {
                         hint: "grow it with 'emberctl node add'; for a new cluster, add "
                             + "--endpoints \(addresses[0].api)")
                 }
+                guard keyspace == .slots else { return Self.roles(of: plan, in: topology).lines }
                 return Self.shards(of: plan, in: topology).lines
             }
             try creation.start(with: client, change, follow, output: options.output)
+        }
+
+        /// The members of the only shard, and then the spares that are added.
+        private static func roles(of plan: PlanDocument, in topology: TopologyDocument) -> Table {
+            var table = Table(["NODE", "ROLE"])
+            var named: Set<String> = []
+            let roles =
+                ["assign_slots": "primary", "replicate": "replica", "add_node": "spare"]
+                as KeyValuePairs
+            for (action, role) in roles {
+                for step in plan.plan where step.action == action {
+                    let name = topology.name(ofSubject: step.subject)
+                    if named.insert(name).inserted { table.add(plain: [name, role]) }
+                }
+            }
+            return table
         }
 
         private static func shards(of plan: PlanDocument, in topology: TopologyDocument) -> Table {

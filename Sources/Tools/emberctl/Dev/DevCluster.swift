@@ -1,6 +1,6 @@
 // A cluster of real nodes on loopback, for trying things out. Its directory has:
 //
-//   .local-cluster       "NODES PORT REPLICAS [secure]"; it marks the directory as ours
+//   .local-cluster       "NODES PORT REPLICAS [databases] [secure]"; it marks the directory
 //   .lock                held while a command starts or stops nodes
 //   node-1               the data directory of the first node
 //   node-1.log, .pid     its output, and its process for scripts
@@ -19,8 +19,9 @@ struct DevShape: Equatable {
     /// The Redis port of the first node. The others follow.
     var basePort: Int
     var isSecure: Bool
+    var keyspace = KeyspaceArgument.slots
 
-    var shardCount: Int { nodeCount / (replicas + 1) }
+    var shardCount: Int { keyspace == .databases ? 1 : nodeCount / (replicas + 1) }
 
     /// Throws a usage error if no cluster can have this shape.
     func check() throws {
@@ -33,6 +34,9 @@ struct DevShape: Equatable {
         try require(replicas, "--replicas", in: 0...Self.nodeLimit - 1)
         try require(nodeCount, "--nodes", in: 1...Self.nodeLimit)
         try require(basePort, "--base-port", in: 1...65_536 - DevNode.busOffset - nodeCount)
+        guard keyspace == .slots else {
+            return try require(replicas, "--replicas", in: 0...nodeCount - 1)
+        }
         guard nodeCount.isMultiple(of: replicas + 1) else {
             throw CommandError(
                 "\(nodeCount) nodes cannot be shards of \(replicas + 1)",
@@ -41,7 +45,8 @@ struct DevShape: Equatable {
     }
 
     fileprivate var marker: String {
-        "\(nodeCount) \(basePort) \(replicas)\(isSecure ? " secure" : "")\n"
+        "\(nodeCount) \(basePort) \(replicas)" + (keyspace == .slots ? "" : " databases")
+            + (isSecure ? " secure\n" : "\n")
     }
 }
 
@@ -52,7 +57,8 @@ extension DevShape {
         guard numbers.count == 3 else { return nil }
         self.init(
             nodeCount: numbers[0], replicas: numbers[2], basePort: numbers[1],
-            isSecure: words.last == "secure")
+            isSecure: words.last == "secure",
+            keyspace: words.contains("databases") ? .databases : .slots)
         guard (try? check()) != nil else { return nil }
     }
 }

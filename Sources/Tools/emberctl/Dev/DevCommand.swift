@@ -20,11 +20,20 @@ struct DevCommand: ParsableCommand {
                 other commands go to this cluster.
                 """)
 
-        @Option(help: ArgumentHelp("All nodes; by default three shards.", valueName: "count"))
+        @Option(
+            help: ArgumentHelp(
+                "All nodes; by default three shards, or with databases three nodes.",
+                valueName: "count"))
         var nodes: Int?
 
-        @Option(help: ArgumentHelp("Replicas of each primary; by default 0.", valueName: "count"))
+        @Option(
+            help: ArgumentHelp(
+                "Replicas of each primary; by default 0, or with databases all other nodes.",
+                valueName: "count"))
         var replicas: Int?
+
+        @Option(help: KeyspaceArgument.help)
+        var keyspace: KeyspaceArgument?
 
         @Option(
             help: ArgumentHelp(
@@ -59,25 +68,37 @@ struct DevCommand: ParsableCommand {
             try dev.output.print(status) { status.lines + suggestions(for: cluster) }
         }
 
-        /// What the options leave out stays. Once nodes have run, only replicas can be added.
+        /// What the options leave out stays. Once nodes have run, only replicas and spares can be
+        /// added.
         private func shape(after cluster: DevCluster?) throws -> DevShape {
             var shape =
                 cluster?.shape
                 ?? DevShape(nodeCount: 3, replicas: 0, basePort: 7001, isSecure: false)
             let shardCount = shape.shardCount
+            if keyspace == .databases, shape.keyspace == .slots {
+                shape.replicas = min(max(nodes ?? shape.nodeCount, 1), DevShape.nodeLimit) - 1
+            }
+            shape.keyspace = keyspace ?? shape.keyspace
+            let former = shape.replicas
             shape.replicas = replicas ?? shape.replicas
-            shape.nodeCount = nodes ?? shardCount * (min(max(shape.replicas, 0), 1_000) + 1)
+            let size = min(max(shape.replicas, 0), 1_000) + 1
+            // With databases the spares stay, and each further replica is a new node.
+            let grown = shape.nodeCount + max(size - 1 - former, 0)
+            shape.nodeCount = nodes ?? (shape.keyspace == .slots ? shardCount * size : grown)
             shape.basePort = basePort ?? shape.basePort
             shape.isSecure = secure || shape.isSecure
             try shape.check()
             guard let cluster, cluster.hasData else { return shape }
             let old = cluster.shape
             guard shape.shardCount == old.shardCount, shape.replicas >= old.replicas,
-                shape.basePort == old.basePort, shape.isSecure == old.isSecure
+                shape.basePort == old.basePort, shape.isSecure == old.isSecure,
+                shape.keyspace == old.keyspace,
+                shape.nodeCount - shape.replicas >= old.nodeCount - old.replicas
             else {
                 throw CommandError(
                     "\(cluster.directory) has another cluster: --nodes \(old.nodeCount) --replicas "
                         + "\(old.replicas) --base-port \(old.basePort)"
+                        + (old.keyspace == .slots ? "" : " --keyspace databases")
                         + (old.isSecure ? " --secure" : ""),
                     hint:
                         "remove it with '\(dev.command("down --clean"))', or choose another --dir"
@@ -137,9 +158,10 @@ struct DevCommand: ParsableCommand {
                 : ("", "")
             let login = isSecure ? " --tls \(trust) --user bootstrap" : ""
             let bearer = isSecure ? " \(trust) -H @-" : ""
+            let mode = cluster.shape.keyspace == .slots ? " -c" : ""
             let commands = [
                 noContext ? nil : "emberctl status",
-                "\(password)redis-cli -c -p \(first.port)\(login) set foo bar",
+                "\(password)redis-cli\(mode) -p \(first.port)\(login) set foo bar",
                 "\(header)curl -s\(bearer) \(url)/v1/cluster",
                 dev.command("kill \(cluster.shape.shardCount)"),
                 dev.command("down"),

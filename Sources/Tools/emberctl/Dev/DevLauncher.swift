@@ -69,7 +69,7 @@ struct DevLauncher {
         Terminal.note("Forming the cluster.")
         let manifest = ClusterManifestDocument(
             nodes: cluster.nodes.map { NodeTargetDocument(address: $0.address) },
-            replicas_per_shard: cluster.shape.replicas > 0 ? cluster.shape.replicas : nil)
+            replicas_per_shard: cluster.shape.replicas, keyspace: cluster.shape.keyspace.member)
         let request = try APIRequest(
             "POST", "/v1/cluster/bootstrap", query: ["wait": "5s"], json: manifest)
         try wait("the cluster is not formed") {

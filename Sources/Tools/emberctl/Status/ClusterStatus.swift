@@ -145,6 +145,7 @@ extension ClusterStatus {
             return "\(start)."
         }
         let limit = Format.bytes(primaries.reduce(0) { $0 + ($1.memory_limit_bytes ?? 0) })
+        guard !cluster.hasOneShard else { return "\(start) of \(limit); \(fullest)% full." }
         return "\(start) of \(limit); fullest shard \(fullest)%."
     }
 
@@ -182,17 +183,21 @@ extension ActiveOperationDocument {
 }
 
 extension ClusterDocument {
+    /// Whether it has the keyspace `databases`, in which no slot moves.
+    var hasOneShard: Bool { keyspace == KeyspaceArgument.databases.rawValue }
+
     /// - Parameter shardCount: The shards with slots. The document counts only those that serve.
     func verdict(shardCount: Int) -> StyledText {
         let style: Style = health == "healthy" ? .green : health == "degraded" ? .yellow : .red
         func share(_ part: Int, of whole: Int, _ noun: String) -> String {
             (part == whole ? "" : "\(Format.count(part)) of ") + Format.count(whole, noun)
         }
-        let facts = [
-            Format.count(shardCount, "shard"),
-            share(nodes.alive, of: node_count, "node") + " alive",
-            share(slots_served, of: slots_assigned + slots_unassigned, "slot") + " served",
-        ]
+        let alive = share(nodes.alive, of: node_count, "node") + " alive"
+        let served = share(slots_served, of: slots_assigned + slots_unassigned, "slot") + " served"
+        let facts =
+            hasOneShard
+            ? ["keyspace databases", alive, slots_served > 0 ? "all keys served" : "no key served"]
+            : [Format.count(shardCount, "shard"), alive, served]
         return "Cluster \(Format.id(id)) is \(health, style): \(facts.joined(separator: ", "))"
     }
 

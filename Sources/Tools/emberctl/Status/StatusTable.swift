@@ -24,7 +24,7 @@ struct StatusTable {
         let known = Set(shards.map(\.id))
         let spares = sorted.filter { !known.contains($0.shard_id) }
         groups =
-            shards.map { (Self.title(of: $0), members[$0.id] ?? []) }
+            shards.map { (Self.title(of: $0, in: status.cluster), members[$0.id] ?? []) }
             + (spares.isEmpty ? [] : [(StyledText("Spares", .cyan), spares)])
     }
 
@@ -67,8 +67,9 @@ struct StatusTable {
         return table.lines
     }
 
-    private static func title(of shard: ShardDocument) -> StyledText {
-        let slots = "\(Format.count(shard.slot_count, "slot")) (\(Format.slots(shard.slots)))"
+    private static func title(of shard: ShardDocument, in cluster: ClusterDocument) -> StyledText {
+        let owned = "\(Format.count(shard.slot_count, "slot")) (\(Format.slots(shard.slots)))"
+        let slots = cluster.hasOneShard ? "all databases" : owned
         let name = StyledText("Shard \(Format.id(shard.id))", .cyan)
         return "\(name): \(shard.slot_count == 0 ? "no slots" : slots)"
     }

@@ -61,17 +61,31 @@ labels:
 
 {{- /* The size of the cluster. */}}
 
+{{- /* Empty in the keyspace `slots`. */}}
+{{- define "ember.hasDatabases" -}}
+{{ if eq (toString .Values.keyspace) "databases" }}true{{ end }}
+{{- end }}
+
+{{- define "ember.foundingShards" -}}
+{{ .Values.founding.shards | default (include "ember.hasDatabases" . | empty | ternary 3 1) | int }}
+{{- end }}
+
+{{- define "ember.foundingReplicas" -}}
+{{- $given := .Values.founding.replicasPerShard }}
+{{- kindIs "invalid" $given | ternary (include "ember.hasDatabases" . | empty | ternary 1 2) $given | int }}
+{{- end }}
+
 {{- define "ember.founderCount" -}}
-{{ mul .Values.founding.shards (add1 .Values.founding.replicasPerShard) }}
+{{ mul (include "ember.foundingShards" .) (include "ember.foundingReplicas" . | add1) }}
 {{- end }}
 
 {{- define "ember.shards" -}}
-{{ .Values.shards | default .Values.founding.shards | int }}
+{{ .Values.shards | default (include "ember.foundingShards" .) | int }}
 {{- end }}
 
 {{- /* `default` would take 0 for no value. */}}
 {{- define "ember.replicasPerShard" -}}
-{{ kindIs "invalid" .Values.replicasPerShard | ternary .Values.founding.replicasPerShard .Values.replicasPerShard | int }}
+{{ kindIs "invalid" .Values.replicasPerShard | ternary (include "ember.foundingReplicas" .) .Values.replicasPerShard | int }}
 {{- end }}
 
 {{- define "ember.nodeCount" -}}
@@ -80,7 +94,8 @@ labels:
 
 {{- /* The values that the founders' settings follow from. The StatefulSet records them. */}}
 {{- define "ember.founding" -}}
-founding.shards={{ .Values.founding.shards }},founding.replicasPerShard={{ .Values.founding.replicasPerShard }},clusterDomain={{ .Values.clusterDomain }}
+founding.shards={{ include "ember.foundingShards" . }},founding.replicasPerShard={{ include "ember.foundingReplicas" . }},clusterDomain={{ .Values.clusterDomain }}
+{{- if include "ember.hasDatabases" . }},keyspace=databases{{ end }}
 {{- end }}
 
 {{- /* What the nodes, the hooks and the test pod share. */}}

@@ -36,11 +36,14 @@
   "port" 6379
   "announce-host" (print "$(POD_NAME)." $domain)
   "founders" (join "," $founders)
-  "replicas-per-shard" .Values.founding.replicasPerShard
+  "replicas-per-shard" (include "ember.foundingReplicas" .)
   "cluster-secret-file" "/etc/ember/auth/cluster-secret"
   "bootstrap-token-file" "/etc/ember/auth/bootstrap-token"
   "public-metrics" .Values.metrics.public
   "insecure-bind" (not .Values.tls.enabled) }}
+{{- if include "ember.hasDatabases" . }}
+{{- $_ := set $fixed "keyspace" "databases" }}
+{{- end }}
 {{- if .Values.tls.enabled }}
 {{- $_ := merge $fixed (dict
   "tls-cert-file" "/etc/ember/tls/tls.crt"
@@ -78,7 +81,7 @@
 {{- end }}
 
 {{- range $key, $value := .Values.settings }}
-{{- if or (hasKey $fixed $key) (hasSuffix "-port" $key) (has $key (list "zone" "host-label")) }}
+{{- if or (hasKey $fixed $key) (hasSuffix "-port" $key) (has $key (list "zone" "host-label" "keyspace")) }}
 {{- fail (printf "settings.%s: the chart sets this itself; see values.yaml" $key) }}
 {{- end }}
 {{- $_ := set $settings $key $value }}

@@ -36,6 +36,10 @@ only in `helm install` and `helm upgrade`.
 {{- fail "`nodes` is gone; set it to null, and give shards, replicasPerShard and spares as `emberctl status` shows them" }}
 {{- end }}
 
+{{- if and (include "ember.hasDatabases" .) (ne (print (include "ember.foundingShards" .) "," (include "ember.shards" .)) "1,1") }}
+{{- fail "the keyspace databases has one shard; leave founding.shards and shards out, and set replicasPerShard or spares" }}
+{{- end }}
+
 {{- if and .Release.IsInstall (lt $nodes $founders) }}
 {{- if not (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name)) }}
 {{- fail (printf "these values make %d pods, but the cluster forms only when all %d founders run; lower founding.shards or founding.replicasPerShard" $nodes $founders) }}
@@ -49,7 +53,7 @@ only in `helm install` and `helm upgrade`.
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $founded := dig "annotations" "ember-cluster/founding" "" .metadata }}
 {{- if and $founded (ne $founded (include "ember.founding" $)) }}
-{{- fail (printf "the founders of a cluster never change; keep %s, and set `shards` or `replicasPerShard` to grow or to shrink" $founded) }}
+{{- fail (printf "the founders and the keyspace of a cluster never change; keep %s, and set `shards` or `replicasPerShard` to grow or to shrink" $founded) }}
 {{- end }}
 
 {{- /* `kubectl scale` does not change this number, so a pod that it has stopped may come back. */}}
