@@ -237,7 +237,7 @@ let data: [Target] = [
         "KeyStorageTests",
         [
             "EmberCluster", "RESPCodec", "Keyspace", "ShardReplication", "DurableLog", "KeyStorage",
-            "Simulator", "TestKit",
+            "Simulator",
         ]),
     Layer.data.tests(
         "KeyImportTests", ["EmberCluster", "RESPCodec", "Keyspace", "KeyImport", "RDBFormat"]),

@@ -29,7 +29,8 @@ extension CommandTable {
     }
 
     /// The keys of a script follow their number, which is its second argument.
-    private static func routing(ofScript frame: CommandFrame, in database: Database?) -> KeyRouting {
+    private static func routing(ofScript frame: CommandFrame, in database: Database?) -> KeyRouting
+    {
         guard let count = parseDecimal(frame[2]), count > 0, count <= frame.count - 3 else {
             return .anywhere
         }
