@@ -13,6 +13,8 @@ acknowledged to the first one that another node acknowledges. A round is one fai
   stalls       sync: a replica is killed or stopped
   handovers    CLUSTER FAILOVER, while clients count; no increment may be lost
   redis        redis-server loses a primary, at three node timeouts
+  sentinel     kill -9 to the next write of redis-py's Sentinel client, on three nodes with the
+               keyspace databases; beside Redis with three sentinels at down-after-milliseconds 1000
   rates        writes with a replica and without one, async and sync, beside redis-server
 """
 
@@ -23,9 +25,9 @@ import time
 from Tests.Benchmarks.benchmark import Benchmark, in_turn
 from Tests.Benchmarks.cuts import measure_cuts, measure_short_lease
 from Tests.Harness.cluster import SHARDS, Cluster, PeerCluster
-from Tests.Harness.processes import Process, end, entered, wait_until
-from Tests.Harness.resp import request_rate
-from Tests.Harness.servers import Peer
+from Tests.Harness.processes import HOST, Process, end, entered, wait_until
+from Tests.Harness.resp import SentinelClient, request_rate
+from Tests.Harness.servers import Peer, PeerSentinel
 from Tests.Harness.tools import report
 from Tests.Harness.workloads import Writer, writers
 
@@ -161,6 +163,44 @@ def measure_redis(options, table):
         show(table, f"redis-server, node timeout {timeout} ms, killed", outages)
 
 
+def sentinel_outage(servers, sentinels):
+    """Kills the primary once. Returns the milliseconds to the next write, and the lost server."""
+    writer = Writer(servers, "key")
+    writer.client = SentinelClient(servers, sentinels, timeout=1)
+    with writer:
+        writer.await_writes(20)
+        lost, start = writer.owner, time.monotonic()
+        lost.kill()
+        writer.outage(lost, 60)
+        return (writer.first[writer.owner].acknowledged - start) * 1e3, lost
+
+
+def redis_sentinel_outage(options):
+    """On new servers, because a Sentinel pauses between two failovers."""
+    peer = functools.partial(Peer, options.redis, cluster_enabled="no")
+    with (peer() as primary,
+          entered(peer(replicaof=f"{HOST} {primary.port}") for _ in range(2)) as replicas):
+        wait_until(lambda: all(replica.is_linked() for replica in replicas), "two replicas")
+        with entered(PeerSentinel(primary, quorum=2) for _ in range(3)) as sentinels:
+            wait_until(lambda: all(one.knows(2, 2) for one in sentinels), "a quorum", 30)
+            return sentinel_outage([primary, *replicas], [one.endpoint for one in sentinels])[0]
+
+
+def measure_sentinel(options, table):
+    ours = []
+    with Cluster(1, 2, keyspace="databases", has_sentinels=True) as cluster:
+        for _ in range(options.rounds):
+            outage, lost = sentinel_outage(cluster.nodes, cluster.sentinels())
+            ours.append(outage)
+            lost.start()
+            cluster.await_health()
+            cluster.acknowledge_failovers()
+    theirs = [redis_sentinel_outage(options) for _ in range(options.rounds)]
+    table.compare("kill -9 to a Sentinel client's next write, ms", ours, theirs, False, 10)
+    show(table, "  ember-node", ours)
+    show(table, "  Redis with Sentinel", theirs)
+
+
 def compare_rates(options, table, servers, persistence):
     """`servers` are ours with and without a replica, and then theirs."""
     for pipeline, count in ((1, 80_000), (16, 800_000)):
@@ -207,4 +247,4 @@ BENCHMARK = Benchmark(
      "cut": measure_cuts, "lease": measure_short_lease, "leader": measure_leader,
      "sync": functools.partial(measure_each_failure, "sync", "sync"),
      "stalls": measure_stalls, "handovers": measure_handovers, "redis": measure_redis,
-     "rates": measure_rates}, optional=["cut", "lease"], rounds=20)
+     "sentinel": measure_sentinel, "rates": measure_rates}, optional=["cut", "lease"], rounds=20)

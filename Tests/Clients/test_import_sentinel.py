@@ -6,25 +6,9 @@ import pytest
 
 from Tests.Harness.cluster import Cluster
 from Tests.Harness.processes import HOST, wait_until
-from Tests.Harness.servers import Peer, Server
+from Tests.Harness.servers import Peer, PeerSentinel
 
 PASSWORD = "of-the-sentinel"
-
-
-class Sentinel(Server):
-    def __init__(self, primary):
-        super().__init__("sentinel", "redis-server", None, {})
-        self.login = {"password": PASSWORD}
-        (self.directory / "sentinel.conf").write_text(
-            f"port {self.port}\nbind {HOST}\nrequirepass {PASSWORD}\n"
-            f"sentinel monitor main {HOST} {primary.port} 1\n"
-            "sentinel down-after-milliseconds main 1000\nsentinel failover-timeout main 3000\n")
-
-    def command_line(self):
-        return [self.program, self.directory / "sentinel.conf", "--sentinel"]
-
-    def names(self, server):
-        return int(self.ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "main")[1]) == server.port
 
 
 def contents(server, databases):
@@ -53,7 +37,7 @@ def test_an_import_follows_the_failovers_of_a_sentinel(keyspace):
         for server in (first, second, third):
             stack.enter_context(server)
         wait_until(lambda: second.is_linked() and third.is_linked(), "the replicas follow", 30)
-        sentinel = stack.enter_context(Sentinel(first))
+        sentinel = stack.enter_context(PeerSentinel(first, "main", password=PASSWORD))
         cluster = stack.enter_context(Cluster(keyspace=keyspace, shards=1, replicas=0))
         node = cluster.nodes[0]
 

@@ -8,6 +8,8 @@ import time
 import redis
 import redis.crc
 from redis._parsers import _RESP2Parser
+from redis.backoff import NoBackoff
+from redis.retry import Retry
 
 from Tests.Harness.processes import HOST
 from Tests.Harness.tools import Failure, run
@@ -142,6 +144,23 @@ class Client:
             self.connection.disconnect()
         self.connection = None
         self.server = server
+
+
+class SentinelClient:
+    """redis-py's own client for Sentinel. It repeats no command, and is used like a `Client`."""
+
+    def __init__(self, servers, sentinels, timeout=30, **options):
+        self.servers = {server.endpoint: server for server in servers}
+        self.sentinel = redis.Sentinel(sentinels, socket_timeout=timeout, **options)
+        self.primary = self.sentinel.master_for("mymaster", retry=Retry(NoBackoff(), 0))
+
+    def __call__(self, *words):
+        return self.primary.execute_command(*words)
+
+    @property
+    def server(self):
+        """The one that has answered the last command."""
+        return self.servers[self.primary.connection_pool.master_address]
 
 
 class Router:

@@ -120,6 +120,31 @@ class Peer(Server):
         super().__init__(name_of(program), program, port, defaults | settings)
 
 
+class PeerSentinel(Server):
+    """A Sentinel of peers. It takes their primary for dead after a second."""
+
+    def __init__(self, primary, name="mymaster", quorum=1, password=None):
+        super().__init__("sentinel", primary.program, None, {})
+        self.watched = name
+        self.login = {"password": password}
+        (self.directory / "sentinel.conf").write_text(
+            f"port {self.port}\nbind {HOST}\n" + (f"requirepass {password}\n" if password else "")
+            + f"sentinel monitor {name} {HOST} {primary.port} {quorum}\n"
+            f"sentinel down-after-milliseconds {name} 1000\n"
+            f"sentinel failover-timeout {name} 3000\n")
+
+    def command_line(self):
+        return [self.program, self.directory / "sentinel.conf", "--sentinel"]
+
+    def names(self, server):
+        return int(self.ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", self.watched)[1]) == server.port
+
+    def knows(self, replicas, sentinels):
+        """Whether it has found so many replicas, and so many other sentinels."""
+        return [len(self.ask("SENTINEL", kind, self.watched))
+                for kind in ("REPLICAS", "SENTINELS")] == [replicas, sentinels]
+
+
 class Problem(OSError):
     """An answer of the API with a status of 400 or more."""
 

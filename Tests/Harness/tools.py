@@ -14,7 +14,8 @@ REPOSITORY = pathlib.Path(__file__).resolve().parents[2]
 # Debian's package of each program or file that a test or a benchmark uses.
 PACKAGES = {
     "chromium": "chromium", "curl": "curl", "dpkg-source": "dpkg-dev", "etcd": "etcd-server",
-    "etcdctl": "etcd-client", "ip": "iproute2", "java": "default-jre-headless",
+    "etcdctl": "etcd-client", "haproxy": "haproxy", "ip": "iproute2",
+    "java": "default-jre-headless",
     "lintian": "lintian", "man": "man-db", "nginx": "nginx", "node": "nodejs",
     "objcopy": "binutils", "openssl": "openssl", "php": "php-cli", "prometheus": "prometheus",
     "redis-benchmark": "redis-tools", "redis-cli": "redis-tools", "redis-server": "redis-server",

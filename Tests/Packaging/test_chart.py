@@ -1,4 +1,4 @@
-"""The values `archive` of the Helm chart, as `helm template` renders them."""
+"""The values `archive`, `sentinel` and `haproxy` of the Helm chart, as `helm template` renders them."""
 
 import json
 import os
@@ -9,6 +9,9 @@ import pytest
 import yaml
 
 from Tests.Harness.cluster import Cluster
+from Tests.Harness.processes import HOST, HTTP_OFFSET, Process, free_ports, wait_until
+from Tests.Harness.resp import TLSConnection
+from Tests.Harness.servers import credentials, with_tls
 from Tests.Harness.tools import REPOSITORY, attempt, product, run
 
 CHART = REPOSITORY / "deploy/helm/ember-cluster"
@@ -138,6 +141,8 @@ def test_rules_for_egress_keep_the_bus_and_dns_open(render):
 
 @pytest.mark.parametrize("values, message", [
     ({"archive": BUCKET | {"existingClaim": "shared"}}, "not both"),
+    ({"sentinel": {"enabled": True}}, "need `keyspace: databases`"),
+    ({"haproxy": {"enabled": True}}, "need `keyspace: databases`"),
     ({"archive": {"url": "file:///tmp"}}, "/archive/url"),
     ({"archive": {"credentialsSecret": "access"}}, "give archive.url"),
     ({"archive": {"schedules": {"a": {"cron": "@daily"}}}}, "need archive.url"),
@@ -165,3 +170,55 @@ def test_the_hook_sets_the_schedules_of_the_manual_and_can_be_repeated(render, t
         assert [(one["name"], one["cron"], one["keep_count"], one["keep_ms"])
                 for one in cluster.list("/v1/backup_schedules", "backup_schedules")] == [
             ("nightly", "0 3 * * *", 7, 0), ("often", "*/30 * * * *", 2, 86_400_000)]
+
+
+def test_the_sentinel_port_is_open_on_the_pods_the_service_and_the_policy(render):
+    assert "sentinel" not in json.dumps(render(keyspace="databases")).lower()
+    objects = render(keyspace="databases", sentinel={"enabled": True, "name": "jobs"})
+    found = variables(objects)
+    assert (found["EMBER_SENTINEL_PORT"], found["EMBER_SENTINEL_NAME"]) == ("26379", "jobs")
+    assert {"name": "sentinel", "containerPort": 26379} in pod(objects)["containers"][0]["ports"]
+    assert 26379 in [port["port"] for port in objects["Service"]["spec"]["ports"]]
+    assert {"port": 26379} in objects["NetworkPolicy"]["spec"]["ingress"][1]["ports"]
+
+
+def proxy_objects(helm, **values):
+    result = helm({"keyspace": "databases", "haproxy": {"enabled": True}} | values)
+    assert result.returncode == 0, result.stderr
+    return {one["kind"]: one for one in yaml.safe_load_all(result.stdout)
+            if one and one["metadata"]["name"] == "ember-primary"}
+
+
+def test_proxies_have_their_own_service_and_policy_and_no_secret(helm):
+    clients = [{"podSelector": {"matchLabels": {"app": "shop"}}}]
+    objects = proxy_objects(helm, networkPolicy={"clients": clients})
+    labels = objects["Deployment"]["spec"]["template"]["metadata"]["labels"]
+    assert objects["Service"]["spec"]["selector"] == labels
+    assert labels["app.kubernetes.io/component"] == "proxy"
+    assert objects["NetworkPolicy"]["spec"]["ingress"][0]["from"] == clients
+    _, authority = pod(objects, "Deployment")["volumes"]
+    assert authority["secret"]["items"] == [{"key": "ca.crt", "path": "ca.crt"}]
+    assert proxy_objects(helm, spares=2)["Deployment"] == objects["Deployment"]
+
+
+def test_the_configuration_of_the_proxies_leads_to_a_node_with_tls(helm):
+    text = proxy_objects(helm)["ConfigMap"]["data"]["haproxy.cfg"]
+    port, probes = free_ports(2)
+    with Cluster(1, keyspace="databases", **with_tls()) as cluster:
+        node = cluster.nodes[0]
+        # There is no DNS here, so the one server gets its address from the start.
+        for pattern, local in {
+                r"node 32 (\S+):6379 port 7379 resolvers pods":
+                    rf"node 1 \1:{node.port} port {node.port + HTTP_OFFSET}",
+                "init-addr none": f"init-addr {HOST}", "bind :6379": f"bind {HOST}:{port}",
+                "bind :8404": f"bind {HOST}:{probes}", "/etc/ember/tls": str(credentials()),
+                r"verifyhost \S+": "verifyhost localhost"}.items():
+            text, count = re.subn(pattern, local, text)
+            assert count == 1, pattern
+        proxy = Process("haproxy", "haproxy", "-db", "-f", "haproxy.cfg")
+        (proxy.directory / "haproxy.cfg").write_text(text)
+        with proxy, TLSConnection(port, ssl_ca_certs=credentials() / "ca.crt") as client:
+            wait_until(lambda: client("SET", "k", "v") == b"OK", "a write", process=proxy)
+            # The checks of this second would have ended the connection if they had failed.
+            assert client("BLPOP", "nothing", 1) is None
+            assert attempt("curl", "-sf", f"{HOST}:{probes}/livez").returncode == 0

@@ -102,6 +102,24 @@ tls:
   # Whether clients must show a certificate of the same authority. That must be your own.
   requireClientCertificates: false
 
+# Two ways to the primary of the keyspace `databases`; see deploy/docs/sentinel.md.
+sentinel:
+  # Every node answers clients of Redis Sentinel on port 26379.
+  enabled: false
+  # The name by which they ask for the primary.
+  name: mymaster
+haproxy:
+  # The Service FULLNAME-primary leads to the primary, through a Deployment of HAProxy.
+  enabled: false
+  replicas: 2
+  image: docker.io/library/haproxy:2.8
+  # A proxy takes up to 10,000 clients, with up to 32 kB for each.
+  resources:
+    requests:
+      cpu: 100m
+    limits:
+      memory: 512Mi
+
 # What the cluster takes for one failure domain when it places replicas and voters.
 #   zone  the pod's label topology.kubernetes.io/zone (Kubernetes 1.35), or else its machine
 #   host  its machine; use this if all machines are in one zone

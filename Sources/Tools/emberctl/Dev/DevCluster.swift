@@ -136,7 +136,10 @@ struct DevCluster {
 
     var nodes: [DevNode] {
         (1...shape.nodeCount).map {
-            DevNode(number: $0, port: shape.basePort + $0 - 1, dataDirectory: file("node-\($0)"))
+            let port = shape.basePort + $0 - 1
+            return DevNode(
+                number: $0, port: port, dataDirectory: file("node-\($0)"),
+                sentinelPort: shape.keyspace == .slots ? nil : port + DevNode.sentinelOffset)
         }
     }
 

@@ -162,6 +162,9 @@ struct DevCommand: ParsableCommand {
             let commands = [
                 noContext ? nil : "emberctl status",
                 "\(password)redis-cli\(mode) -p \(first.port)\(login) set foo bar",
+                first.sentinelPort.map {
+                    "\(password)redis-cli -p \($0)\(login) sentinel master mymaster"
+                },
                 "\(header)curl -s\(bearer) \(url)/v1/cluster",
                 dev.command("kill \(cluster.shape.shardCount)"),
                 dev.command("down"),

@@ -36,7 +36,8 @@ struct DevLauncher {
             try Interrupt.sleep(.milliseconds(20))
         }
         for node in missing {
-            children[node] = try node.start(program, options: cluster.nodeOptions)
+            let sentinel = node.sentinelPort.map { ["--sentinel-port", "\($0)"] } ?? []
+            children[node] = try node.start(program, options: cluster.nodeOptions + sentinel)
             Terminal.note("Started node \(node.number) on \(node.address).")
         }
     }

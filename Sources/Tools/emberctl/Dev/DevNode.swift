@@ -4,6 +4,7 @@ import Glibc
 struct DevNode: Hashable {
     static let httpOffset = 1_000
     static let busOffset = 10_000
+    static let sentinelOffset = 500
     /// `POSIX_SPAWN_SETSID`, which the header shows only to GNU programs.
     private static let spawnsSession: Int32 = 0x80
 
@@ -12,6 +13,8 @@ struct DevNode: Hashable {
     /// For Redis clients.
     let port: Int
     let dataDirectory: String
+    /// Nil in the keyspace `slots`.
+    var sentinelPort: Int?
 
     var address: String { "127.0.0.1:\(port)" }
     var logFile: String { dataDirectory + ".log" }
@@ -59,10 +62,11 @@ struct DevNode: Hashable {
 
     /// Names a port of the node that another process holds. Nil if all are free.
     var busyPort: String? {
-        let ports = [
+        var ports = [
             (port, SOCK_STREAM, "Redis"), (port + Self.httpOffset, SOCK_STREAM, "HTTP"),
             (port + Self.busOffset, SOCK_STREAM, "bus"), (port + Self.busOffset, SOCK_DGRAM, "bus"),
         ]
+        if let sentinelPort { ports.append((sentinelPort, SOCK_STREAM, "Sentinel")) }
         return ports.first { Self.isBusy($0.0, Int32($0.1.rawValue)) }
             .map { "port \($0.0) (\($0.2) of node \(number)) is in use" }
     }

@@ -30,7 +30,22 @@
 {{- define "ember.dnsNames" -}}
 {{- $name := include "ember.name" . }}
 {{- $short := print $name "." .Release.Namespace }}
-{{- list (print "*." (include "ember.domain" .)) (include "ember.host" .) (print $short ".svc") $short $name "localhost" | toYaml }}
+{{- $names := list (print "*." (include "ember.domain" .)) (include "ember.host" .) (print $short ".svc") $short $name "localhost" }}
+{{- /* The certificate is kept, so it names the Service of the proxies also before they are enabled. */}}
+{{- if include "ember.hasDatabases" . }}
+{{- $proxy := print $name "-primary." .Release.Namespace }}
+{{- $names = concat $names (list (print $proxy ".svc." .Values.clusterDomain) (print $proxy ".svc") $proxy (print $name "-primary")) }}
+{{- end }}
+{{- toYaml $names }}
+{{- end }}
+
+{{- /* These two are empty unless enabled. An upgrade with --reuse-values may lack the values. */}}
+{{- define "ember.hasSentinel" -}}
+{{ if (.Values.sentinel).enabled }}true{{ end }}
+{{- end }}
+
+{{- define "ember.hasProxy" -}}
+{{ if (.Values.haproxy).enabled }}true{{ end }}
 {{- end }}
 
 {{- /* Labels. */}}

@@ -44,6 +44,9 @@
 {{- if include "ember.hasDatabases" . }}
 {{- $_ := set $fixed "keyspace" "databases" }}
 {{- end }}
+{{- if include "ember.hasSentinel" . }}
+{{- $_ := merge $fixed (dict "sentinel-port" 26379 "sentinel-name" .Values.sentinel.name) }}
+{{- end }}
 {{- if .Values.tls.enabled }}
 {{- $_ := merge $fixed (dict
   "tls-cert-file" "/etc/ember/tls/tls.crt"

@@ -32,6 +32,13 @@ only in `helm install` and `helm upgrade`.
 {{- end }}
 {{- end }}
 
+{{- if and (or (include "ember.hasSentinel" .) (include "ember.hasProxy" .)) (not (include "ember.hasDatabases" .)) }}
+{{- fail "sentinel.enabled and haproxy.enabled need `keyspace: databases`; with slots, no single primary has all keys" }}
+{{- end }}
+{{- if and (include "ember.hasProxy" .) (gt $nodes 32) }}
+{{- fail "the proxies of haproxy.enabled watch at most 32 pods; lower replicasPerShard or spares" }}
+{{- end }}
+
 {{- if .Values.nodes }}
 {{- fail "`nodes` is gone; set it to null, and give shards, replicasPerShard and spares as `emberctl status` shows them" }}
 {{- end }}

@@ -9,12 +9,12 @@ spec:
       {{- include "ember.selector" . | nindent 6 }}
   policyTypes: [Ingress{{ if .Values.networkPolicy.egress }}, Egress{{ end }}]
   ingress:
-    # The nodes, the hooks and the test pod of this release reach all ports.
+    # The nodes, the hooks, the proxies and the test pod of this release reach all ports.
     - from:
         - podSelector:
             matchLabels:
               {{- omit (include "ember.selector" . | fromYaml) "app.kubernetes.io/component" | toYaml | nindent 14 }}
-    - ports: [{port: 6379}, {port: 7379}]
+    - ports: [{port: 6379}, {port: 7379}{{ if include "ember.hasSentinel" . }}, {port: 26379}{{ end }}]
       {{- with .Values.networkPolicy.clients }}
       from: {{ toJson . }}
       {{- end }}

@@ -13,6 +13,9 @@ spec:
     - {name: redis, port: 6379, targetPort: redis}
     - {name: http, port: 7379, targetPort: http}
     - {name: bus, port: 16379, targetPort: bus}
+    {{- if include "ember.hasSentinel" . }}
+    - {name: sentinel, port: 26379, targetPort: sentinel}
+    {{- end }}
 ---
 # The first address of clients: any node that is ready. They learn the others from it.
 apiVersion: v1
@@ -25,3 +28,6 @@ spec:
   ports:
     - {name: redis, port: 6379, targetPort: redis}
     - {name: http, port: 7379, targetPort: http}
+    {{- if include "ember.hasSentinel" . }}
+    - {name: sentinel, port: 26379, targetPort: sentinel}
+    {{- end }}

@@ -96,6 +96,9 @@ spec:
             - {name: http, containerPort: 7379}
             - {name: bus, containerPort: 16379}
             - {name: gossip, containerPort: 16379, protocol: UDP}
+            {{- if include "ember.hasSentinel" . }}
+            - {name: sentinel, containerPort: 26379}
+            {{- end }}
           startupProbe:
             httpGet: {path: /livez, port: http, scheme: {{ $scheme }}}
             periodSeconds: 2

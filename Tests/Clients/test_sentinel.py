@@ -1,0 +1,163 @@
+"""Clients that know no cluster find the primary of the keyspace databases: by the Sentinel ports,
+and through deploy/haproxy. With `-s` it prints how long they cannot write.
+"""
+
+import re
+
+import pytest
+import redis
+
+from Tests.Harness.cluster import Cluster
+from Tests.Harness.processes import HOST, HTTP_OFFSET, Process, entered, free_ports, wait_until
+from Tests.Harness.resp import Connection, SentinelClient
+from Tests.Harness.servers import Peer, PeerSentinel, credentials, with_tls, with_token
+from Tests.Harness.tools import REPOSITORY
+from Tests.Harness.workloads import Writer
+
+NAME = "mymaster"
+
+
+def databases(**settings):
+    return Cluster(1, 2, keyspace="databases", has_sentinels=True, durability="sync", **settings)
+
+
+def await_sentinels(cluster, **options):
+    """Returns redis-py's `Sentinel` when each node counts the two others."""
+    sentinel = redis.Sentinel(cluster.sentinels(), min_other_sentinels=2, **options)
+    wait_until(lambda: all(len(one.sentinel_sentinels(NAME)) == 2 for one in sentinel.sentinels),
+               "the sentinels know each other")
+    return sentinel
+
+
+@pytest.fixture(scope="module")
+def shared_cluster():
+    with databases() as cluster:
+        await_sentinels(cluster)
+        yield cluster
+
+
+@pytest.fixture
+def cluster(shared_cluster):
+    shared_cluster.await_health()
+    return shared_cluster
+
+
+class Counter(Writer):
+    """Increments a key through any client."""
+
+    def __init__(self, servers, key, client):
+        super().__init__(servers, key)
+        self.client = client
+
+    def command(self):
+        return "INCR", self.key
+
+
+def survive_handover_and_kill(cluster, counter):
+    """No acknowledged increment is lost. One without a reply may count, at each change."""
+    with counter:
+        counter.await_writes(10)
+        former = counter.owner
+        with Connection(former.sentinel[1]) as sentinel:
+            assert sentinel("SENTINEL", "FAILOVER", NAME) == b"OK"
+        print(f"handover: {counter.outage(former):.0f} ms")
+        cluster.await_health()
+        with (lost := counter.owner).killed():
+            print(f"kill -9: {counter.outage(lost):.0f} ms")
+            counter.await_writes(10)
+        cluster.await_health()
+    assert 0 <= int(counter.owner.ask("GET", counter.key)) - counter.writes <= 2
+
+
+@pytest.mark.parametrize("protocol", [2, 3])
+def test_redis_py_follows_a_handover_and_a_kill(cluster, protocol):
+    client = SentinelClient(cluster.nodes, cluster.sentinels(), 5, min_other_sentinels=2,
+                            protocol=protocol, sentinel_kwargs={"protocol": protocol})
+    survive_handover_and_kill(cluster, Counter(cluster.nodes, f"count{protocol}", client))
+
+
+def test_subscribers_of_each_node_hear_of_the_new_primary(cluster):
+    sentinel = redis.Sentinel(cluster.sentinels())
+    old = sentinel.discover_master(NAME)
+    with entered(Connection(port, timeout=20) for _, port in cluster.sentinels()) as subscribers:
+        for subscriber in subscribers:
+            subscriber("SUBSCRIBE", "+switch-master")
+        sentinel.sentinels[0].sentinel_failover(NAME)
+        for subscriber, asked in zip(subscribers, sentinel.sentinels):
+            payload = subscriber.read_response()[2].decode()
+            new = asked.sentinel_master(NAME)
+            assert new["port"] != old[1]
+            assert payload == f"{NAME} {old[0]} {old[1]} {new['ip']} {new['port']}"
+
+
+def test_redis_py_reads_from_the_replicas_that_are_in_sync(cluster):
+    sentinel = redis.Sentinel(cluster.sentinels())
+    sentinel.master_for(NAME, db=3).set("read", "me")
+    assert sentinel.slave_for(NAME, db=3).get("read") == b"me"
+    first, second = sentinel.discover_slaves(NAME)
+    with cluster.at("{}:{}".format(*first)).killed():
+        wait_until(lambda: sentinel.discover_slaves(NAME) == [second], "one replica is left")
+    wait_until(lambda: len(sentinel.discover_slaves(NAME)) == 2, "the replica is back", 60)
+
+
+def test_replies_have_the_fields_of_a_real_sentinel(cluster):
+    def fields(port):
+        with Connection(port) as ask:
+            records = [ask("SENTINEL", "MASTER", NAME), ask("SENTINEL", "REPLICAS", NAME)[0],
+                       ask("SENTINEL", "SENTINELS", NAME)[0]]
+            return [record[::2] for record in records], ask("HELLO")[::2], ask("ROLE")
+
+    with (Peer(cluster_enabled="no") as primary,
+          Peer(cluster_enabled="no", replicaof=f"{HOST} {primary.port}") as replica):
+        wait_until(replica.is_linked, "the replica follows")
+        with entered(PeerSentinel(primary) for _ in range(2)) as (real, _):
+            wait_until(lambda: real.knows(1, 1), "the sentinel knows the others", 30)
+            assert fields(cluster.nodes[0].sentinel[1]) == fields(real.port)
+
+
+def test_redis_py_finds_the_primary_with_tls_and_the_user_of_the_manual():
+    page = (REPOSITORY / "deploy/docs/sentinel.md").read_text()
+    rules = re.search(r"`(~\* [^`]*\+@handshake[^`]*)`", page)[1].split()
+    options = {"ssl": True, "ssl_ca_certs": credentials() / "ca.crt", "username": "app",
+               "password": "s3cret-word"}
+    with databases(**with_token(), **with_tls()) as cluster:
+        cluster.nodes[0].ask("ACL", "SETUSER", "app", "on", ">s3cret-word", *rules)
+        sentinel = await_sentinels(cluster, sentinel_kwargs=options, **options)
+        primary = sentinel.master_for(NAME)
+        assert primary.set("k", "v") and primary.role()[0] == b"master"
+        with sentinel.sentinels[0].pubsub() as subscriber:
+            subscriber.subscribe("+switch-master")
+            assert subscriber.get_message(timeout=20)["type"] == "subscribe"
+        with pytest.raises(redis.exceptions.NoPermissionError):
+            sentinel.sentinels[0].sentinel_failover(NAME)
+
+
+class Proxy(Process):
+    """HAProxy with the shipped file and the ports of these nodes. It is used like a `Client`."""
+
+    def __init__(self, nodes):
+        super().__init__("haproxy", "haproxy", "-db", "-f", "haproxy.cfg")
+        self.nodes = nodes
+        self.connection = Connection(free_ports(1)[0], timeout=5)
+        ports = {"7010": self.connection.port}
+        for number, node in enumerate(nodes, 1):
+            ports |= {f"700{number}": node.port, f"800{number}": node.port + HTTP_OFFSET}
+        text = (REPOSITORY / "deploy/haproxy/haproxy.cfg").read_text()
+        (self.directory / "haproxy.cfg").write_text(
+            re.sub(r"\b[78]0\d\d\b", lambda found: str(ports[found[0]]), text))
+
+    def __call__(self, *words):
+        try:
+            reply, info = self.connection.pipeline([words, ["INFO", "server"]])
+        except redis.RedisError:
+            self.connection.disconnect()
+            raise
+        port = int(re.search(rb"tcp_port:(\d+)", info)[1])
+        self.server = next(node for node in self.nodes if node.port == port)
+        return reply
+
+
+def test_haproxy_follows_a_handover_and_a_kill(cluster):
+    with Proxy(cluster.nodes) as proxy:
+        survive_handover_and_kill(cluster, Counter(cluster.nodes, "proxied", proxy))
+        assert "config :" not in proxy.log_text()

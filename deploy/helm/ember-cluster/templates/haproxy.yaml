@@ -1,0 +1,122 @@
+{{- /* The file of deploy/haproxy, with the pods as its servers. It does not depend on their number. */}}
+{{- define "ember.proxyConfig" -}}
+{{- $shipped := .Files.Get "files/haproxy.cfg" }}
+{{- regexReplaceAll "(?m)^ *(#|server ).*\n" $shipped "" | replace "bind 127.0.0.1:7010" "bind :6379" | trim }}
+    server-template node 32 {{ include "ember.domain" . }}:6379 port 7379 resolvers pods resolve-prefer ipv4 init-addr none
+    {{- if .Values.tls.enabled }} check-ssl verify required ca-file /etc/ember/tls/ca.crt verifyhost {{ include "ember.host" . }}{{ end }}
+
+resolvers pods
+    parse-resolv-conf
+    accepted_payload_size 8192
+
+frontend probes
+    mode http
+    timeout client 5s
+    bind :8404
+    monitor-uri /livez
+{{- end }}
+
+{{- if include "ember.hasProxy" . }}
+{{- $name := print (include "ember.name" .) "-primary" }}
+{{- $component := dict "app.kubernetes.io/component" "proxy" }}
+{{- $selector := mergeOverwrite (include "ember.selector" . | fromYaml) $component }}
+{{- $metadata := include "ember.metadata" (list . $name $component) }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- $metadata | nindent 2 }}
+data:
+  haproxy.cfg: |
+    {{- include "ember.proxyConfig" . | nindent 4 }}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  {{- $metadata | nindent 2 }}
+spec:
+  replicas: {{ .Values.haproxy.replicas }}
+  selector:
+    matchLabels: {{ toJson $selector }}
+  template:
+    metadata:
+      labels: {{ merge (deepCopy $selector) .Values.podLabels | toJson }}
+      annotations:
+        # HAProxy reads its file only at its start.
+        ember-cluster/config: {{ include "ember.proxyConfig" . | sha256sum | quote }}
+    spec:
+      {{- /* The proxies get the authority, and no secret of the nodes. */}}
+      {{- omit (include "ember.podSpec" . | fromYaml) "volumes" | toYaml | nindent 6 }}
+      volumes:
+        - name: config
+          configMap: {name: {{ $name }}}
+        {{- if .Values.tls.enabled }}
+        - name: tls
+          secret: {secretName: {{ include "ember.tlsSecret" . | quote }}, items: [{key: ca.crt, path: ca.crt}]}
+        {{- end }}
+      {{- with .Values.priorityClassName }}
+      priorityClassName: {{ quote . }}
+      {{- end }}
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{ toJson $selector }}
+      containers:
+        - name: haproxy
+          {{- omit (include "ember.container" . | fromYaml) "image" "volumeMounts" | toYaml | nindent 10 }}
+          image: {{ quote .Values.haproxy.image }}
+          command: [haproxy, -W, -db, -f, /etc/ember/haproxy/haproxy.cfg]
+          volumeMounts:
+            - {name: config, mountPath: /etc/ember/haproxy, readOnly: true}
+            {{- if .Values.tls.enabled }}
+            - {name: tls, mountPath: /etc/ember/tls, readOnly: true}
+            {{- end }}
+          ports:
+            - {name: redis, containerPort: 6379}
+            - {name: probes, containerPort: 8404}
+          # It stays ready without a primary, so that a failover does not wait for Kubernetes.
+          readinessProbe:
+            httpGet: {path: /livez, port: probes}
+            initialDelaySeconds: 2
+            periodSeconds: 2
+          livenessProbe:
+            httpGet: {path: /livez, port: probes}
+          resources: {{ .Values.haproxy.resources | default dict | toJson }}
+---
+# The one address of the primary.
+apiVersion: v1
+kind: Service
+metadata:
+  {{- $metadata | nindent 2 }}
+spec:
+  selector: {{ toJson $selector }}
+  ports:
+    - {name: redis, port: 6379, targetPort: redis}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  {{- $metadata | nindent 2 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{ toJson $selector }}
+{{- if .Values.networkPolicy.enabled }}
+---
+# The nodes take all connections of the proxies, so these need the same rule for clients.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  {{- $metadata | nindent 2 }}
+spec:
+  podSelector:
+    matchLabels: {{ toJson $selector }}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 6379}]
+      {{- with .Values.networkPolicy.clients }}
+      from: {{ toJson . }}
+      {{- end }}
+{{- end }}
+{{- end }}
