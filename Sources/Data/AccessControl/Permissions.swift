@@ -49,6 +49,7 @@ package final class Permissions: Sendable {
     private struct Scope {
         let keys: Range<Int>?
         let channels: Range<Int>?
+        let readsAllKeys: Bool
     }
 
     private struct FirstArgument {
@@ -97,7 +98,8 @@ package final class Permissions: Sendable {
             let channels = selector.channels.map { Selector.KeyPattern(pattern: $0, rights: []) }
             return Scope(
                 keys: selector.allowsAllKeys ? nil : add(selector.keys),
-                channels: selector.allowsAllChannels ? nil : add(channels))
+                channels: selector.allowsAllChannels ? nil : add(channels),
+                readsAllKeys: selector.readsAllKeys)
         }
         (grants, firstArguments) = Self.grants(of: selectors, in: table)
         (self.keySpecs, self.patterns, self.bytes) = (keySpecs, patterns, bytes)
@@ -198,6 +200,9 @@ package final class Permissions: Sendable {
             for index in row.keys {
                 let refused = refusedKey(of: frame, keySpecs[index], allowed, &matcher)
                 if let refused { return .key(refused) }
+                if !scope.readsAllKeys, let pattern = keySpecs[index].patternFinder?(frame) {
+                    return .key(pattern)
+                }
             }
         }
         guard row.channels != .none, let allowed = scope.channels else { return nil }

@@ -1,5 +1,5 @@
-// Doubles as Redis 7.0 reads and writes them: with `strtod` and `%.17g`. Usual numbers take a
-// shorter way with the same result.
+// Doubles as Redis reads and writes them since 7.2: with `strtod`, and with the fewest digits that
+// read back as the same value. Usual numbers are read in a shorter way with the same result.
 
 import CNumbers
 
@@ -46,8 +46,7 @@ private func parseShortDecimal(_ text: UnsafeRawBufferPointer) -> Double? {
     return isNegative ? -magnitude : magnitude
 }
 
-/// Calls `body` with the 17 significant digits of the value, without trailing zeros. They read back
-/// as the same value.
+/// Calls `body` with the fewest digits that read back as the same value.
 @inline(__always)
 package func withDoubleText<Result>(
     _ value: Double, _ body: (UnsafeRawBufferPointer) -> Result
@@ -84,22 +83,74 @@ private func writeFixed(_ value: Double, to text: UnsafeMutableRawBufferPointer)
 }
 
 private func writeDouble(_ value: Double, to text: UnsafeMutableRawBufferPointer) -> Int {
-    precondition(text.count >= EMBER_DOUBLE_BYTES, "room for \(text.count) bytes")
-    let (target, magnitude) = (text.baseAddress!, value.magnitude)
-    guard magnitude < 1e17, magnitude >= 0.001 || value == 0 else {
-        return ember_write_double(value.isNaN ? .nan : value, target)
-    }
-    let start = value.sign == .minus ? 1 : 0
+    let start = value.sign == .minus && !value.isNaN ? 1 : 0
     text[0] = UInt8(ascii: "-")
-    let whole = UInt64(magnitude)
-    let point = start + writeDigits(whole, to: target + start)
-    guard Double(whole) != magnitude else { return point }
+    let (target, magnitude) = (text.baseAddress! + start, value.magnitude)
+    if magnitude <= 0x1p62, Double(UInt64(magnitude)) == magnitude {
+        return start + writeDigits(UInt64(magnitude), to: target)
+    }
+    guard magnitude.isFinite else {
+        let word: StaticString = value.isNaN ? "nan" : "inf"
+        target.copyMemory(from: word.utf8Start, byteCount: 3)
+        return start + 3
+    }
+    var decimal = ShortestDecimal()
+    magnitude.write(to: &decimal)
+    return start + decimal.writeText(to: target)
+}
 
-    var decimals = 17 - (point - start)
-    if whole == 0 { decimals = magnitude >= 0.1 ? 17 : magnitude >= 0.01 ? 18 : 19 }
-    // 17 digits tell all doubles apart, so the fraction rounds neither to 0 nor to 1.
-    let fraction = roundedFraction(of: magnitude, decimals: decimals)
-    return point + writeFraction(fraction, decimals: decimals, to: target + point)
+/// A positive number as `digits` times ten to the `exponent`. The standard library finds them.
+private struct ShortestDecimal: TextOutputStream {
+    private var digits: UInt64 = 0
+    private var exponent = 0
+
+    mutating func write(_ string: String) {
+        var string = string
+        string.withUTF8 { _writeASCII($0) }
+    }
+
+    /// The standard library calls this in place of ``write(_:)``, and allocates no string.
+    mutating func _writeASCII(_ text: UnsafeBufferPointer<UInt8>) {
+        let end = text.firstIndex(of: UInt8(ascii: "e")) ?? text.count
+        for index in 0..<end {
+            if text[index] == UInt8(ascii: ".") {
+                exponent = index + 1 - end
+            } else {
+                digits = digits * 10 + UInt64(text[index] - 0x30)
+            }
+        }
+        if end < text.count {
+            let power = text[(end + 2)...].reduce(0) { $0 * 10 + Int($1 - 0x30) }
+            exponent += text[end + 1] == UInt8(ascii: "-") ? -power : power
+        }
+        while digits != 0, digits % 10 == 0 { (digits, exponent) = (digits / 10, exponent + 1) }
+    }
+
+    /// Chooses between `1200`, `0.012` and `1.2e-7` as Redis does. Writes at most 24 bytes.
+    func writeText(to target: UnsafeMutableRawPointer) -> Int {
+        let count = digitCount(digits)
+        let power = exponent + count - 1
+        if exponent >= 0, power < count + 7 {
+            (target + count).initializeMemory(as: UInt8.self, repeating: 0x30, count: exponent)
+            return writeDigits(digits, to: target) + exponent
+        }
+        if exponent < 0, exponent > -7 || abs(power) < 4 {
+            return write(decimals: -exponent, to: target)
+        }
+        let end = write(decimals: count - 1, to: target)
+        target.storeBytes(of: UInt8(ascii: "e"), toByteOffset: end, as: UInt8.self)
+        target.storeBytes(
+            of: UInt8(ascii: power < 0 ? "-" : "+"), toByteOffset: end + 1, as: UInt8.self)
+        return end + 2 + writeDigits(UInt64(power.magnitude), to: target + end + 2)
+    }
+
+    /// Writes the digits with so many of them behind the point; at most 19.
+    private func write(decimals: Int, to target: UnsafeMutableRawPointer) -> Int {
+        let scale = (0..<decimals).reduce(UInt64(1)) { scale, _ in scale &* 10 }
+        let point = writeDigits(digits / scale, to: target)
+        guard decimals > 0 else { return point }
+        return point + writeFraction(digits % scale, decimals: decimals, to: target + point)
+    }
 }
 
 /// Writes the point and so many decimal places, without trailing zeros. Not all may be zeros.
@@ -112,13 +163,4 @@ private func writeFraction(
     let zeros = decimals - digitCount(digits)
     (target + 1).initializeMemory(as: UInt8.self, repeating: 0x30, count: zeros)
     return 1 + zeros + writeDigits(digits, to: target + 1 + zeros)
-}
-
-/// The first decimal places of a value between 2^-10 and 2^52, rounded half to even.
-private func roundedFraction(of value: Double, decimals: Int) -> UInt64 {
-    // The fraction in units of 2^-64. It is exact, since the value has no smaller bits.
-    let fraction = (value.significandBitPattern | 1 << 52) << (12 + value.exponent)
-    let scale = (0..<decimals).reduce(UInt64(1)) { scale, _ in scale &* 10 }
-    let (digits, rest) = fraction.multipliedFullWidth(by: scale)
-    return rest > 1 << 63 || rest == 1 << 63 && digits % 2 == 1 ? digits + 1 : digits
 }

@@ -40,7 +40,7 @@ extension ReplyWriter {
         }
     }
 
-    /// 17 significant digits without trailing zeros, as in Redis 7.0. RESP2: a bulk string.
+    /// The fewest digits that read back as the value, as in Redis. RESP2: a bulk string.
     package mutating func double(_ value: Double) {
         withDoubleText(value) { double(text: $0) }
     }

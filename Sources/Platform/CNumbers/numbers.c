@@ -22,10 +22,6 @@ ember_scanned_double ember_scan_double(const void *text, long count) {
     return scanned;
 }
 
-long ember_write_double(double value, void *target) {
-    return snprintf(target, EMBER_DOUBLE_BYTES, "%.17g", value);
-}
-
 static long write_fixed(long double value, char *target) {
     long count = snprintf(target, EMBER_FIXED_BYTES, "%.17Lf", value);
     while (target[count - 1] == '0') count--;

@@ -32,10 +32,11 @@ func timeoutArgument(
     _ call: KeyspaceCall, _ position: Int, unit: TimeUnit = .seconds
 ) throws(ArgumentError) -> Int64 {
     let text = call.arguments[position]
-    // As in Redis, a number of seconds that is too large counts as negative.
     let timeout =
         unit == .seconds
-        ? parseDouble(text).map { Int64(exactly: ($0 * 1_000).rounded(.up)) ?? -1 }
+        ? parseDouble(text).map {
+            Int64(exactly: ($0 * 1_000).rounded(.up)) ?? ($0 < 0 ? -1 : .max)
+        }
         : parseDecimal(text)
     guard let timeout else {
         let expected = unit == .seconds ? "a float" : "an integer"
@@ -43,6 +44,7 @@ func timeoutArgument(
     }
     guard timeout >= 0 else { throw ArgumentError("ERR timeout is negative") }
     let (deadline, overflows) = call.time.addingReportingOverflow(timeout)
+    if overflows, !call.isRetry { throw ArgumentError("ERR timeout is out of range") }
     return timeout == 0 || overflows ? .max : deadline
 }
 

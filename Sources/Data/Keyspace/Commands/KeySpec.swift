@@ -37,6 +37,8 @@ package struct KeySpec: Sendable {
     /// flag of `variable_flags`, and all keys for an `incomplete` specification. Routing uses it
     /// too if the command has no other specification.
     package private(set) var finder: Finder?
+    /// For access control: the position of an argument with which a request may read any key.
+    package private(set) var patternFinder: (@Sendable (CommandFrame) -> Int?)?
 
     package init(_ start: Start, _ extent: Extent, _ access: KeyAccess, notes: StaticString? = nil)
     {
@@ -71,6 +73,13 @@ package struct KeySpec: Sendable {
     package func found(by finder: @escaping Finder) -> KeySpec {
         var spec = self
         spec.finder = finder
+        return spec
+    }
+
+    /// The same specification with a ``patternFinder``.
+    func reading(keysOf finder: @escaping @Sendable (CommandFrame) -> Int?) -> KeySpec {
+        var spec = self
+        spec.patternFinder = finder
         return spec
     }
 

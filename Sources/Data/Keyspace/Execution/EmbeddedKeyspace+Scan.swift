@@ -94,7 +94,10 @@ struct ScanOptions {
         includesValues = scanned != .set
         var position = isOverKeys ? 2 : 3
         while position < frame.count {
-            if scanned == .hash, equalsIgnoringCase(frame[position], "novalues") {
+            if equalsIgnoringCase(frame[position], "novalues") {
+                guard scanned == .hash else {
+                    throw ArgumentError("ERR NOVALUES option can only be used in HSCAN")
+                }
                 includesValues = false
                 position += 1
                 continue

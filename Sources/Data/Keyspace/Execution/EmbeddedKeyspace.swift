@@ -19,7 +19,7 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
     /// Which partition holds each slot. It never changes.
     public var layout: PartitionLayout { partitions.layout }
 
-    /// Executes a resolved command, and appends exactly one reply in the form of Redis 7.0.
+    /// Executes a resolved command, and appends exactly one reply in the form of Redis.
     ///
     /// A refusal is an error reply: `OOM` above the memory limit, `LOADING` during a copy, and
     /// `NOREPLICAS` or `CLUSTERDOWN` for a write that the store may not take. The caller has

@@ -40,6 +40,17 @@ struct PartitionView: ~Copyable {
         partition.find(call.arguments[position], in: call.slot, now: call.time, isRead: isRead)
     }
 
+    /// Whether some keys of the slot may be on another node, because they are being moved.
+    func isOpen(_ slot: HashSlot) -> Bool { partition.openSlots[slot] != nil }
+
+    /// Looks up a key of the request's slot that the request does not name, in order to read it.
+    mutating func read(_ key: UnsafeRawBufferPointer, _ call: KeyspaceCall) -> Entry? {
+        let lookup = partition.find(key, in: call.slot, now: call.time, isRead: true)
+        countRead(at: lookup, of: key)
+        if call.tracker.touchesKeys, let entry = lookup.entry { touch(entry) }
+        return lookup.entry
+    }
+
     /// Records an access to the key.
     @inline(__always)
     mutating func touch(_ entry: Entry) {
@@ -120,7 +131,9 @@ struct PartitionView: ~Copyable {
 
     /// Counts a change of a stream's groups or counters. As in Redis, `WATCH` and client-side
     /// caching do not see it, so consumers do not disturb producers.
-    mutating func didChangeGroups(of stream: Entry) { partition.didChangeGroups(of: stream) }
+    mutating func didChangeGroups(of stream: Entry, signalsWaiters: Bool = true) {
+        partition.didChangeGroups(of: stream, signalsWaiters: signalsWaiters)
+    }
 
     /// Accounts for the present size of an object.
     mutating func countMemory(of entry: Entry) { partition.countMemory(of: entry) }

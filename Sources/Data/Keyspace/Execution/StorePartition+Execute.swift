@@ -2,7 +2,7 @@ public import RESPCodec
 
 extension StorePartition {
     /// Executes a command whose keys are all in one of this partition's slots, and writes its reply
-    /// (Redis 7.0's, to the byte).
+    /// (that of Redis, to the byte).
     public mutating func execute(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let start = reply.count
         clock.set(to: call.time)
@@ -48,6 +48,8 @@ struct ArgumentError: Error {
     static let syntax = Self("ERR syntax error")
     static let wrongType = Self("WRONGTYPE Operation against a key holding the wrong kind of value")
     static let notInteger = Self("ERR value is not an integer or out of range")
+    static let notNegatable = Self(
+        "ERR value is out of range, value must between -\(Int64.max) and \(Int64.max)")
 
     /// Without the leading `-`.
     let line: String

@@ -91,10 +91,10 @@ extension StorePartition {
         countMemory(of: entry)
     }
 
-    mutating func didChangeGroups(of stream: Entry) {
+    mutating func didChangeGroups(of stream: Entry, signalsWaiters: Bool) {
         let slot = HashSlot(Int(stream.slot))!
         changes &+= 1
-        if hasWaiters { signalWaiters(of: stream.key, hash: stream.hash, in: slot) }
+        if hasWaiters, signalsWaiters { signalWaiters(of: stream.key, hash: stream.hash, in: slot) }
         if !watches.isEmpty { watches.changeGroups(of: stream.key, hash: stream.hash, in: slot) }
         countMemory(of: stream)
     }

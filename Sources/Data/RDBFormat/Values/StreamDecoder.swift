@@ -19,8 +19,8 @@
 
 import EmberCluster
 
-/// Reads and validates a stream. It drops what Redis 7.0 does not have: the active times of
-/// consumers, and the requests that producers have made with `XADD … IDMP`.
+/// Reads and validates a stream. It drops the requests that producers have made with
+/// `XADD … IDMP`.
 package struct StreamDecoder {
     /// The milliseconds in the high half, and the sequence in the low one.
     package typealias ID = UInt128
@@ -44,7 +44,9 @@ package struct StreamDecoder {
         package let lastDeliveredID: ID
         /// Nil in the first version of the layout.
         package let entriesRead: Int64?
-        package fileprivate(set) var consumers: [(name: [UInt8], seenTime: Int64)] = []
+        /// Before the third version of the layout, the seen time is also the active time.
+        package fileprivate(set) var consumers:
+            [(name: [UInt8], seenTime: Int64, activeTime: Int64)] = []
         /// Ascending. The owner is empty for an entry that `XNACK` has taken from its consumer.
         package fileprivate(set) var pending:
             [(id: ID, deliveryTime: Int64, deliveryCount: Int64, owner: [UInt8])] = []
@@ -196,8 +198,8 @@ package struct StreamDecoder {
         for _ in 0..<(try reader.count()) {
             let name = try reader.string()
             guard names.insert(name).inserted else { throw .badFormat }
-            group.consumers.append((name, try reader.time()))
-            if version >= 3 { _ = try reader.time() }
+            let seenTime = try reader.time()
+            group.consumers.append((name, seenTime, version >= 3 ? try reader.time() : seenTime))
             try readIDs(of: name)
         }
         if version >= 5 { try readIDs(of: []) }

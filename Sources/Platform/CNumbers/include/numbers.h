@@ -3,8 +3,6 @@
 #ifndef EMBER_NUMBERS_H
 #define EMBER_NUMBERS_H
 
-// The room that `ember_write_double` needs.
-#define EMBER_DOUBLE_BYTES 32
 // The room for any `long double` without an exponent. Longer texts are no such number.
 #define EMBER_FIXED_BYTES 5120
 
@@ -17,9 +15,6 @@ typedef struct {
 
 // `strtod`.
 ember_scanned_double ember_scan_double(const void *text, long count);
-
-// `%.17g`. Returns the number of bytes.
-long ember_write_double(double value, void *target);
 
 // `%.17f` without trailing zeros, for a finite value. Returns the number of bytes.
 long ember_write_fixed(double value, void *target);

@@ -1,74 +1,9 @@
-// `SORT` as Redis 7.0 has it in a cluster: without `GET` and without patterns for `BY`, whose keys
-// could be in any slot. The order depends on the elements alone, so the request is its own effect.
+// `SORT`. The keys that its patterns name must be in the slot of the sorted key, as they always are
+// in a database. Without such patterns the order depends on the elements alone, so the request is
+// its own effect. With them the effect is the stored list, which older nodes can execute too.
 
 import RDBFormat
 import RESPCodec
-
-struct SortOptions {
-    var isDescending = false
-    var isAlphabetic = false
-    /// `BY` with a constant keeps the order of the value.
-    var keepsOrder = false
-    var offset: Int64 = 0
-    /// Negative means all.
-    var count: Int64 = -1
-    /// The position of the key behind `STORE`.
-    var destination: Int?
-
-    /// The position of the key behind the last `STORE`, also in a request that has errors.
-    static func destination(in frame: CommandFrame) -> Range<Int> {
-        var (position, found) = (2, 0..<0)
-        while position + 1 < frame.count {
-            let option = frame[position]
-            let isStore = equalsIgnoringCase(option, "store")
-            if isStore { found = position + 1..<position + 2 }
-            if isStore || equalsIgnoringCase(option, "by") || equalsIgnoringCase(option, "get") {
-                position += 2
-            } else {
-                position += equalsIgnoringCase(option, "limit") ? 3 : 1
-            }
-        }
-        return found
-    }
-
-    fileprivate init(_ call: KeyspaceCall) throws(ArgumentError) {
-        var position = 2
-        while position < call.arguments.count {
-            position += try take(at: position, of: call)
-        }
-    }
-
-    /// Takes one option, and returns the number of its arguments.
-    private mutating func take(
-        at position: Int, of call: KeyspaceCall
-    ) throws(ArgumentError) -> Int {
-        let words = call.arguments.dropFirst(position)
-        func names(_ option: StaticString, count: Int = 1) -> Bool {
-            words.count >= count && equalsIgnoringCase(words[0], option)
-        }
-        if names("asc") || names("desc") {
-            isDescending = names("desc")
-            return 1
-        } else if names("alpha") {
-            isAlphabetic = true
-            return 1
-        } else if names("limit", count: 3) {
-            offset = try integerArgument(words[1])
-            count = try integerArgument(words[2])
-            return 3
-        } else if names("store", count: 2), call.command.isKeyspaceWrite {
-            destination = position + 1
-            return 2
-        } else if names("by", count: 2) {
-            keepsOrder = !words[1].contains(UInt8(ascii: "*"))
-            if keepsOrder { return 2 }
-            throw ArgumentError("ERR BY option of SORT denied in Cluster mode.")
-        } else if names("get", count: 2) {
-            throw ArgumentError("ERR GET option of SORT denied in Cluster mode.")
-        }
-        throw .syntax
-    }
-}
 
 /// Copies of the elements of a list, a set or a sorted set.
 private struct SortedElements {
@@ -80,8 +15,7 @@ private struct SortedElements {
     private var bytes: [UInt8] = []
     private var items: [Item] = []
 
-    /// Nil if an element must be a number and is none.
-    init?(of entry: Entry?, _ options: SortOptions, isScripted: Bool) {
+    init(of entry: Entry?) {
         guard let entry else { return }
         if entry.type == .list {
             forEachItem(ofList: entry) { append($0) }
@@ -90,45 +24,62 @@ private struct SortedElements {
         } else {
             forEachMember(ofSortedSet: entry) { name, _ in append(name) }
         }
-        // The order of a set differs between stores, so a stored result is always sorted. Redis
-        // also sorts it for a script.
-        if !options.keepsOrder || entry.type == .set && (options.destination != nil || isScripted) {
-            guard options.isAlphabetic || options.keepsOrder || parseScores() else { return nil }
-            sort()
-            if options.isDescending { items.reverse() }
-        } else if options.isDescending, entry.type != .set {
-            items.reverse()
-        }
-        items.removeFirst(min(Int(max(options.offset, 0)), items.count))
-        if options.count >= 0 { items.removeLast(max(items.count - Int(options.count), 0)) }
     }
 
     var count: Int { items.count }
 
-    func forEach(_ body: (UnsafeRawBufferPointer) -> Void) {
+    /// Visits the elements until `body` returns false.
+    func forEach(_ body: (UnsafeRawBufferPointer) -> Bool) {
         bytes.withUnsafeBytes { bytes in
-            for item in items { body(UnsafeRawBufferPointer(rebasing: bytes[item.range])) }
+            _ = items.allSatisfy { body(UnsafeRawBufferPointer(rebasing: bytes[$0.range])) }
         }
     }
 
-    private mutating func append(_ element: UnsafeRawBufferPointer) {
-        items.append(Item(range: bytes.count..<bytes.count + element.count))
-        bytes += element
-    }
-
-    private mutating func parseScores() -> Bool {
+    /// Sorts by the weights as numbers. A missing weight is 0, and equal ones leave the order to
+    /// the elements.
+    ///
+    /// - Returns: False if a weight is no number.
+    mutating func sortByNumbers(_ weight: (UnsafeRawBufferPointer) -> UnsafeRawBufferPointer?)
+        -> Bool
+    {
         let bytes = bytes
-        return bytes.withUnsafeBytes { bytes in
+        let areNumbers = bytes.withUnsafeBytes { bytes in
             for index in items.indices {
-                let text = UnsafeRawBufferPointer(rebasing: bytes[items[index].range])
+                let element = UnsafeRawBufferPointer(rebasing: bytes[items[index].range])
+                guard let text = weight(element) else { continue }
                 guard let score = scanDouble(text), !score.isOutOfRange else { return false }
                 items[index].score = score.value
             }
             return true
         }
+        if areNumbers { sort() }
+        return areNumbers
     }
 
-    private mutating func sort() {
+    /// Sorts by the bytes of the weights, which must stay valid meanwhile. Missing ones come first.
+    mutating func sortByBytes(_ weight: (UnsafeRawBufferPointer) -> UnsafeRawBufferPointer?) {
+        var weights: [(text: UnsafeRawBufferPointer, index: Int)] = []
+        var index = 0
+        forEach { element in
+            if let text = weight(element) { weights.append((text, index)) }
+            index += 1
+            return true
+        }
+        // Repeated elements share one weight, which may be long.
+        func compare(_ one: UnsafeRawBufferPointer, _ other: UnsafeRawBufferPointer) -> Int {
+            one.baseAddress == other.baseAddress && one.count == other.count
+                ? 0 : compareBytes(one, other)
+        }
+        weights.sort { compare($0.text, $1.text) < 0 }
+        var rank = 0.0
+        for (position, weight) in weights.enumerated() {
+            if position == 0 || compare(weights[position - 1].text, weight.text) != 0 { rank += 1 }
+            items[weight.index].score = rank
+        }
+        sort()
+    }
+
+    mutating func sort() {
         let bytes = bytes
         bytes.withUnsafeBytes { bytes in
             items.sort {
@@ -138,31 +89,149 @@ private struct SortedElements {
             }
         }
     }
+
+    mutating func reverse() { items.reverse() }
+
+    /// - Parameter count: Negative keeps all.
+    mutating func keep(from offset: Int64, count: Int64) {
+        items.removeFirst(min(Int(max(offset, 0)), items.count))
+        if count >= 0 { items.removeLast(max(items.count - Int(count), 0)) }
+    }
+
+    private mutating func append(_ element: UnsafeRawBufferPointer) {
+        items.append(Item(range: bytes.count..<bytes.count + element.count))
+        bytes += element
+    }
 }
 
 extension PartitionView {
-    /// `SORT key [BY constant] [LIMIT offset count] [ASC | DESC] [ALPHA] [STORE destination]`, and
-    /// `SORT_RO`.
+    /// What the patterns of one `SORT` may cost: the bytes of the names that they make and of the
+    /// weights that they find, and 64 more for each lookup. A short request can ask for any amount.
+    private static let patternCostLimit = 1 << 30
+
+    /// `SORT key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA] [STORE
+    /// destination]`, and `SORT_RO`.
     mutating func sort(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let options = reply.parse(try SortOptions(call)) else { return }
+        guard !options.readsOtherKeys || !isOpen(call.slot) else {
+            return reply.error("TRYAGAIN Multiple keys request during rehashing of slot")
+        }
         let source = findSource(call, 1).entry
         if let type = source?.type, type != .list, type != .set, type != .sortedSet {
             return reply.refuseWrongType()
         }
-        guard let elements = SortedElements(of: source, options, isScripted: call.isScripted) else {
-            return reply.error("ERR One or more scores can't be converted into double")
-        }
+        guard let elements = reply.parse(try ordered(source, options, call)) else { return }
         guard let destination = options.destination else {
-            reply.array(elements.count)
-            return elements.forEach { reply.bulk($0) }
+            reply.array(elements.count * max(1, options.gets.count))
+            return forEachResult(of: elements, options, call) { value in
+                if let value { reply.bulk(value) } else { reply.null() }
+                return !reply.hasOverflowed
+            }
         }
-        var builder = ListBuilder(context)
-        elements.forEach { _ = builder.add(Element($0)) }
+        store(elements, options, call, at: destination, into: &reply)
+    }
+
+    /// The elements that `LIMIT` leaves, in their order.
+    private mutating func ordered(
+        _ source: Entry?, _ options: SortOptions, _ call: KeyspaceCall
+    ) throws(ArgumentError) -> SortedElements {
+        let isSet = source?.type == .set
+        var elements = SortedElements(of: source)
+        var room = Self.patternCostLimit
+        var name: [UInt8] = []
+        func weight(of element: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
+            guard let pattern = options.weights else { return element }
+            guard room >= 0 else { return nil }
+            let weight = value(of: pattern, for: element, call, name: &name)
+            room -= pattern.cost(for: element) + (weight?.count ?? 0)
+            return weight
+        }
+        // The order of a set differs between stores, so a stored result is always sorted. Redis
+        // also sorts it for a script.
+        let sorts = !options.keepsOrder || isSet && (options.destination != nil || call.isScripted)
+        if options.keepsOrder || options.isAlphabetic && options.weights == nil {
+            if sorts { elements.sort() }
+        } else if options.isAlphabetic {
+            elements.sortByBytes(weight)
+        } else if !elements.sortByNumbers(weight) {
+            throw ArgumentError("ERR One or more scores can't be converted into double")
+        }
+        if options.isDescending, sorts || !isSet { elements.reverse() }
+        elements.keep(from: options.offset, count: options.count)
+        elements.forEach { element in
+            for pattern in options.gets { room -= pattern.cost(for: element) }
+            return room >= 0
+        }
+        guard room >= 0 else {
+            throw ArgumentError("ERR the patterns of SORT would read too much; sort fewer elements")
+        }
+        return elements
+    }
+
+    /// Visits what each `GET` finds for each element, or else the elements, while `body` is true.
+    private mutating func forEachResult(
+        of elements: SortedElements, _ options: SortOptions, _ call: KeyspaceCall,
+        _ body: (UnsafeRawBufferPointer?) -> Bool
+    ) {
+        var name: [UInt8] = []
+        elements.forEach { element in
+            guard !options.gets.isEmpty else { return body(element) }
+            return options.gets.allSatisfy { body(value(of: $0, for: element, call, name: &name)) }
+        }
+    }
+
+    /// The string or the field that a pattern names for an element. It is valid until a key changes.
+    ///
+    /// - Parameter name: Memory for the name of the key.
+    private mutating func value(
+        of pattern: SortPattern, for element: UnsafeRawBufferPointer, _ call: KeyspaceCall,
+        name: inout [UInt8]
+    ) -> UnsafeRawBufferPointer? {
+        if pattern.isElement { return element }
+        guard pattern.makeKey(for: element, in: &name),
+            let entry = name.withUnsafeBytes({ read($0, call) })
+        else { return nil }
+        guard let field = pattern.field else { return entry.type == .string ? entry.value : nil }
+        return entry.type == .hash ? HashView(entry, now: call.time).field(field)?.value : nil
+    }
+
+    private mutating func store(
+        _ elements: SortedElements, _ options: SortOptions, _ call: KeyspaceCall, at position: Int,
+        into reply: inout ReplyWriter
+    ) {
+        let (key, isOwnEffect) = (
+            call.arguments[position], options.weights == nil && options.gets.isEmpty
+        )
+        var (builder, items) = (ListBuilder(context), [UInt8]())
+        var (count, byteCount) = (0, 0)
+        if !isOwnEffect {
+            // Patterns can repeat a large value, so the list is measured before it is built.
+            forEachResult(of: elements, options, call) { value in
+                byteCount += (value?.count ?? 0) + 16
+                return true
+            }
+            // An effect has at least as many bytes of items as of the key.
+            let effectByteCount =
+                byteCount + min(byteCount, key.count * (byteCount >> 18)) + 2 * key.count
+            guard admitGrowth(byteCount, call, into: &reply),
+                admitEffects(effectByteCount + 64, call, into: &reply)
+            else { return }
+        }
+        forEachResult(of: elements, options, call) { value in
+            let item = value ?? UnsafeRawBufferPointer(start: nil, count: 0)
+            _ = builder.add(Element(item))
+            if !isOwnEffect { Pack.append(item, to: &items) }
+            count += 1
+            return true
+        }
         let list = builder.finish()
-        let entry = storeResult(
-            list, count: elements.count, call, at: destination, event: (.list, "sortstore"),
-            into: &reply)
-        if entry != nil { propagate(call) }
+        guard
+            let entry = storeResult(
+                list, count: count, call, at: position, event: (.list, "sortstore"), into: &reply)
+        else { return }
+        guard !isOwnEffect else { return propagate(call) }
+        propagateRemoval(of: entry)
+        propagate("RPUSH", key, names: items)
     }
 }
 
@@ -192,6 +261,7 @@ extension Command {
             notes: """
                 For the optional BY/GET keyword. It is marked 'unknown' because the key names \
                 derive from the content of the key we sort
-                """),
+                """
+        ).reading(keysOf: SortOptions.firstKeyPattern),
     ]
 }

@@ -3,9 +3,6 @@
 
 import RDBFormat
 
-/// Redis 7.0 has this one name for lists of any size.
-private let listEncoding: StaticString = "quicklist"
-
 final class ListObject: ValueObject {
     var list: ChunkedList
 
@@ -14,7 +11,7 @@ final class ListObject: ValueObject {
     override var type: ValueType { .list }
     override var count: Int { list.count }
     override var byteCount: Int { list.byteCount + 160 }
-    override var encoding: StaticString { listEncoding }
+    override var encoding: StaticString { "quicklist" }
 
     override func copy() -> ValueObject { ListObject(list) }
 
@@ -50,7 +47,7 @@ extension ValueCodec {
         write: { packed, output in
             output.begin(.list, count: ItemRun(packed).count)
             ItemRun(packed).write(to: output)
-        }, encoding: { _ in listEncoding }, decode: ListBuilder.decode)
+        }, encoding: { _ in "listpack" }, decode: ListBuilder.decode)
 }
 
 /// Makes a list of items in their order.

@@ -124,9 +124,10 @@ extension PartitionView {
     }
 
     mutating func lrem(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let limit = integerArgument(call.arguments[2], into: &reply),
-            let lookup = find(call, 1, as: .list, into: &reply)
-        else { return }
+        guard let limit = integerArgument(call.arguments[2], into: &reply) else { return }
+        // Older nodes take this count, and propagate it.
+        guard limit != .min || call.isEffect else { return reply.reject(.notNegatable) }
+        guard let lookup = find(call, 1, as: .list, into: &reply) else { return }
         let end: ListEnd = limit < 0 ? .tail : .head
         var count = 0
         lookup.entry?.forEachIndex(of: call.arguments[3], from: end) { _ in
@@ -177,6 +178,7 @@ private struct PositionOptions {
             let (name, number) = (arguments[position], parseDecimal(arguments[position + 1]))
             if equalsIgnoringCase(name, "rank") {
                 guard let number else { throw .notInteger }
+                guard number != .min else { throw .notNegatable }
                 guard number != 0 else {
                     throw ArgumentError(
                         """

@@ -101,8 +101,7 @@ extension ValueCodec {
             output.begin(.set, count: set.count)
             set.forEach { output.add(Element($0)) }
         },
-        // Redis 7.0 has no name for a packed set of strings.
-        encoding: { PackedSet($0).holdsIntegers ? "intset" : "hashtable" },
+        encoding: { PackedSet($0).holdsIntegers ? "intset" : "listpack" },
         decode: SetBuilder.decode)
 }
 

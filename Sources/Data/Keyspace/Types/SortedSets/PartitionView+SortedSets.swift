@@ -179,11 +179,21 @@ extension PartitionView {
         }
     }
 
+    /// `ZRANK key member [WITHSCORE]`, and `ZREVRANK`.
     mutating func zrank(_ call: KeyspaceCall, reversed: Bool, into reply: inout ReplyWriter) {
+        let (frame, withScore) = (call.arguments, call.arguments.count > 3)
+        guard frame.count <= 4 else {
+            return CommandTable.standard.wrongArgumentCount(call.command, into: &reply)
+        }
+        if withScore, !equalsIgnoringCase(frame[3], "withscore") { return reply.reject(.syntax) }
         guard let set = sortedSet(call, at: 1, into: &reply) else { return }
-        guard let score = set.score(of: call.arguments[2]) else { return reply.null() }
-        let rank = set.rank(of: .before(ScoredMember(call.arguments[2], score: score)))
+        guard let score = set.score(of: frame[2]) else {
+            return withScore ? reply.nullArray() : reply.null()
+        }
+        let rank = set.rank(of: .before(ScoredMember(frame[2], score: score)))
+        if withScore { reply.array(2) }
         reply.integer(reversed ? set.count - 1 - rank : rank)
+        if withScore { reply.double(score) }
     }
 
     mutating func zrandmember(_ call: KeyspaceCall, into reply: inout ReplyWriter) {

@@ -18,10 +18,10 @@ extension Command {
         Command("zmscore", -3, [.readOnly, .fast], keys: .reads, .sortedSet) {
             $0.zmscore($1, into: &$2)
         },
-        Command("zrank", 3, [.readOnly, .fast], keys: .reads, .sortedSet) {
+        Command("zrank", -3, [.readOnly, .fast], keys: .reads, .sortedSet) {
             $0.zrank($1, reversed: false, into: &$2)
         },
-        Command("zrevrank", 3, [.readOnly, .fast], keys: .reads, .sortedSet) {
+        Command("zrevrank", -3, [.readOnly, .fast], keys: .reads, .sortedSet) {
             $0.zrank($1, reversed: true, into: &$2)
         },
         Command(

@@ -26,9 +26,14 @@ extension StreamNamed {
 }
 
 struct StreamConsumer: StreamNamed {
+    /// The ``activeTime`` of a consumer that has never got an entry.
+    static let never: Int64 = -1
+
     let name: [UInt8]
-    /// Unix milliseconds of its last read or claim.
+    /// Unix milliseconds of its last attempt to read or claim.
     var seenTime: Int64
+    /// Unix milliseconds of its last read or claim that made an entry pending.
+    var activeTime = never
     var pending = PagedList<StreamID>()
 
     fileprivate var byteCount: Int { 48 + name.count + pending.byteCount }
@@ -89,6 +94,10 @@ struct ConsumerGroup: StreamNamed {
         consumerByteCount += consumer.byteCount
         consumers.insert(consumer, at: consumers.lowerBound(named: name))
         return consumers.lowerBound(named: name)
+    }
+
+    mutating func setActiveTime(of consumer: ConsumerIndex, to time: Int64) {
+        consumers[consumer].activeTime = time
     }
 
     /// Also removes its pending entries, and returns their number.

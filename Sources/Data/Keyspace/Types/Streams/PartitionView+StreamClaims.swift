@@ -98,6 +98,7 @@ private struct Claim {
                 deliveryCount: deliveryCount < 0 ? count : deliveryCount)
             let index = owner ?? group.touchConsumer(consumer, at: now)
             owner = index
+            group.setActiveTime(of: index, to: now)
             group.assign(pending, to: index)
             claimed.append(pending)
             if isOfIDs { reply.bulk(id: id) } else { reply.streamEntry(entry) }
@@ -184,10 +185,11 @@ extension PartitionView {
     private mutating func finish(
         _ claim: Claim, of call: KeyspaceCall, in handle: GroupHandle, movesGroup: Bool
     ) {
+        if claim.claimed.isEmpty { noteAttempt(of: claim.consumer, at: call.time, in: handle) }
         guard movesGroup || !claim.claimed.isEmpty || !claim.dropped.isEmpty else { return }
         didChangeGroups(of: handle.entry)
         if !claim.claimed.isEmpty {
-            propagateDelivery(claim.claimed, to: claim.consumer, at: call.time, in: handle)
+            propagateDelivery(claim.claimed, to: claim.consumer, in: handle)
         } else if movesGroup {
             propagate("XSETID", handle.entry.key) { $0.addState(of: handle.group) }
         }

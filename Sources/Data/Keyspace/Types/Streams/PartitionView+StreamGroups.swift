@@ -91,7 +91,7 @@ extension PartitionView {
         handle.change { group, _ in _ = group.touchConsumer(name, at: call.time) }
         didChangeGroups(of: handle.entry)
         notify(.stream, "xgroup-createconsumer", call.arguments[2])
-        propagateDelivery([], to: name, at: call.time, in: handle)
+        propagateDelivery([], to: name, in: handle)
         reply.integer(1)
     }
 

@@ -34,10 +34,12 @@ extension PartitionView {
         }
         reply.array(group.consumers.count)
         for consumer in group.consumers {
-            reply.map(3)
+            reply.map(4)
             reply.name(of: consumer)
             reply.pair("pending", consumer.pending.count)
             reply.pair("idle", max(0, call.time &- consumer.seenTime))
+            let isActive = consumer.activeTime != StreamConsumer.never
+            reply.pair("inactive", isActive ? max(0, call.time &- consumer.activeTime) : -1)
         }
     }
 }
@@ -74,9 +76,10 @@ extension ReplyWriter {
             bulk("consumers")
             array(group.consumers.count)
             for consumer in group.consumers {
-                map(4)
+                map(5)
                 name(of: consumer)
                 pair("seen-time", consumer.seenTime)
+                pair("active-time", consumer.activeTime)
                 pending(
                     group.pendingEntries(of: consumer), count: consumer.pending.count, limit: limit,
                     withOwners: false)

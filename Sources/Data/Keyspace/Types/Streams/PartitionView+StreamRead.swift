@@ -50,7 +50,7 @@ struct StreamReadOptions {
                 count = try integerArgument(frame[position + 1])
                 position += 2
             } else if isOption("streams", values: 1) {
-                guard following % 2 == 0 else { throw ArgumentError(Self.unbalanced) }
+                guard following % 2 == 0 else { throw Self.unbalanced(isOfGroup: isOfGroup) }
                 if isOfGroup, group == nil {
                     throw ArgumentError("ERR Missing GROUP option for XREADGROUP")
                 }
@@ -70,8 +70,12 @@ struct StreamReadOptions {
         limit = count > 0 ? Int(count) : call.isRetry ? Self.waiterLimit : .max
     }
 
-    private static let unbalanced =
-        "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified."
+    private static func unbalanced(isOfGroup: Bool) -> ArgumentError {
+        let (name, ids) = isOfGroup ? ("xreadgroup", " or '>'") : ("xread", ", '+', or '$'")
+        return ArgumentError(
+            "ERR Unbalanced '\(name)' list of streams: for each stream key an ID\(ids) must be specified."
+        )
+    }
 
     private static func needsGroup(_ option: String) -> ArgumentError {
         .init("ERR The \(option) option is only supported by XREADGROUP. You called XREAD instead.")
@@ -138,6 +142,9 @@ extension PartitionView {
         let entry = lookup.entry?.type == .stream ? lookup.entry : nil
         let text = call.arguments[idPosition]
         if equalsIgnoringCase(text, "$") { return (entry, entry?.stream.value.lastID ?? .zero) }
+        if equalsIgnoringCase(text, "+") {
+            return (entry, entry?.stream.value.entries.lastID?.predecessor ?? .zero)
+        }
         guard !equalsIgnoringCase(text, ">") else {
             reply.error(
                 """
@@ -165,8 +172,10 @@ extension PartitionView {
         }
         let name = frame[group + 1]
         // Each stream gets at least one entry. The rest of the budget goes to the first ones.
-        let least = sources.reduce(0) {
-            $0 + DeliveryCost($1.handle, consumer: name).byteCount(of: 1)
+        let least = sources.reduce(0) { sum, source in
+            let cost = DeliveryCost(source.handle, consumer: name)
+            // A read of the history has a second effect, since it keeps the active time.
+            return sum + cost.byteCount(of: 1) + (source.after == .max ? 0 : cost.fixed)
         }
         guard admitNames(frame[group], name, call, into: &reply),
             admitRepeats(of: sources.lazy.map(\.handle.entry), into: &reply),
@@ -176,7 +185,10 @@ extension PartitionView {
         var room = effectRoom(of: call) - least
         var streams = StreamsReply(reply)
         for (handle, after) in sources {
-            guard after != .max || handle.hasUndeliveredEntries else { continue }
+            guard after != .max || handle.hasUndeliveredEntries else {
+                if !call.isRetry { noteAttempt(of: name, at: call.time, in: handle) }
+                continue
+            }
             // A reply that overflows would lose its entries. The next read gets the rest.
             guard streams.isEmpty || reply.count < reply.byteLimit / 2 else { break }
             streams.add(handle.entry.key, to: &reply)
@@ -206,25 +218,17 @@ extension PartitionView {
             }
         }
         didChangeGroups(of: handle.entry)
-        propagateDelivery(delivery.pending, to: name, at: delivery.time, in: handle)
+        propagateDelivery(delivery.pending, to: name, in: handle)
     }
 
     private mutating func groupToRead(
         _ call: KeyspaceCall, _ position: Int, named name: UnsafeRawBufferPointer,
         into reply: inout ReplyWriter
     ) -> GroupHandle? {
-        if call.isRetry, find(call, position).entry?.type != .stream {
-            reply.error("UNBLOCKED the stream key no longer exists")
-            return nil
-        }
         guard let lookup = findSource(call, position, as: .stream, into: &reply) else { return nil }
         if let group = GroupHandle(lookup.entry, name) { return group }
-        if call.isRetry {
-            reply.error("NOGROUP the consumer group this client was blocked on no longer exists")
-        } else {
-            reply.noSuchKeyOrGroup(
-                call.arguments[position], name, suffix: " in XREADGROUP with GROUP option")
-        }
+        reply.noSuchKeyOrGroup(
+            call.arguments[position], name, suffix: " in XREADGROUP with GROUP option")
         return nil
     }
 
@@ -232,12 +236,15 @@ extension PartitionView {
     /// stands for `>`, which asks for new entries.
     private func historyID(_ text: UnsafeRawBufferPointer) throws(ArgumentError) -> StreamID {
         if equalsIgnoringCase(text, ">") { return .max }
-        guard equalsIgnoringCase(text, "$") else { return try StreamID(argument: text) }
+        guard equalsIgnoringCase(text, "$") || equalsIgnoringCase(text, "+") else {
+            return try StreamID(argument: text)
+        }
+        let sign = Unicode.Scalar(text[0])
         throw ArgumentError(
             """
-            ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history \
-            of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ \
-            ID would just return an empty result set.
+            ERR The \(sign) ID is meaningless in the context of XREADGROUP: you want to read the \
+            history of this consumer by specifying a proper ID, or use the > ID to get new \
+            messages. The \(sign) ID would just return an empty result set.
             """)
     }
 }
@@ -278,6 +285,7 @@ private struct Delivery {
             if options.needsAcknowledgement {
                 let delivered = PendingEntry(id: entry.id, deliveryTime: time)
                 group.assign(delivered, to: consumer)
+                group.setActiveTime(of: consumer, to: time)
                 pending.append(delivered)
             }
             reply.deliveredEntry(entry)

@@ -7,6 +7,11 @@
 //            [consumer seen-time [id delivery-time delivery-count]...]
 //
 // The first creates a missing stream, and the second a missing group or consumer.
+//
+// With pending entries, the seen time is also the consumer's active time. Another active time takes
+// two commands, which nodes of 0.6.0 can execute too. The first has -2 for `entries-read`, the active
+// time for `seen-time`, and the pending entries. The second has no entries. An older node takes the
+// first as an ordinary command, and the second corrects both numbers.
 
 import RESPCodec
 
@@ -26,19 +31,34 @@ extension CommandWriter {
     }
 
     /// The arguments of the form `GROUP`. A consumer may follow.
-    mutating func addState(of group: ConsumerGroup) {
+    mutating func addState(of group: ConsumerGroup, entriesRead: Int64? = nil) {
         add(id: group.lastDeliveredID)
         add("GROUP")
         group.name.withUnsafeBytes { add($0) }
-        add(group.entriesRead)
+        add(entriesRead ?? group.entriesRead)
     }
 
+    /// The form `GROUP` with a consumer.
     mutating func addState(
-        ofConsumer name: UnsafeRawBufferPointer, seenTime: Int64,
-        pending: some Sequence<PendingEntry>
+        of consumer: StreamConsumer, in group: ConsumerGroup, pending: some Sequence<PendingEntry>
     ) {
-        add(name)
-        add(seenTime)
+        addState(of: group)
+        add(consumer, time: consumer.seenTime, pending: pending)
+    }
+
+    /// The form `GROUP` that sets an active time. ``addState(of:in:pending:)`` must follow.
+    mutating func addActiveTime(
+        of consumer: StreamConsumer, in group: ConsumerGroup, pending: some Sequence<PendingEntry>
+    ) {
+        addState(of: group, entriesRead: GroupState.activeTimeMark)
+        add(consumer, time: consumer.activeTime, pending: pending)
+    }
+
+    private mutating func add(
+        _ consumer: StreamConsumer, time: Int64, pending: some Sequence<PendingEntry>
+    ) {
+        consumer.name.withUnsafeBytes { add($0) }
+        add(time)
         for entry in pending {
             add(id: entry.id)
             add(entry.deliveryTime)
@@ -100,18 +120,38 @@ extension PartitionView {
 
     /// Propagates the position of a group, and that a consumer was seen and got these entries.
     func propagateDelivery(
-        _ pending: [PendingEntry], to consumer: UnsafeRawBufferPointer, at time: Int64,
-        in handle: GroupHandle
+        _ pending: [PendingEntry], to name: UnsafeRawBufferPointer, in handle: GroupHandle
     ) {
-        var rest = pending[...]
-        repeat {
-            let batch = rest.prefix(CommandWriter.pendingEntryLimit(for: handle.entry.key))
-            rest = rest.dropFirst(batch.count)
-            propagate("XSETID", handle.entry.key) { effect in
-                effect.addState(of: handle.group)
-                effect.addState(ofConsumer: consumer, seenTime: time, pending: batch)
+        guard propagatesEffects else { return }
+        let (key, group) = (handle.entry.key, handle.group)
+        let consumer = group.consumers[group.consumers.lowerBound(named: name)]
+        let isImplied = consumer.activeTime == consumer.seenTime
+        let batchSize = CommandWriter.pendingEntryLimit(for: key)
+        for first in stride(from: 0, to: pending.count, by: batchSize) {
+            let batch = pending[first...].prefix(batchSize)
+            propagate("XSETID", key) { effect in
+                if isImplied { return effect.addState(of: consumer, in: group, pending: batch) }
+                effect.addActiveTime(of: consumer, in: group, pending: batch)
             }
-        } while !rest.isEmpty
+        }
+        guard pending.isEmpty || !isImplied else { return }
+        propagate("XSETID", key) {
+            $0.addState(of: consumer, in: group, pending: EmptyCollection())
+        }
+    }
+
+    /// Records that a consumer has asked and got nothing. That brings nothing for other waiters.
+    mutating func noteAttempt(
+        of name: UnsafeRawBufferPointer, at time: Int64, in handle: GroupHandle
+    ) {
+        let isNew = deliver(in: handle) { group, _ in
+            let seenTime = group.consumers.index(named: name).map { group.consumers[$0].seenTime }
+            group.touchConsumer(name, at: time)
+            return seenTime != time
+        }
+        guard isNew else { return }
+        didChangeGroups(of: handle.entry, signalsWaiters: false)
+        propagateDelivery([], to: name, in: handle)
     }
 
     /// Changes a group in a way that may give it a new consumer, and reports that.
@@ -152,10 +192,18 @@ extension PartitionView {
         _ call: KeyspaceCall, to id: StreamID, into reply: inout ReplyWriter
     ) -> Entry? {
         guard let options = reply.parse(try SetIDOptions(call.arguments, lastID: id)),
-            let entry = existingStream(call, 1, into: &reply),
-            admits(lastID: id, entriesAdded: options.entriesAdded, entry.stream, into: &reply)
+            let entry = existingStream(call, 1, into: &reply)
         else { return nil }
         let stream = entry.stream
+        // A deleted id must not be used again. Older nodes allow that, and propagate it.
+        guard id >= stream.value.maxDeletedID || call.isEffect else {
+            reply.error(
+                "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id")
+            return nil
+        }
+        guard admits(lastID: id, entriesAdded: options.entriesAdded, stream, into: &reply) else {
+            return nil
+        }
         stream.value.lastID = id
         if let added = options.entriesAdded { stream.value.entriesAdded = added }
         if options.maxDeletedID != .zero { stream.value.maxDeletedID = options.maxDeletedID }
@@ -214,6 +262,9 @@ extension PartitionView {
             group.entriesRead = state.entriesRead
             guard let seenTime = state.seenTime else { return }
             let consumer = group.touchConsumer(frame[6], at: seenTime)
+            if state.entriesRead == GroupState.activeTimeMark || !state.pending.isEmpty {
+                group.setActiveTime(of: consumer, to: seenTime)
+            }
             for pending in state.pending { group.assign(pending, to: consumer) }
         }
         return entry
@@ -260,6 +311,9 @@ private struct SetIDOptions {
 
 /// The numbers of the form `GROUP`.
 private struct GroupState {
+    /// In place of ``entriesRead``, it says that ``seenTime`` is the active time.
+    static let activeTimeMark: Int64 = -2
+
     let entriesRead: Int64
     /// Nil without a consumer.
     var seenTime: Int64?

@@ -120,8 +120,9 @@ private struct StreamBuilder {
         var group = ConsumerGroup(
             name: read.name, lastDeliveredID: id,
             entriesRead: read.entriesRead ?? stream.progress.entriesAdded(through: id))
-        for (name, seenTime) in read.consumers {
-            name.withUnsafeBytes { _ = group.touchConsumer($0, at: seenTime) }
+        for (name, seenTime, activeTime) in read.consumers {
+            let consumer = name.withUnsafeBytes { group.touchConsumer($0, at: seenTime) }
+            group.setActiveTime(of: consumer, to: activeTime)
         }
         for (id, time, count, owner) in read.pending {
             // Entries without a consumer go to the one with the empty name, as Redis shows them.

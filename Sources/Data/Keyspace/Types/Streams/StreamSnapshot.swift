@@ -6,7 +6,8 @@ import RDBFormat
 /// `PartitionView+StreamState.swift` the commands.
 ///
 /// The digest hashes single entries and batches of a fixed size, so borders of chunks and pages do
-/// not change it.
+/// not change it. Only the commands have the active times of consumers: Redis 7.0 must load the RDB
+/// form, and nodes of 0.6.0 must get the same digest.
 struct StreamSnapshot: ValueSnapshot {
     private enum Part {
         case entries
@@ -152,11 +153,13 @@ struct StreamSnapshot: ValueSnapshot {
             return endRecord(output)
         }
         let pending = batch.map { group.pendingEntry($0)! }
-        output.command("XSETID") { command in
-            command.addState(of: group)
-            consumer.name.withUnsafeBytes {
-                command.addState(ofConsumer: $0, seenTime: consumer.seenTime, pending: pending)
-            }
+        let isImplied =
+            consumer.activeTime == (batch.isEmpty ? StreamConsumer.never : consumer.seenTime)
+        if !isImplied {
+            output.command("XSETID") { $0.addActiveTime(of: consumer, in: group, pending: pending) }
+        }
+        output.command("XSETID") {
+            $0.addState(of: consumer, in: group, pending: isImplied ? pending : [])
         }
     }
 

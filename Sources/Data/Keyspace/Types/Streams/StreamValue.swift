@@ -86,12 +86,12 @@ struct StreamValue {
 
     private mutating func account(for size: ConsumerGroup.Size, sign: Int) {
         groupByteCount += sign * size.byteCount
-        groupHeadCount += sign * (1 + size.consumerCount)
-        repeatedNameByteCount += sign * size.consumerCount * size.nameByteCount
+        groupHeadCount += sign * (1 + 2 * size.consumerCount)
+        repeatedNameByteCount += sign * 2 * size.consumerCount * size.nameByteCount
     }
 }
 
-/// Computes `entries-read` and `lag` of a group by the rules of Redis 7.0. `XSETID` and `XGROUP`
+/// Computes `entries-read` and `lag` of a group by the rules of Redis 8. `XSETID` and `XGROUP`
 /// can set the counters to any number, so the arithmetic wraps.
 struct StreamProgress {
     fileprivate let length: Int64
@@ -102,7 +102,9 @@ struct StreamProgress {
 
     /// Moves the group to the next entry.
     func advance(_ group: inout ConsumerGroup, to id: StreamID) {
-        if group.entriesRead != ConsumerGroup.unknownCount, !hasDeletions(from: id) {
+        if group.entriesRead != ConsumerGroup.unknownCount, group.lastDeliveredID >= firstID,
+            !hasDeletions(from: group.lastDeliveredID)
+        {
             group.entriesRead &+= 1
         } else {
             group.entriesRead = entriesAdded(through: id)
@@ -112,7 +114,8 @@ struct StreamProgress {
 
     /// The number of entries that the group has not delivered; nil if it is unknown.
     func lag(of group: ConsumerGroup) -> Int64? {
-        guard added != 0 else { return 0 }
+        guard added != 0, length != 0 else { return 0 }
+        if group.lastDeliveredID < firstID, maxDeletedID < firstID { return length }
         var read = group.entriesRead
         if read == ConsumerGroup.unknownCount || hasDeletions(from: group.lastDeliveredID) {
             read = entriesAdded(through: group.lastDeliveredID)
@@ -122,8 +125,10 @@ struct StreamProgress {
 
     /// The counters give the answer only at both ends of the stream.
     func entriesAdded(through id: StreamID) -> Int64 {
-        if added == 0 || id == lastID || length == 0 && id < lastID { return added }
-        guard id < lastID, id <= firstID, !hasDeletions(from: .zero) else {
+        if added == 0 || length == 0 && id <= lastID { return added }
+        if id != .zero, id < maxDeletedID { return ConsumerGroup.unknownCount }
+        if id == lastID { return added }
+        guard id < lastID, id <= firstID, !hasDeletions(from: firstID) else {
             return ConsumerGroup.unknownCount
         }
         return added &- length &+ (id == firstID ? 1 : 0)
@@ -131,7 +136,7 @@ struct StreamProgress {
 
     /// Whether `XDEL` may have left a gap at or behind the id.
     private func hasDeletions(from id: StreamID) -> Bool {
-        length > 0 && maxDeletedID >= max(id, firstID)
+        length > 0 && maxDeletedID != .zero && maxDeletedID >= id
     }
 }
 
@@ -147,7 +152,7 @@ final class StreamObject: ValueObject {
     override var encoding: StaticString { "stream" }
 
     /// Each entry has an `XADD` of its own. A pending entry takes about twice its memory. Each
-    /// group and each consumer has an `XSETID`.
+    /// group has one `XSETID`, and each consumer up to two.
     override func copyOverhead(keyByteCount: Int) -> Int {
         count * (56 + keyByteCount + Int(value.entries.meanNamesByteCount)) + value.groupByteCount
             + value.groupHeadCount * (64 + keyByteCount) + value.repeatedNameByteCount

@@ -10,7 +10,11 @@ extension Command {
                     1, [.readWrite, .access, .update, .variableFlags],
                     notes: "RW and ACCESS due to the optional `GET` argument"
                 ).found { frame in
-                    let reads = (3..<frame.count).contains { equalsIgnoringCase(frame[$0], "get") }
+                    // The reply to `IFEQ` tells whether the key has a certain value.
+                    let reads = (3..<frame.count).contains {
+                        equalsIgnoringCase(frame[$0], "get")
+                            || equalsIgnoringCase(frame[$0], "ifeq")
+                    }
                     return (1..<2, reads ? [.access, .update] : .update)
                 }
             ], .string, mayTakeLong: false
@@ -77,6 +81,13 @@ extension Command {
             keys: [.at(1, through: -1, step: 2, [.overwrite, .insert])], .string,
             tips: [.requestMultiShard, .responseLeast]
         ) { $0.msetnx($1, into: &$2) },
+        Command(
+            "msetex", -4, [.write, .denyOOM],
+            keys: [
+                KeySpec(.index(1), .counted(count: 0, first: 1, step: 2), [.overwrite, .update])
+            ],
+            .string, tips: [.requestMultiShard, .responseAllSucceeded]
+        ) { $0.msetex($1, into: &$2) },
         Command("lcs", -3, [.readOnly], keys: [.at(1, through: 2, [.readOnly, .access])], .string) {
             $0.lcs($1, into: &$2)
         },

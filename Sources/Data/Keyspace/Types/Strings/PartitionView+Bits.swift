@@ -29,17 +29,17 @@ extension PartitionView {
 
     /// `BITCOUNT key [start end [BYTE | BIT]]`
     mutating func bitcount(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let lookup = find(call, 1, as: .string, into: &reply) else { return }
-        let (frame, bitmap) = (call.arguments, Bitmap(lookup.entry))
-        guard lookup.entry != nil, frame.count > 2 else {
-            return reply.integer(bitmap.countOnes(in: 0..<bitmap.count))
-        }
-        guard frame.count == 4 || frame.count == 5 else { return reply.error("ERR syntax error") }
-        guard let start = integerArgument(frame[2], into: &reply),
-            let end = integerArgument(frame[3], into: &reply)
+        let (frame, hasRange) = (call.arguments, call.arguments.count > 2)
+        guard frame.count != 3, frame.count <= 5 else { return reply.reject(.syntax) }
+        guard let start = hasRange ? integerArgument(frame[2], into: &reply) : 0,
+            let end = hasRange ? integerArgument(frame[3], into: &reply) : -1,
+            let unit = reply.parse(try unitArgument(frame, 4)),
+            let lookup = find(call, 1, as: .string, into: &reply)
         else { return }
-        guard start >= 0 || end >= 0 || start <= end else { return reply.integer(0) }
-        guard let unit = reply.parse(try unitArgument(frame, 4)) else { return }
+        guard lookup.entry != nil, start >= 0 || end >= 0 || start <= end else {
+            return reply.integer(0)
+        }
+        let bitmap = Bitmap(lookup.entry)
         reply.integer(bitmap.countOnes(in: bitmap.range(from: start, through: end, unit: unit)))
     }
 
@@ -50,14 +50,15 @@ extension PartitionView {
         guard bit == 0 || bit == 1 else {
             return reply.error("ERR The bit argument must be 1 or 0.")
         }
-        guard let lookup = find(call, 1, as: .string, into: &reply) else { return }
-        guard let entry = lookup.entry else { return reply.integer(-bit) }
-        guard frame.count <= 6 else { return reply.error("ERR syntax error") }
-        let (bitmap, hasEnd) = (Bitmap(entry), frame.count > 4)
+        guard frame.count <= 6 else { return reply.reject(.syntax) }
+        let hasEnd = frame.count > 4
         guard let start = frame.count > 3 ? integerArgument(frame[3], into: &reply) : 0,
             let unit = reply.parse(try unitArgument(frame, 5)),
-            let end = hasEnd ? integerArgument(frame[4], into: &reply) : -1
+            let end = hasEnd ? integerArgument(frame[4], into: &reply) : -1,
+            let lookup = find(call, 1, as: .string, into: &reply)
         else { return }
+        guard let entry = lookup.entry else { return reply.integer(-bit) }
+        let bitmap = Bitmap(entry)
         let range = bitmap.range(from: start, through: end, unit: unit)
         // Without an end, the zeros behind the string count too.
         let fallback = bit == 0 && !hasEnd && !range.isEmpty ? bitmap.count : -1

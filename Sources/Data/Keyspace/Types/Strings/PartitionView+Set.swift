@@ -1,11 +1,15 @@
 import RESPCodec
 
-/// The options of `SET` and `GETEX`.
+/// The options of `SET`, `MSETEX` and `GETEX`.
 private struct SetOptions {
-    enum Condition {
+    enum Form { case set, msetex, getex }
+
+    enum Condition: Equatable {
         case always
         case ifAbsent
         case ifPresent
+        /// `IFEQ`, with the position of the value that the key must have.
+        case ifEqual(Int)
     }
 
     struct Expiry {
@@ -22,17 +26,35 @@ private struct SetOptions {
     var dropsExpiry = false
 
     /// Nil is a syntax error: an unknown option, or two that exclude each other.
-    init?(_ frame: CommandFrame, isOfSet: Bool = true) {
-        var position = isOfSet ? 3 : 2
+    init?(_ frame: CommandFrame, from first: Int, of form: Form) {
+        var position = first
         while position < frame.count {
-            let following = position + 1 < frame.count ? frame[position + 1] : nil
-            if isOfSet ? takeFlag(frame[position]) : takePersist(frame[position]) {
-                position += 1
-            } else {
-                guard let following, takeExpiry(frame[position], following) else { return nil }
-                position += 2
+            let option = frame[position]
+            position += 1
+            if form == .getex ? takePersist(option) : takeFlag(option, of: form) { continue }
+            guard position < frame.count else { return nil }
+            if form == .set, condition == .always, equalsIgnoringCase(option, "ifeq") {
+                condition = .ifEqual(position)
+            } else if !takeExpiry(option, frame[position]) {
+                return nil
             }
+            position += 1
         }
+    }
+
+    /// Whether the key may be written. With `IFEQ` it must be missing or hold a string.
+    func allows(_ entry: Entry?, _ frame: CommandFrame) -> Bool {
+        switch condition {
+        case .always: true
+        case .ifAbsent: entry == nil
+        case .ifPresent: entry != nil
+        case .ifEqual(let position): entry.map { compareBytes($0.value, frame[position]) } == 0
+        }
+    }
+
+    /// Whether the key must be missing or hold a string.
+    var readsOld: Bool {
+        if case .ifEqual = condition { true } else { returnsOld }
     }
 
     private mutating func takePersist(_ option: UnsafeRawBufferPointer) -> Bool {
@@ -41,12 +63,13 @@ private struct SetOptions {
         return true
     }
 
-    private mutating func takeFlag(_ option: UnsafeRawBufferPointer) -> Bool {
-        if equalsIgnoringCase(option, "nx"), condition != .ifPresent {
+    private mutating func takeFlag(_ option: UnsafeRawBufferPointer, of form: Form) -> Bool {
+        if equalsIgnoringCase(option, "nx"), condition == .always || condition == .ifAbsent {
             condition = .ifAbsent
-        } else if equalsIgnoringCase(option, "xx"), condition != .ifAbsent {
+        } else if equalsIgnoringCase(option, "xx"), condition == .always || condition == .ifPresent
+        {
             condition = .ifPresent
-        } else if equalsIgnoringCase(option, "get") {
+        } else if equalsIgnoringCase(option, "get"), form == .set {
             returnsOld = true
         } else if equalsIgnoringCase(option, "keepttl"), expiry == nil {
             keepsExpiry = true
@@ -88,45 +111,76 @@ extension PartitionView {
 
     @inline(never)
     private mutating func setWithOptions(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let options = SetOptions(call.arguments) else {
-            return reply.error("ERR syntax error")
+        guard let options = SetOptions(call.arguments, from: 3, of: .set) else {
+            return reply.reject(.syntax)
         }
-        var expiry: Int64?
-        if let asked = options.expiry {
-            guard
-                let when = expiryTime(
-                    asked.text, unit: asked.unit, isAbsolute: asked.isAbsolute, call, into: &reply)
-            else { return }
-            expiry = when
-        }
-        let lookup: Lookup
-        if options.returnsOld {
-            guard let found = find(call, 1, as: .string, into: &reply) else { return }
-            lookup = found
-            guard writeOldValue(call, at: lookup, into: &reply) else { return }
-        } else {
-            lookup = find(call, 1)
-        }
-        let isRefused =
-            switch options.condition {
-            case .always: false
-            case .ifAbsent: lookup.entry != nil
-            case .ifPresent: lookup.entry == nil
-            }
-        if isRefused {
+        guard let expiry = expiryTime(of: options, call, into: &reply),
+            let lookup = options.readsOld ? find(call, 1, as: .string, into: &reply) : find(call, 1)
+        else { return }
+        if options.returnsOld, !writeOldValue(call, at: lookup, into: &reply) { return }
+        guard options.allows(lookup.entry, call.arguments) else {
             if !options.returnsOld { reply.null() }
             return
         }
-        let entry = setValue(call.arguments[2], of: call.arguments[1], in: call.slot, at: lookup)
+        setPair(call, 1, at: lookup, options, expiry: expiry)
+        if !options.returnsOld { reply.ok() }
+    }
+
+    /// `MSETEX numkeys key value [key value ...] [NX | XX] [EX seconds | … | KEEPTTL]`. Its effects
+    /// are a `SET` for each key.
+    mutating func msetex(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        let frame = call.arguments
+        guard let count = parseDecimal(frame[1]), 1...Int64(Int32.max) ~= count else {
+            return reply.error("ERR invalid numkeys value")
+        }
+        let end = 2 + 2 * Int(count)
+        guard end <= frame.count else { return reply.error("ERR wrong number of key-value pairs") }
+        guard let options = SetOptions(frame, from: end, of: .msetex) else {
+            return reply.reject(.syntax)
+        }
+        guard let expiry = expiryTime(of: options, call, into: &reply) else { return }
+        let keys = stride(from: 2, to: end, by: 2)
+        guard keys.allSatisfy({ options.allows(find(call, $0).entry, frame) }) else {
+            return reply.integer(0)
+        }
+        // Each effect has the name of its command, and perhaps a time.
+        let byteCount = frame.byteCount + 48 * Int(count)
+        guard admitEffects(byteCount, call, into: &reply) else { return }
+        for position in keys {
+            let lookup = locate(call, position, isRead: false)
+            setPair(call, position, at: lookup, options, expiry: expiry)
+        }
+        reply.integer(1)
+    }
+
+    /// Sets the key at a position to the value behind it.
+    ///
+    /// - Parameter expiry: In Unix milliseconds; 0 for none.
+    @inline(__always)
+    private mutating func setPair(
+        _ call: KeyspaceCall, _ position: Int, at lookup: Lookup, _ options: SetOptions,
+        expiry: Int64
+    ) {
+        let (key, value) = (call.arguments[position], call.arguments[position + 1])
+        let entry = setValue(value, of: key, in: call.slot, at: lookup)
         notify(.string, "set", entry.key)
-        if let expiry {
+        if expiry != 0 {
             setExpiry(of: entry, to: expiry)
             notify(.generic, "expire", entry.key)
         } else if !options.keepsExpiry {
             removeExpiry(of: entry)
         }
         propagateString(of: entry)
-        if !options.returnsOld { reply.ok() }
+    }
+
+    /// The Unix milliseconds that the options ask for; 0 for none, and nil after an error.
+    @inline(__always)
+    private func expiryTime(
+        of options: SetOptions, _ call: KeyspaceCall, into reply: inout ReplyWriter
+    ) -> Int64? {
+        guard let asked = options.expiry else { return 0 }
+        return expiryTime(
+            asked.text, unit: asked.unit, isAbsolute: asked.isAbsolute, call, into: &reply)
     }
 
     mutating func setex(
@@ -147,17 +201,14 @@ extension PartitionView {
 
     /// `GETEX key [EX seconds | PX milliseconds | EXAT time | PXAT time | PERSIST]`
     mutating func getex(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let options = SetOptions(call.arguments, isOfSet: false) else {
+        guard let options = SetOptions(call.arguments, from: 2, of: .getex) else {
             return reply.error("ERR syntax error")
         }
         guard let lookup = find(call, 1, as: .string, into: &reply) else { return }
         countRead(at: lookup, of: call.arguments[1])
         guard let entry = lookup.entry else { return reply.null() }
-        if let asked = options.expiry {
-            guard
-                let when = expiryTime(
-                    asked.text, unit: asked.unit, isAbsolute: asked.isAbsolute, call, into: &reply)
-            else { return }
+        if options.expiry != nil {
+            guard let when = expiryTime(of: options, call, into: &reply) else { return }
             reply.bulk(entry.value)
             return expire(entry, at: when, now: call.time)
         }
