@@ -43,7 +43,9 @@ extension Store {
         var reply = ReplyWriter()
         withCommandFrame(words.map { Array($0.utf8) }) { frame in
             guard let command = CommandTable.standard.command(named: frame[0]) else { return }
-            withPartition(of: slot) { $0.apply(command, frame, in: slot, into: &reply) }
+            withPartition(of: slot) {
+                $0.apply(command, frame, in: slot, database: nil, into: &reply)
+            }
         }
     }
 }

@@ -211,7 +211,9 @@ extension ClusterService {
             let isKnown = mapping == .slots ? share?.slots.isEmpty == false : share?.slots == owned
             if let share, let memory = memory[shard.primary], isKnown || mapping != .slots {
                 let scale = mapping == .slots ? Double(owned.count) / Double(share.slots.count) : 1
-                if let harm = Self.shortage(of: memory, for: share, times: scale) { plan.add(harm) }
+                if let harm = Self.shortage(of: memory, for: share, times: scale, in: state) {
+                    plan.add(harm)
+                }
             }
             if memory[shard.primary].map({ !isKnown && $0.limit.byteCount != 0 }) ?? true {
                 plan.warnings.append(.roomUnknown(shard.id))
@@ -305,7 +307,7 @@ extension ClusterService {
 
     /// A restore evicts no key. A key that replaces another one counts as needing no more memory.
     private static func shortage(
-        of memory: NodeMemory, for share: ShardCounts, times scale: Double
+        of memory: NodeMemory, for share: ShardCounts, times scale: Double, in state: ClusterState
     ) -> Harm? {
         let (counts, limit) = (share.counts, memory.limit.byteCount)
         guard limit > 0, counts.createdCount > 0 else { return nil }
