@@ -1,7 +1,7 @@
-"""A real node and redis-server 7.0 get the same random requests, valid and not.
+"""A real node and redis-server get the same random requests, valid and not.
 
 Every reply is compared, in RESP2 and RESP3, and the data after each round. Only what
-Tests/Data/CommandGrammar/Comparison/AllowedDifferences.swift lists may differ.
+Tests/Data/CommandGrammar/Comparison/AllowedDifferences.swift and PeerVersion.swift list may differ.
 """
 
 import os
@@ -15,10 +15,10 @@ REQUESTS, SMALL_REQUESTS = 10_000_000, 20_000
 pytestmark = pytest.mark.timeout(0)
 
 
-def agrees(server, requests, seed, families):
+def agrees(server, requests, seed, words):
     require_swift()  # Its clang builds the frozen clock.
     return run_visibly(product("ember-differential"), product("ember-node"), server, requests, seed,
-                       *families, LC_ALL="C")  # Redis sorts by the locale.
+                       *words, LC_ALL="C")  # Redis sorts by the locale.
 
 
 def test_replies_and_data_are_those_of_redis(size, pytestconfig):
@@ -27,7 +27,14 @@ def test_replies_and_data_are_those_of_redis(size, pytestconfig):
                   pytestconfig.option.seed, pytestconfig.option.only)
 
 
-@pytest.mark.skipif("REDIS" not in os.environ, reason="REDIS names no redis-server 7.4 or later")
-def test_fields_expire_as_in_a_later_redis(size, pytestconfig):
+def test_a_database_answers_as_a_standalone_redis(size, pytestconfig):
+    require("redis-server")
+    assert agrees(shutil.which("redis-server"), size(REQUESTS, SMALL_REQUESTS) // 10,
+                  pytestconfig.option.seed, ["--databases", *pytestconfig.option.only])
+
+
+@pytest.mark.skipif("REDIS" not in os.environ, reason="REDIS names no redis-server 8.8")
+@pytest.mark.parametrize("options", [[], ["--databases"]], ids=["slots", "databases"])
+def test_replies_and_data_are_those_of_a_later_redis(size, pytestconfig, options):
     assert agrees(os.environ["REDIS"], size(REQUESTS, SMALL_REQUESTS) // 10,
-                  pytestconfig.option.seed, ["hashes"])
+                  pytestconfig.option.seed, [*options, *pytestconfig.option.only])

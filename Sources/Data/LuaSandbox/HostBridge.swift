@@ -23,6 +23,13 @@ struct HostBridge: ~Copyable {
             check: { bridge($0).pointee.check(CommandFrame($1)) },
             log: { bridge($0).pointee.log(level: $1, $2.buffer) },
             poll: { bridge($0).pointee.poll() },
+            clock: { bridge($0).pointee.host?.readClock() ?? 0 },
+            write_double: { value, target in
+                withDoubleText(value) { text in
+                    target!.copyMemory(from: text.baseAddress!, byteCount: text.count)
+                    return text.count
+                }
+            },
             flag: { Int(ScriptFlags(name: $0.text.lowercased())?.rawValue ?? 0) },
             registered: { context, name, description, flags, reference in
                 let function = LuaFunction(

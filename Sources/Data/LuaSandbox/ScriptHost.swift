@@ -37,6 +37,9 @@ package protocol ScriptHost: ScriptSupervisor {
 
     /// Serves `redis.acl_check_cmd`. Returns nil for an unknown command.
     func permits(_ command: CommandFrame) -> Bool?
+
+    /// Serves `os.clock`: seconds from some start. They never fall.
+    func readClock() -> Double
 }
 
 /// The result of a run.

@@ -36,9 +36,14 @@ void append_integer(ember_lua *sandbox, buffer *bytes, int64_t value) {
     append(sandbox, bytes, first, (size_t)(end - first));
 }
 
+void append_double(ember_lua *sandbox, buffer *bytes, double value) {
+    char text[32];
+    append(sandbox, bytes, text, (size_t)sandbox->host.write_double(value, text));
+}
+
 void append_number(ember_lua *sandbox, buffer *bytes, double value, int precision) {
     // Most numbers are whole, and `snprintf` takes longer than a whole command.
-    double bound = precision == 17 ? 1e17 : precision == 14 ? 1e14 : 10;
+    double bound = precision == 14 ? 1e14 : 10;
     if (fabs(value) < bound && value == (double)(int64_t)value && (value != 0 || !signbit(value))) {
         append_integer(sandbox, bytes, (int64_t)value);
         return;

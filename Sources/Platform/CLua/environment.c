@@ -11,7 +11,7 @@ int luaopen_bit(lua_State *L);
 
 // Nothing else of Lua's base library is visible. That leaves out files, `getfenv` and `setfenv`
 // (CVE-2025-46818), and `newproxy`, which gives finalizers (CVE-2024-46981). The libraries
-// `package` (CVE-2022-0543), `io`, `os` and `debug` are never opened.
+// `package` (CVE-2022-0543), `io`, `os` and `debug` are never opened; our `os` has only `clock`.
 static const char *const base_names[] = {
     "_VERSION", "assert", "collectgarbage", "error", "gcinfo", "getmetatable", "ipairs", "load",
     "loadstring", "next", "pairs", "pcall", "rawequal", "rawget", "rawset", "select",
@@ -153,6 +153,12 @@ static void add_guarded_library(lua_State *L, const char *name, void (*guard)(lu
     add_library(L, name);
 }
 
+static int read_clock(lua_State *L) {
+    ember_lua_host *host = &sandbox_of(L)->host;
+    lua_pushnumber(L, host->clock(host->context));
+    return 1;
+}
+
 static void push_globals(lua_State *L) {
     const lua_CFunction openers[] = {
         luaopen_base, luaopen_table, luaopen_string, luaopen_math, luaopen_bit};
@@ -178,6 +184,10 @@ static void push_globals(lua_State *L) {
     add_library(L, "cmsgpack");
     push_struct(L);
     add_library(L, "struct");
+    lua_createtable(L, 0, 1);
+    lua_pushcfunction(L, read_clock);
+    lua_setfield(L, -2, "clock");
+    add_library(L, "os");
 }
 
 // The metatable of strings leads to the real `string` table, so scripts get a read-only copy.

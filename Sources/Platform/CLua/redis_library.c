@@ -1,4 +1,4 @@
-// The `redis` table of Redis 7.0, with its error texts.
+// The `redis` table of Redis, with its error texts.
 #include "sandbox.h"
 
 // A command of a script has the limits of a client's request, so that replicas can read it.
@@ -30,7 +30,7 @@ static const char *read_command(lua_State *L, ember_lua *sandbox, ember_lua_comm
         size_t start = bytes->count, length;
         int type = lua_type(L, index + 1);
         if (type == LUA_TNUMBER) {
-            append_number(sandbox, bytes, lua_tonumber(L, index + 1), 17);
+            append_double(sandbox, bytes, lua_tonumber(L, index + 1));
         } else if (type == LUA_TSTRING) {
             const char *text = lua_tolstring(L, index + 1, &length);
             if (length > ARGUMENT_LIMIT || start - mark + length > COMMAND_LIMIT) {
@@ -189,8 +189,8 @@ static void push_with_common_fields(lua_State *L, const luaL_Reg *functions) {
     set_number(L, "LOG_VERBOSE", LOG_VERBOSE);
     set_number(L, "LOG_NOTICE", LOG_NOTICE);
     set_number(L, "LOG_WARNING", LOG_WARNING);
-    set_text(L, "REDIS_VERSION", "7.0.15");
-    set_number(L, "REDIS_VERSION_NUM", 0x07000F);
+    set_text(L, "REDIS_VERSION", "7.4.0");
+    set_number(L, "REDIS_VERSION_NUM", 0x070400);
 }
 
 void push_redis(lua_State *L) {

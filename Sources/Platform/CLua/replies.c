@@ -219,7 +219,7 @@ static void write_error(lua_State *L, ember_lua *sandbox, int table) {
 static void write_double(ember_lua *sandbox, double value) {
     buffer *digits = &sandbox->scratch;
     digits->count = 0;
-    append_number(sandbox, digits, value, 17);
+    append_double(sandbox, digits, value);
     write_line(sandbox, ',', digits->base, digits->count);
 }
 

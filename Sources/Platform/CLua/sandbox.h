@@ -157,6 +157,8 @@ void buffer_grow(ember_lua *sandbox, buffer *bytes, size_t needed);
 // Empties a buffer, and frees it if it has more than `kept` bytes.
 void buffer_reset(ember_lua *sandbox, buffer *bytes, size_t kept);
 void append_integer(ember_lua *sandbox, buffer *bytes, int64_t value);
+// Appends the fewest digits that read back as the value.
+void append_double(ember_lua *sandbox, buffer *bytes, double value);
 // Appends as `%.{precision}g` does.
 void append_number(ember_lua *sandbox, buffer *bytes, double value, int precision);
 // Appends the low `size` bytes of `bits` to the scratch buffer. Further bytes are zero.

@@ -17,7 +17,8 @@ enum EmberNode {
         if sources.wantsHelp { return print(Help.text, terminator: "") }
         if sources.wantsVersion { return print("ember-node \(Node.version)") }
         let reader = SettingsReader(sources)
-        let settings = reader.settings
+        var settings = reader.settings
+        settings.resp.configFile = sources.configFile
         guard reader.problems.isEmpty, let tls = settings.tlsContext else {
             for problem in reader.problems { complain(problem) }
             exit(EX_USAGE)

@@ -302,6 +302,7 @@ struct Node {
         resp.replyByteLimit = max(1 << 20, resp.heldInputLimit)
         resp.leaseLength = settings.engine.leaseLength
         resp.version = Self.version
+        resp.commit = BuildCommit.ofThisProgram
         resp.stopNode = { _ = kill(getpid(), SIGTERM) }
         return resp
     }

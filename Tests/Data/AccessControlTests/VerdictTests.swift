@@ -63,12 +63,12 @@ import Testing
 
     /// Not the commands on the expiry of fields, which Redis 7.0 lacks, nor those whose keys stand
     /// behind a keyword or a count that random words do not have. Redis 7.0 checks no key of a
-    /// `PFMERGE` without sources.
+    /// `PFMERGE` without sources, and its `ZRANK` takes no option.
     private static let specs = table.all.filter { spec in
         let isNewer = ["expire", "ttl", "persist", "etex", "getdel"].contains {
             spec.categories.contains(.hash) && spec.fullName.contains($0)
         }
-        return !isNewer && spec.fullName != "pfmerge" && !table.isContainer(spec.id)
+        return !isNewer && !["pfmerge", "zrank", "zrevrank"].contains(spec.fullName) && !table.isContainer(spec.id)
             && (!spec.hasMovableKeys || spec.fullName == "eval")
     }
 

@@ -1,17 +1,21 @@
 // Compares a real node with redis-server, over sockets. Tests/Clients/test_differential.py runs it.
 //
-//   ember-differential NODE REDIS_SERVER REQUESTS SEED [FAMILY…]
+//   ember-differential [--databases] NODE REDIS_SERVER REQUESTS SEED [FAMILY…]
+//
+// With `--databases` the node has that keyspace, and Redis is no cluster.
 
 import CommandGrammar
 import Foundation
 import TestKit
 
 @main struct DifferentialRun {
+    private static let isCluster = !CommandLine.arguments.contains("--databases")
+
     static func main() {
-        let arguments = CommandLine.arguments
+        let arguments = CommandLine.arguments.filter { $0 != "--databases" }
         guard arguments.count >= 5, let count = Int(arguments[3]), let seed = UInt64(arguments[4])
         else {
-            print("usage: ember-differential NODE REDIS_SERVER REQUESTS SEED [FAMILY…]")
+            print("usage: ember-differential [--databases] NODE REDIS_SERVER REQUESTS SEED [FAMILY…]")
             exit(2)
         }
         let names = arguments[5...]
@@ -37,17 +41,23 @@ import TestKit
     ) throws -> Bool {
         let clock = try FrozenClock(milliseconds: generator.now - 9_000)
         let redis = try RedisServer(
-            options: ["--enable-debug-command", "yes"], program: other, clock: clock)
+            isCluster: isCluster, options: ["--enable-debug-command", "yes"], program: other, clock: clock)
         defer { redis.crash() }
         let node = try NodeProcess(program, clock: clock)
         defer { node.end() }
-        let ours = try ServerConnection(port: node.port())
+        let ours = try ServerConnection(port: node.ports().resp_port)
         let theirs = try ServerConnection(port: redis.port)
-        try theirs.takeAllSlots { try clock.set(milliseconds: generator.now) }
-        try ours.takeAllSlots {}
+        if isCluster {
+            try theirs.takeAllSlots { try clock.set(milliseconds: generator.now) }
+            try ours.takeAllSlots {}
+        } else {
+            try node.formDatabases()
+            try ours.waitUntilServing()
+            for server in [ours, theirs] { _ = try server.replies(to: [Request(words: "SELECT", "3")]) }
+        }
         // In the background, Redis 8 removes a field one millisecond before its commands do.
         _ = try theirs.replies(to: [Request(words: "DEBUG", "SET-ACTIVE-EXPIRE", "0")])
-        var comparison = Comparison(ours, with: theirs, generator: generator, setClocks: clock.set)
+        var comparison = try Comparison(ours, with: theirs, generator: generator, setClocks: clock.set)
         var round = 0
         while comparison.requestCount < count, comparison.differences.count < 30 {
             let known = comparison.differences.count
@@ -84,16 +94,28 @@ private struct NodeProcess {
     }
 
     /// Waits until the node listens.
-    func port() throws -> UInt16 {
+    func ports() throws -> Ports {
         for _ in 0..<1_000 where process.isRunning {
             if let data = try? Data(contentsOf: directory.appendingPathComponent("ports.json")),
-                let port = try? JSONDecoder().decode(Ports.self, from: data).resp_port
+                let ports = try? JSONDecoder().decode(Ports.self, from: data)
             {
-                return port
+                return ports
             }
             usleep(20_000)
         }
         throw CocoaError(.executableLoad)
+    }
+
+    /// Forms a cluster of this node, with the keyspace `databases`.
+    func formDatabases() throws {
+        let ports = try ports()
+        let node = #"{"address": "127.0.0.1:\#(ports.resp_port)", "bus_port": \#(ports.bus_port)}"#
+        let (status, text) = try Tool([
+            "curl", "--silent", "--fail-with-body", "--json",
+            #"{"keyspace": "databases", "nodes": [\#(node)]}"#,
+            "http://127.0.0.1:\(ports.http_port)/v1/cluster/bootstrap?wait=20s",
+        ]).finish()
+        guard status == 0 else { throw TestFailure("the node forms no cluster: \(text)") }
     }
 
     func end() {
@@ -102,7 +124,9 @@ private struct NodeProcess {
         try? FileManager.default.removeItem(at: directory)
     }
 
-    private struct Ports: Decodable {
+    struct Ports: Decodable {
         let resp_port: UInt16
+        let http_port: UInt16
+        let bus_port: UInt16
     }
 }

@@ -203,7 +203,7 @@ final class BlockedClient: @unchecked Sendable {
         _ = store.keyspace.expireSome(now: store.now + 2, limit: 1)
         #expect(client.isWoken)
         client.retry()
-        #expect(client.reply == "-UNBLOCKED the stream key no longer exists\r\n")
+        #expect(client.reply.hasPrefix("-NOGROUP No such key 's' or consumer group 'g'"))
     }
 
     @Test func `a large entry is not copied for all groups at once`() {

@@ -23,15 +23,20 @@ import Testing
     @Test func streams() throws { try expectSameReplies(.streams) }
     @Test func sort() throws { try expectSameReplies(.sort) }
 
-    private func expectSameReplies(_ family: CommandFamily) throws {
+    @Test func `sort with patterns in a database`() throws {
+        try expectSameReplies(.sort, isCluster: false)
+    }
+
+    private func expectSameReplies(_ family: CommandFamily, isCluster: Bool = true) throws {
         let ours = StoreServer()
+        if !isCluster { ours.store.useDatabases() }
         let clock = try FrozenClock(milliseconds: ours.store.now - 9_000)
-        let redis = try RedisServer(clock: clock)
+        let redis = try RedisServer(isCluster: isCluster, clock: clock)
         defer { redis.crash() }
         let theirs = try ServerConnection(port: redis.port)
-        try theirs.takeAllSlots { try clock.set(milliseconds: ours.store.now) }
+        if isCluster { try theirs.takeAllSlots { try clock.set(milliseconds: ours.store.now) } }
         let generator = CommandGenerator(seed: testSeed, families: [family])
-        var comparison = Comparison(ours, with: theirs, generator: generator) {
+        var comparison = try Comparison(ours, with: theirs, generator: generator) {
             ours.store.now = $0
             try clock.set(milliseconds: $0)
         }
@@ -64,9 +69,12 @@ import Testing
         for (spec, reply) in zip(Self.commands, replies) {
             var theirs = reply.elements[0]
             guard !theirs.elements.isEmpty else {
-                #expect(spec.categories.contains(.hash), "Redis has no \(spec.fullName)")
+                let isNewer = spec.categories.contains(.hash) || spec.fullName == "msetex"
+                #expect(isNewer, "Redis has no \(spec.fullName)")
                 continue
             }
+            // Redis 7.0 lacks `WITHSCORE`.
+            if ["zrank", "zrevrank"].contains(spec.fullName) { theirs.elements[1].bytes = Array("-3".utf8) }
             var writer = ReplyWriter()
             CommandTable.standard.describe(spec.id, into: &writer)
             var reader = ReplyReader(Array(writer.bytes))

@@ -35,7 +35,7 @@ import Testing
         let before = ["s", "h", "strings", "long"].flatMap {
             bulks(store.send("OBJECT", "ENCODING", $0))
         }
-        #expect(before == ["intset", "listpack", "hashtable", "hashtable"])
+        #expect(before == ["intset", "listpack", "listpack", "hashtable"])
         _ = store.send("SADD", "s", "512")
         _ = store.send("HSET", "h", "512", "v")
         let after = ["s", "h"].flatMap { bulks(store.send("OBJECT", "ENCODING", $0)) }

@@ -56,10 +56,16 @@ private final class NotificationTape: KeyEventSink, @unchecked Sendable {
                 generator.now = ours.store.now
                 try clock.set(milliseconds: generator.now)
                 let requests = (0..<100).flatMap { _ in Self.steps(for: generator.next()) }
-                for (request, expected) in zip(requests, try Self.events(of: requests, at: redis)) {
-                    _ = try ours.replies(to: [request])
+                let sent = try requests.map { request in
+                    let (reply, version) = (try ours.replies(to: [request])[0], PeerVersion.redis7)
+                    let isLacked = version.lacks(reply, to: request)
+                    let steps = [request] + version.followUps(of: request, answered: reply)
+                    return (found: tape.take(), steps: isLacked ? [] : steps)
+                }
+                var events = try Self.events(of: sent.flatMap(\.steps), at: redis)[...]
+                for (request, (found, steps)) in zip(requests, sent) where !steps.isEmpty {
+                    let expected = steps.flatMap { _ in events.removeFirst() }
                     history.append(request)
-                    let found = tape.take()
                     names.formUnion(found.map { $0.prefix { $0 != " " } })
                     guard !Self.agree(found, expected, request) else { continue }
                     let before = history.suffix(6).map(\.commandLine).joined(separator: "\n")
@@ -81,7 +87,7 @@ private final class NotificationTape: KeyEventSink, @unchecked Sendable {
         // Redis 7.0 has no expiry of fields.
         let newer = ["hexpire", "hpe", "httl", "hpttl", "hgetdel", "hgetex", "hsetex"]
         if newer.contains(where: { name.hasPrefix($0) }) { return [] }
-        if AllowedDifference.isLeftOut(request) { return [] }
+        if AllowedDifference.isLeftOut(request) || PeerVersion.redis7.lacks(request) { return [] }
         // The servers pop different members.
         if name == "spop", request.count > 1 {
             return [request, Request(words: "DEL") + [request[1]]]
@@ -119,6 +125,8 @@ private final class NotificationTape: KeyEventSink, @unchecked Sendable {
         switch request.name {
         // Redis looks up each key twice.
         case "xread": Set(ours) == Set(theirs)
+        // Redis 7.0 gets some consumers by further requests.
+        case "xreadgroup": ours.sorted() == theirs.sorted()
         // Redis looks up the key before it refuses wrong arguments.
         case "xautoclaim": ours == theirs || ours.isEmpty && theirs.allSatisfy(isOfLookup)
         // Redis replaces a key that has expired without the event for that.

@@ -209,10 +209,12 @@ import Testing
         #expect(
             TestHost().eval(script) == """
                 +ARGV KEYS _G _VERSION assert bit cjson cmsgpack collectgarbage coroutine error \
-                gcinfo getmetatable ipairs load loadstring math next pairs pcall rawequal rawget \
-                rawset redis select setmetatable string struct table tonumber tostring type unpack \
-                xpcall
+                gcinfo getmetatable ipairs load loadstring math next os pairs pcall rawequal \
+                rawget rawset redis select setmetatable string struct table tonumber tostring type \
+                unpack xpcall
                 """)
+        let library = "local name, only = next(os) return {ok = name .. only() .. tostring(next(os, name))}"
+        #expect(TestHost().eval(library) == "+clock12.5nil")
     }
 
     @Test func `bytecode is never loaded`() {

@@ -61,6 +61,8 @@ final class TestHost: ScriptHost {
 
     // MARK: ScriptHost
 
+    func readClock() -> Double { 12.5 }
+
     func call(_ command: CommandFrame, reply: inout ReplyWriter) -> ScriptVerdict {
         let words = (0..<command.count).map { String(decoding: command[$0], as: UTF8.self) }
         commands.append(words)

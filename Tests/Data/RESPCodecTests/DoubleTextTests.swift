@@ -7,7 +7,7 @@ import Testing
         withDoubleText(value) { String(decoding: $0, as: UTF8.self) }
     }
 
-    private func printed(_ value: Double, as format: String = "%.17g") -> String {
+    private func printed(_ value: Double, as format: String) -> String {
         var text = [UInt8](repeating: 0, count: 32)
         let count = withVaList([value]) { vsnprintf(&text, 32, format, $0) }
         return String(decoding: text[..<Int(count)], as: UTF8.self)
@@ -15,7 +15,18 @@ import Testing
 
     private func parse(_ text: String) -> Double? { Array(text.utf8).withUnsafeBytes(parseDouble) }
 
-    @Test func `a double is written as printf writes it, and reads back`() {
+    /// Recorded from Redis 8.8 and Valkey 9.1.
+    @Test func `a double has the form that Redis gives it`() {
+        let texts = """
+            0 -0 inf -inf 0.1 -9.333 1e-7 0.00001 1.2345e-5 0.0001 1.2345e-4 1234.1234567 12345.123456 \
+            1.23451234567e+4 10000000 1700000000.123456 1.7000000001234567e+9 100000000000000000 \
+            4611686018427387904 4611686018427389000 1e+19 12345678901234567000 1.23456789012345e+24 \
+            1e+100 1.7976931348623157e+308 5e-323 0.30000000000000004
+            """
+        for expected in texts.split(separator: " ") { #expect(text(Double(expected)!) == expected) }
+    }
+
+    @Test func `a double reads back`() {
         var values: [Double] = [0, .infinity, .leastNonzeroMagnitude, .greatestFiniteMagnitude]
         for exponent in -6...18 {
             let power = Double("1e\(exponent)")!
@@ -23,12 +34,11 @@ import Testing
         }
         for step in 1...3_000 as ClosedRange<UInt64> {
             let bits = step &* 0x9E37_79B9_7F4A_7C15
-            // Few bits make ties at the 18th digit.
+            values.append(Double(bitPattern: bits >> 2))
             values.append(Double(bits >> 11) / Double(1 << (step % 63)) / 8)
             values.append(Double(bits >> 44) / Double(1 << (step % 30)))
         }
         for value in values + values.map({ -$0 }) {
-            #expect(text(value) == printed(value))
             #expect(parse(text(value))?.bitPattern == value.bitPattern)
         }
     }

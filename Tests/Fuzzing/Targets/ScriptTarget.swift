@@ -42,6 +42,7 @@ enum ScriptTarget: FuzzTarget {
 
         func call(_ command: CommandFrame, reply: inout ReplyWriter) -> ScriptVerdict { .abort }
         func permits(_ command: CommandFrame) -> Bool? { nil }
+        func readClock() -> Double { 0 }
         func log(_ level: ScriptLogLevel, _ message: UnsafeRawBufferPointer) {}
 
         func poll() -> ScriptVerdict {

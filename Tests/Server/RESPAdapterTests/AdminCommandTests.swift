@@ -31,7 +31,7 @@ import Testing
                 ("SWAPDB 0 0", "-ERR SWAPDB is not allowed in cluster mode\r\n"),
                 ("DEBUG SLEEP 0", "-ERR DEBUG command not allowed."),
                 ("MODULE LOAD x", "-ERR MODULE command not allowed."), ("MODULE LIST", "*0\r\n"),
-                ("LOLWUT", "$18\r\nRedis ver. 7.0.15\n\r\n"),
+                ("LOLWUT", "$17\r\nRedis ver. 7.4.0\n\r\n"),
                 ("LOLWUT VERSION x", "-ERR value is not an integer or out of range\r\n"),
             ] {
                 try await client.expectInline(request, begins: reply)

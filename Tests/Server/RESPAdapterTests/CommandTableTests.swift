@@ -248,11 +248,11 @@ import Testing
 
     // MARK: redis-server
 
-    /// Commands of later versions than 7.0, and of Valkey.
+    /// Commands of later versions than 7.0 and of Valkey, and those that have got more arguments.
     private static let newer: Set<String> = [
         "client|setinfo", "cluster|myshardid", "cluster|cancelslotmigrations",
         "cluster|getslotmigrations", "cluster|migrateslots", "cluster|migration",
-        "cluster|slot-stats", "clusterscan", "waitaof",
+        "cluster|slot-stats", "clusterscan", "waitaof", "client|no-touch", "msetex", "zrank", "zrevrank",
         "hexpire", "hexpireat", "hexpiretime", "hgetdel", "hgetex",
         "hpersist", "hpexpire", "hpexpireat", "hpexpiretime", "hpttl", "hsetex", "httl",
     ]

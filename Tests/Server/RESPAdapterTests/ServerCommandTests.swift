@@ -9,7 +9,7 @@ import Testing
         try await withNode { node, client in
             let blank = try await client.ask("INFO")
             for line in [
-                "# Server\r\n", "redis_version:7.0.15\r\n", "cluster_enabled:1\r\n",
+                "# Server\r\n", "redis_version:7.4.0\r\n", "cluster_enabled:1\r\n",
                 "role:master\r\n", "tcp_port:\(node.server.port)\r\n", "connected_clients:1\r\n",
                 "loading:0\r\n",
             ] {
@@ -22,6 +22,23 @@ import Testing
             #expect((1...100_000).contains(ttl.flatMap { Int($0.1) } ?? 0))
             try await client.expect(
                 "INFO", "cluster", is: "$30\r\n# Cluster\r\ncluster_enabled:1\r\n\r\n")
+        }
+    }
+
+    @Test func `INFO describes the machine, and counts refusals and awaited keys`() async throws {
+        try await withNode { node, client in
+            _ = try await client.ask("AUTH", "nobody", "wrong")
+            let waiter = try await node.connect()
+            try await waiter.send("BLPOP", "{t}a", "{t}b", "0")
+            try await eventually("two keys are awaited") {
+                try await client.info("clients")["total_blocking_keys"] == "2"
+            }
+            let fields = try await client.info("default")
+            #expect(fields["os"]?.hasPrefix("Linux ") == true)
+            #expect(fields["executable"]?.hasPrefix("/") == true)
+            #expect(fields["total_system_memory"].flatMap { Int($0) } ?? 0 > 1 << 26)
+            #expect(fields["hz"] == "10" && fields["used_memory_peak_perc"]?.last == "%")
+            #expect(fields["acl_access_denied_auth"] == "1" && fields["acl_access_denied_key"] == "0")
         }
     }
 
@@ -102,21 +119,13 @@ import Testing
         }
     }
 
-    @Test func `an unlisted command is answered only alone, and with the right arguments`()
-        async throws
-    {
+    @Test func `AUTH aborts a transaction, and CLIENT NO-TOUCH is queued`() async throws {
         try await withNode { _, client in
-            let unknown = "-ERR unknown subcommand 'NO-TOUCH'. Try CLIENT HELP.\r\n"
-            try await client.expectInline("CLIENT NO-TOUCH OFF", is: "+OK\r\n")
-            try await client.expectInline("CLIENT NO-TOUCH", is: unknown)
-            try await client.expectInline("COMMAND INFO client|no-touch", is: "*1\r\n$-1\r\n")
-            for (request, error) in [
-                ("CLIENT NO-TOUCH ON", unknown), ("AUTH x", "-ERR AUTH is no"),
-            ] {
-                try await client.expectInline("MULTI", is: "+OK\r\n")
-                try await client.expectInline(request, begins: error)
-                try await client.expectInline("EXEC", begins: "-EXECABORT")
-            }
+            try await client.expectInline("COMMAND INFO client|no-touch", begins: "*1\r\n*10\r\n")
+            try await client.expectInline("MULTI", is: "+OK\r\n")
+            try await client.expectInline("CLIENT NO-TOUCH ON", is: "+QUEUED\r\n")
+            try await client.expectInline("AUTH x", begins: "-ERR AUTH is no")
+            try await client.expectInline("EXEC", begins: "-EXECABORT")
         }
     }
 

@@ -58,6 +58,8 @@ extension StorePartition {
 
     /// For tests: the number of clients that are in the queues.
     package var waiterCount: Int { waiters.count }
+    /// The keys that clients wait for.
+    var awaitedKeyCount: Int { hasWaiters ? waiters.queues.reduce(0) { $0 + $1.count } : 0 }
     @inline(__always) var hasWaiters: Bool { waiters.count > 0 }
 
     /// See ``PartitionView/block(_:on:for:until:retrying:into:)``.

@@ -103,6 +103,13 @@ extension EmbeddedKeyspace {
         return sum
     }
 
+    /// The keys that blocked clients wait for.
+    package func awaitedKeyCount() -> Int {
+        var sum = 0
+        forEachPartition { sum += $0.awaitedKeyCount }
+        return sum
+    }
+
     package func memory() -> KeyspaceMemory {
         var sum = KeyspaceMemory()
         forEachPartition {

@@ -117,6 +117,8 @@ final class ScriptRun: ScriptHost {
         return verdict
     }
 
+    func readClock() -> Double { Instant.zero.duration(to: thread.readClock()) / .seconds(1) }
+
     func log(_ level: ScriptLogLevel, _ message: UnsafeRawBufferPointer) {
         thread.log(level, message)
     }

@@ -1,8 +1,8 @@
-// A sandbox around Lua 5.1 that runs scripts and functions as Redis 7.0 does.
+// A sandbox around Lua 5.1 that runs scripts and functions as Redis does.
 //
 // Lua raises errors with `longjmp`, which must not cross a Swift frame. So this header shows
 // nothing of Lua: each function catches all errors, and no Lua code runs during a callback.
-// A sandbox belongs to one thread. It reads no clock and does no I/O.
+// A sandbox belongs to one thread. It does no I/O, and only its host reads a clock.
 #ifndef EMBER_LUA_H
 #define EMBER_LUA_H
 
@@ -35,6 +35,10 @@ typedef struct {
     void (*log)(void *context, long level, ember_lua_bytes message);
     // Is called every few microseconds while Lua works.
     void (*poll)(void *context);
+    // Returns seconds from some start, for `os.clock`.
+    double (*clock)(void *context);
+    // Writes a number as replies have it, in at most 32 bytes. Returns their number.
+    long (*write_double)(double value, void *target);
     // Returns the bit of a function's flag, or 0 for an unknown name.
     long (*flag)(ember_lua_bytes name);
     // Takes a function of the library that is loading. An absent description has no base.

@@ -43,6 +43,8 @@ private enum InfoSection: String, CaseIterable {
 struct InfoCommand {
     private let server: ServerContext
     private let sender: ClientInfo
+    /// Whether the request runs while it holds partitions, so that it must lock none.
+    private let holdsKeys: Bool
 
     /// `INFO [section ...]`; `all` and `everything` name every section.
     static func info(_ request: Request, into reply: inout ReplyWriter) {
@@ -54,7 +56,7 @@ struct InfoCommand {
         for section in isSentinel ? InfoSection.ofSentinels : InfoSection.ofServers
         where isAll || isDefault && section.isDefault || asked.contains(section.rawValue) {
             if request.holdsKeys, section.readsKeys { continue }
-            InfoCommand(server: request.server, sender: request.sender).write(section, to: &info)
+            InfoCommand(server: request.server, sender: request.sender, holdsKeys: request.holdsKeys).write(section, to: &info)
         }
         info.bytes.withUnsafeBytes { reply.verbatim($0) }
     }
@@ -99,9 +101,11 @@ struct InfoCommand {
         let uptime = server.startedAt.duration(to: NodeClock.now()).components.seconds
         info.section("Server")
         info.field("redis_version", text: ServerContext.redisVersion)
+        info.field("redis_git_sha1", text: String(server.settings.commit?.prefix(8) ?? "00000000"))
         info.field("redis_mode", text: server.mode(for: sender))
         info.field("server_name", "ember-cluster")
         info.field("ember_version", text: server.settings.version)
+        info.field("os", text: ProcessMetrics.system)
         info.field("arch_bits", Int.bitWidth)
         info.field("multiplexing_api", "epoll")
         info.field("process_id", ProcessMetrics.processID)
@@ -110,6 +114,9 @@ struct InfoCommand {
         info.field("server_time_usec", NodeClock.wallMicroseconds())
         info.field("uptime_in_seconds", uptime)
         info.field("uptime_in_days", uptime / 86_400)
+        info.field("hz", Int(Duration.seconds(1) / ActiveExpiry.interval))
+        info.field("executable", text: ProcessMetrics.executable)
+        info.field("config_file", text: server.settings.configFile ?? "")
         info.field("io_threads_active", server.settings.threads > 1 ? 1 : 0)
     }
 
@@ -126,6 +133,12 @@ struct InfoCommand {
         info.field("tracking_clients", server.keyEvents.readTable { $0.clientCount })
         info.field("pubsub_clients", server.broker.clientCount.load(ordering: .relaxed))
         info.field("clients_in_timeout_table", blocked)
+        // This section waits for no script, and the keys are counted in their partitions.
+        if blocked == 0 {
+            info.field("total_blocking_keys", 0)
+        } else if !holdsKeys, server.serving.scripts.slow.oldest == nil {
+            info.field("total_blocking_keys", server.keyspace.awaitedKeyCount())
+        }
         let pause = server.pause.current(at: now)
         info.field("paused_actions", pause.map { $0.scope == .all ? "all" : "write" } ?? "none")
         info.field(

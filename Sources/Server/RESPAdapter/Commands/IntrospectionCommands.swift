@@ -32,6 +32,14 @@ enum IntrospectionCommands {
         }
     }
 
+    /// `COMMAND DOCS [command ...]`. An unknown name is left out, and so is a repeated one.
+    static func docs(_ request: Request, into reply: inout ReplyWriter) {
+        guard request.count > 2 else { return CommandDocs.describe(table.topLevel, into: &reply) }
+        var seen = Set<CommandID>()
+        let named = (2..<request.count).compactMap { command(named: request.frame[$0]) }
+        CommandDocs.describe(named.filter { seen.insert($0).inserted }.map { table[$0] }, into: &reply)
+    }
+
     /// `COMMAND LIST [FILTERBY MODULE name | ACLCAT category | PATTERN pattern]`
     static func list(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
         let all = table.topLevel.flatMap { [$0] + table.subcommands(of: $0.id) }
@@ -107,7 +115,7 @@ enum IntrospectionCommands {
 let commandHelp = [
     "(no subcommand)", "    Describes every command.",
     "COUNT", "    The number of commands.",
-    "DOCS [command ...]", "    Empty: see the documentation of Redis.",
+    "DOCS [command ...]", "    Explains commands and their arguments.",
     "GETKEYS command [arg ...]", "    The keys among the arguments.",
     "GETKEYSANDFLAGS command [arg ...]", "    The same, with what the command does to each key.",
     "INFO [command ...]", "    Describes these commands.",

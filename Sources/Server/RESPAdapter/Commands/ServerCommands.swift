@@ -177,7 +177,7 @@ extension ServerCommand {
             "pause", -3, [.admin, .noScript, .always], acl: .connection,
             .client(ClientControlCommands.pause)),
         Row(
-            "no-touch", 3, [.noScript, .always], acl: .connection, isListed: false,
+            "no-touch", 3, [.noScript, .always], acl: .connection,
             .client(ClientCommands.setNoTouch)),
         Row(
             "reply", 3, [.noScript, .always], acl: .connection, inTransaction: .refused,
@@ -232,10 +232,9 @@ extension ServerCommand {
 
     private static let command: [Row] = [
         Row("count", 2, .always, acl: .connection, .now { $1.integer(table.topLevel.count) }),
-        // The descriptions are in the documentation of Redis.
         Row(
             "docs", -2, .always, acl: .connection, tips: [.nondeterministicOrder],
-            .now { $1.map(0) }),
+            .now(IntrospectionCommands.docs)),
         Row(
             "getkeys", -4, .always, acl: .connection, carriesData: true,
             .now(IntrospectionCommands.getKeys)),

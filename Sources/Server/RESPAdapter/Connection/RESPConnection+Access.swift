@@ -330,6 +330,7 @@ extension RESPConnection {
             context: isInScript ? .lua : isInTransaction ? .multi : .toplevel)
         let now = NodeClock.now()
         info.touch(lastCommand, at: now)
+        server.statistics.countDenial(reason)
         server.access.log.withLock { _ = $0.record(refusal, at: now) { info.line(at: now) } }
     }
 }

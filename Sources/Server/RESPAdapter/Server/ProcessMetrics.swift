@@ -4,6 +4,26 @@ import Glibc
 enum ProcessMetrics {
     static var processID: Int32 { getpid() }
 
+    /// The kernel, its release and the machine, such as `Linux 6.1.0 x86_64`.
+    static let system: String = {
+        var names = utsname()
+        uname(&names)
+        func text(_ field: some Any) -> String {
+            withUnsafeBytes(of: field) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
+        }
+        return "\(text(names.sysname)) \(text(names.release)) \(text(names.machine))"
+    }()
+
+    /// The path of the program; empty when `/proc` cannot be read.
+    static let executable: String = {
+        guard let path = realpath("/proc/self/exe", nil) else { return "" }
+        defer { free(path) }
+        return String(cString: path)
+    }()
+
+    /// The memory of the machine in bytes, whatever a container may use of it.
+    static var systemBytes: Int { sysconf(Int32(_SC_PHYS_PAGES)) * sysconf(Int32(_SC_PAGESIZE)) }
+
     /// Resident memory in bytes; 0 when `/proc` cannot be read.
     static var residentBytes: Int {
         let descriptor = open("/proc/self/statm", O_RDONLY | O_CLOEXEC)

@@ -92,6 +92,10 @@ package struct RESPServerSettings: Sendable {
     package var scriptEffectByteLimit = UnitBudget.effectByteLimit
     /// The product's version, for `INFO`.
     package var version = "dev"
+    /// The commit that the program was built from, for `INFO`; nil if it is unknown.
+    package var commit: String?
+    /// The path of the file with the node's settings, for `INFO`; nil without one.
+    package var configFile: String?
     /// Connections that wait to be accepted; Redis' `tcp-backlog`.
     package var backlog = 511
 

@@ -108,6 +108,6 @@ final class ServerContext: Sendable {
         }
     }
 
-    /// The version of Redis whose replies and error texts this server gives.
-    static let redisVersion = "7.0.15"
+    /// The version of Redis whose commands this server has. Clients choose their features by it.
+    static let redisVersion = "7.4.0"
 }

@@ -1,3 +1,4 @@
+import AccessControl
 import ClusterService
 import EmberCluster
 package import Keyspace
@@ -16,10 +17,17 @@ final class ServerStatistics: Sendable {
         var partialSyncs = 0
     }
 
+    /// For each second, between the last two samples.
+    struct Rates {
+        var commands = 0.0
+        var inputBytes = 0.0
+        var outputBytes = 0.0
+    }
+
     private struct Samples {
         var peakBytes = 0
-        var last: (commands: UInt64, at: Instant)?
-        var commandsPerSecond = 0
+        var last: (counts: [UInt64], at: Instant)?
+        var rates = Rates()
     }
 
     let connectionsReceived = Atomic<UInt64>(0)
@@ -33,6 +41,7 @@ final class ServerStatistics: Sendable {
     }
     private let threads = Mutex<[ThreadCounters]>([])
     private let errors = Mutex(ErrorCounts())
+    private let denials = Mutex<[AccessLog.Refusal.Reason: UInt64]>([:])
     private let lastReset = Mutex(Baseline())
     private let samples = Mutex(Samples())
 
@@ -51,18 +60,23 @@ final class ServerStatistics: Sendable {
 
     func countError(code: String) { errors.withLock { $0.count(code) } }
 
+    func countDenial(_ reason: AccessLog.Refusal.Reason) {
+        denials.withLock { $0[reason, default: 0] += 1 }
+    }
+
     /// To be called about once a second, for the rates and the peak of the memory.
     func sample(_ keyspace: NodeKeyspace, at now: Instant) {
         _ = peakBytes(including: keyspace.bytesUsed())
         let threads = allThreads
         keyspace.watchTraffic(at: now) { slot in threads.reduce(0) { $0 &+ $1[slot] } }
-        let commands = sum(.commands)
+        let counts = [sum(.commands), sum(.inputBytes), sum(.outputBytes)]
         samples.withLock { samples in
             if let last = samples.last, last.at < now {
                 let seconds = last.at.duration(to: now) / .seconds(1)
-                samples.commandsPerSecond = Int(Double(commands - last.commands) / seconds + 0.5)
+                let rates = zip(counts, last.counts).map { Double($0 - $1) / seconds }
+                samples.rates = Rates(commands: rates[0], inputBytes: rates[1], outputBytes: rates[2])
             }
-            samples.last = (commands, now)
+            samples.last = (counts, now)
         }
     }
 
@@ -81,7 +95,7 @@ final class ServerStatistics: Sendable {
     /// Read it before the counters, so that it is never above them.
     var baseline: Baseline { lastReset.withLock { $0 } }
 
-    var commandsPerSecond: Int { samples.withLock { $0.commandsPerSecond } }
+    var rates: Rates { samples.withLock { $0.rates } }
 
     /// The highest memory of the keys that was seen so far, with this reading.
     func peakBytes(including used: Int) -> Int {
@@ -104,7 +118,8 @@ final class ServerStatistics: Sendable {
             connectionsRejected: connectionsRejected.load(ordering: .relaxed),
             commands: sum(.commands), errors: errors.withLock { $0 }, reads: sum(.reads),
             writes: sum(.writes), inputBytes: sum(.inputBytes), outputBytes: sum(.outputBytes),
-            interruptedExpiryCycles: sum(.interruptedExpiryCycles), keyspace: keyspace.counters())
+            interruptedExpiryCycles: sum(.interruptedExpiryCycles), denials: denials.withLock { $0 },
+            keyspace: keyspace.counters())
     }
 
     /// The commands that were used since the start, in the order of their table.
@@ -154,6 +169,8 @@ package struct RESPServerTotals: Hashable, Sendable {
     package var outputBytes: UInt64 = 0
     /// Cycles of expiry whose time was over before their work.
     var interruptedExpiryCycles: UInt64 = 0
+    /// Requests and logins that access control has refused.
+    var denials: [AccessLog.Refusal.Reason: UInt64] = [:]
     package var keyspace = KeyspaceCounters()
 
     package var errorReplies: UInt64 { errors.total }

@@ -1,3 +1,4 @@
+import AccessControl
 import ClusterService
 import DataPath
 import HostSystem
@@ -18,9 +19,12 @@ struct StatisticsInfo {
         info.section("Stats")
         count("total_connections_received", \.connectionsReceived)
         count("total_commands_processed", \.commands)
-        info.field("instantaneous_ops_per_sec", server.statistics.commandsPerSecond)
+        let rates = server.statistics.rates
+        info.field("instantaneous_ops_per_sec", Int(rates.commands + 0.5))
         count("total_net_input_bytes", \.inputBytes)
         count("total_net_output_bytes", \.outputBytes)
+        info.field("instantaneous_input_kbps", text: decimalText(rates.inputBytes / 1_024))
+        info.field("instantaneous_output_kbps", text: decimalText(rates.outputBytes / 1_024))
         count("rejected_connections", \.connectionsRejected)
         let replication = server.service.replicas.status
         info.field("sync_full", max(0, (replication?.fullSyncs ?? 0) - baseline.fullSyncs))
@@ -44,6 +48,10 @@ struct StatisticsInfo {
         count("total_error_replies", \.errorReplies)
         count("total_reads_processed", \.reads)
         count("total_writes_processed", \.writes)
+        count("acl_access_denied_auth") { $0.denials[.auth] ?? 0 }
+        count("acl_access_denied_cmd") { $0.denials[.command] ?? 0 }
+        count("acl_access_denied_key") { $0.denials[.key] ?? 0 }
+        count("acl_access_denied_channel") { $0.denials[.channel] ?? 0 }
         let partitions = server.keyspace.partitions
         guard partitions.measuresHolds else { return }
         info.field("partition_hold_max_usec", partitions.longestHoldMicroseconds)

@@ -23,7 +23,7 @@ struct SettingSources {
     private(set) var wantsKeyRepair = false
     /// The variables that the tools of AWS read.
     private(set) var awsVariables: [String: String] = [:]
-    private var configFile: String?
+    private(set) var configFile: String?
     private let table = Setting.all
 
     /// - Parameters:

@@ -4,8 +4,8 @@ package struct AllowedDifference: Sendable {
     let commands: String
     let agree: @Sendable (Request, Reply, Reply) -> Bool
 
-    /// With the two functions below and ``UndefinedKeys``, this is the whole list. Each row says
-    /// why.
+    /// With the two functions below, ``PeerVersion`` and ``UndefinedKeys``, this is the whole list.
+    /// Each row says why.
     private static let all: [AllowedDifference] = [
         // The order is that of a hash table.
         .init("keys smembers sinter sunion sdiff hkeys hvals") { $0.sorted() },
@@ -14,7 +14,7 @@ package struct AllowedDifference: Sendable {
         .init(
             """
             zadd zincrby zscore zmscore zrange zrevrange zrangebyscore zrevrangebyscore zpopmin \
-            zpopmax zmpop bzpopmin bzpopmax bzmpop zunion zinter zdiff
+            zpopmax zmpop bzpopmin bzpopmax bzmpop zunion zinter zdiff zrank zrevrank
             """
         ) { $0.withoutNegativeZeros },
         // The server chooses at random. `Comparison` removes the same members on both sides.
@@ -45,14 +45,14 @@ package struct AllowedDifference: Sendable {
         },
         // Redis reads the clock for it ten times a second, and shares it among small integers.
         .init("object|idletime") { $0.shape },
-        // `BY` leaves a set in the order of its hash table.
+        // `BY` with a constant leaves a set in the order of its hash table.
         .init(commands: "sort sort_ro") { request, one, other in
-            request.has("by") && one.shape == other.shape
+            request.sortsByConstant && one.elements.count == other.elements.count
         },
     ]
 
     /// Requests that are not compared, most of them because Redis answers by accident.
-    package static func isLeftOut(_ request: Request) -> Bool {
+    package static func isLeftOut(_ request: Request, isCluster: Bool = true) -> Bool {
         switch request.name {
         // Redis lets the expiry time overflow, and answers OK without a key.
         case "restore", "restore-asking": Int64(request.word(2)) ?? 0 > .max - 1 << 44
@@ -60,8 +60,11 @@ package struct AllowedDifference: Sendable {
         // With `TYPE none` it finds keys that have expired.
         case "scan": "+- ".contains(request.word(1).first ?? "+") || request.has("none")
         case "sscan", "hscan", "zscan": "+- ".contains(request.word(2).first ?? "+")
-        // Redis 7.0 cannot negate this rank, and later versions refuse it.
-        case "lpos": request.has("\(Int64.min)")
+        // Redis leaves elements with equal weights in any order.
+        case "sort", "sort_ro": request.sortsByKeys && request.has("alpha")
+        // Nothing crosses databases, and they are no cluster.
+        case "move", "cluster": !isCluster
+        case "copy": !isCluster && request.has("db")
         // `Comparison` needs a second key in the same slot.
         case "spop": request.word(1).isEmpty
         default: false
@@ -81,8 +84,6 @@ package struct AllowedDifference: Sendable {
             if request.word(request.count - 1) == "fields" { return true }
             // Redis 8 drops the line end of a quoted argument, and a node writes spaces for it.
             if one.text == other.text + "  " { return true }
-            // Redis 7.0 calls an entry too large when `ms-*` has no sequence number left.
-            if request.name == "xadd" { return other.text.hasPrefix("ERR Elements are too large") }
             // In a damaged request, the servers may take different words for keys.
             return [one, other].contains { $0.text.hasPrefix("CROSSSLOT") }
                 && request.namesKeysByOptions
@@ -103,9 +104,14 @@ extension AllowedDifference {
 extension [[UInt8]] {
     func has(_ option: String) -> Bool { indices.contains { word($0) == option } }
 
+    /// Whether `SORT` has `BY` with a pattern, and whether it has one without.
+    var sortsByKeys: Bool { weights.contains { $0.contains("*") } }
+    fileprivate var sortsByConstant: Bool { weights.contains { !$0.contains("*") } }
+    private var weights: [String] { indices.filter { word($0) == "by" }.map { word($0 + 1) } }
+
     /// Whether an option or a count says which words are keys.
     fileprivate var namesKeysByOptions: Bool {
-        ["sort", "georadius", "zunion", "zinter", "zdiff", "sintercard", "xread"]
+        ["sort", "georadius", "zunion", "zinter", "zdiff", "sintercard", "xread", "msetex"]
             .contains { name.hasPrefix($0) } || name.hasSuffix("mpop")
     }
 }

@@ -1,6 +1,6 @@
 import Glibc
 
-/// One side of a comparison: a server in cluster mode with all slots, or a store in this process.
+/// One side of a comparison: a server with all slots or without a cluster, or a store in this process.
 package protocol ComparedServer {
     /// One reply for each request. A blocking command does not wait.
     func replies(to requests: [Request]) throws -> [Reply]
@@ -63,6 +63,10 @@ package final class ServerConnection: ComparedServer {
         _ = try replies(to: [Request(words: "CLUSTER", "ADDSLOTSRANGE", "0", "0")])
         try passTime()
         _ = try replies(to: [Request(words: "CLUSTER", "ADDSLOTSRANGE", "1", "16383")])
+        try waitUntilServing()
+    }
+
+    package func waitUntilServing() throws {
         for _ in 0..<2_000 {
             if try !replies(to: [Request(words: "DEL", "key")])[0].isError { return }
             usleep(5_000)

@@ -1,7 +1,7 @@
 /// Sends the same random requests to two servers, and compares their replies and their data.
 ///
 /// Both wall clocks stand still during a batch, so that expiry times, stream ids and idle times
-/// are compared exactly. `AllowedDifferences.swift` lists all that may differ.
+/// are compared exactly. `AllowedDifferences.swift` and ``PeerVersion`` list all that may differ.
 package struct Comparison {
     /// The settings that rounds use in turn. Small values cross the second ones.
     private static var limits: [(name: String, values: [Int])] {
@@ -25,6 +25,8 @@ package struct Comparison {
 
     private let ours: any ComparedServer
     private let theirs: any ComparedServer
+    private let version: PeerVersion?
+    private let isCluster: Bool
     private let setClocks: (Int64) throws -> Void
     private var generator: CommandGenerator
     private var isDrawn: [String: Bool] = [:]
@@ -35,7 +37,9 @@ package struct Comparison {
     package init(
         _ ours: any ComparedServer, with theirs: any ComparedServer, generator: CommandGenerator,
         setClocks: @escaping (Int64) throws -> Void
-    ) {
+    ) throws {
+        version = try PeerVersion(of: theirs)
+        isCluster = try !theirs.replies(to: [Request(words: "CLUSTER", "KEYSLOT", "k")])[0].isError
         self.ours = ours
         self.theirs = theirs
         self.generator = generator
@@ -56,8 +60,6 @@ package struct Comparison {
             throw ComparisonFailure(description: "a server refuses the setup: \(error)")
         }
         history = []
-        // Later versions have another error for `COPY … DB`.
-        if try draws("hexpire") { isDrawn["copy"] = false }
         for index in 0..<batchCount {
             if index == 0 || generator.below(4) == 0 { generator.chooseRows() }
             generator.now += Int64([0, 1, 1_000, generator.below(3_000)][generator.below(4)])
@@ -81,7 +83,8 @@ package struct Comparison {
 
     private mutating func batch() throws -> [Request] {
         try (0..<50).map { _ in generator.next() }
-            .filter { try draws($0.name) && !AllowedDifference.isLeftOut($0) }
+            .filter { try draws($0.name) && !AllowedDifference.isLeftOut($0, isCluster: isCluster) }
+            .filter { version?.lacks($0, isCluster: isCluster) != true }
     }
 
     /// Commands that the other server does not know are left out.
@@ -107,16 +110,16 @@ package struct Comparison {
     /// - Returns: False after a difference, since the data may differ from then on.
     private mutating func compare(_ requests: [Request]) throws -> Bool {
         let ourReplies = try ours.replies(to: requests)
-        let steps = zip(requests, ourReplies).map(Self.steps)
-        var theirReplies = try theirs.replies(to: steps.flatMap { $0 })[...]
+        let sent = zip(requests, ourReplies).map(steps)
+        var theirReplies = try theirs.replies(to: sent.flatMap(\.requests))[...]
         for (index, request) in requests.enumerated() {
-            let (our, replies) = (ourReplies[index], Array(theirReplies.prefix(steps[index].count)))
+            let (our, replies) = (ourReplies[index], Array(theirReplies.prefix(sent[index].requests.count)))
             theirReplies = theirReplies.dropFirst(replies.count)
-            let their = replies[replies.count == 1 ? 0 : 1]
-            var difference = Difference(request, our, their)
-            if replies.count > 2, difference == nil {
+            let their = sent[index].position.map { replies[$0] } ?? our
+            var difference = Difference(request, our, their, of: version)
+            if request.name == "spop", replies.count > 2, difference == nil {
                 let count = Reply(marker: ":", bytes: Array("\(our.strings.count)".utf8))
-                difference = Difference(steps[index][4], count, replies[4])
+                difference = Difference(sent[index].requests[4], count, replies[4], of: version)
             }
             if let difference {
                 note(difference)
@@ -134,20 +137,24 @@ package struct Comparison {
         return true
     }
 
-    /// What the other server gets for a request. If these are several, the request is the second.
-    private static func steps(for request: Request, answered reply: Reply) -> [Request] {
+    /// What the other server gets for a request, and the position of the request in that.
+    private func steps(for request: Request, answered reply: Reply) -> (requests: [Request], position: Int?) {
+        guard version?.lacks(reply, to: request) != true else { return ([], nil) }
         // `SORT` of Redis 7.0 reads the `errno` of an earlier command. Parsing a cursor clears it.
         if request.name.hasPrefix("sort") {
-            return [Request(words: "SSCAN", "none", "0"), request]
+            return ([Request(words: "SSCAN", "none", "0"), request], 1)
+        }
+        guard request.name == "spop", !reply.strings.isEmpty else {
+            return ([request] + (version?.followUps(of: request, answered: reply) ?? []), 0)
         }
         // It answers `SPOP` and takes that back. Then it removes the members that ours has chosen,
         // which it must all have.
-        guard request.name == "spop", !reply.strings.isEmpty else { return [request] }
         let key = request[1]
         let saved = key.contains(UInt8(ascii: "}")) ? key + [0x27] : [0x7B] + key + [0x7D]
-        return [
+        let requests = [
             Request(words: "COPY") + [key, saved], request, Request(words: "DEL") + [key],
             Request(words: "RENAME") + [saved, key], Request(words: "SREM") + [key] + reply.strings,
         ]
+        return (requests, 1)
     }
 }

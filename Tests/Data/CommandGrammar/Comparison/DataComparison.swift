@@ -5,13 +5,14 @@ extension ComparedServer {
     package func firstDifference(
         from other: some ComparedServer, ignoring: Set<String> = []
     ) throws -> Difference? {
+        let version = try PeerVersion(of: other)
         var difference: Difference?
         func ask(_ requests: [Request]) throws -> [Reply] {
             let (ours, theirs) = (try replies(to: requests), try other.replies(to: requests))
             for (index, request) in requests.enumerated() where difference == nil {
                 guard ours[index] != theirs[index] else { continue }
                 let pair = (ours[index].without(ignoring), theirs[index].without(ignoring))
-                difference = Difference(request, pair.0, pair.1)
+                difference = Difference(request, pair.0, pair.1, of: version)
             }
             return ours
         }
@@ -20,8 +21,7 @@ extension ComparedServer {
         _ = try ask(keys.map { read("PTTL", $0) })
         let values = try ask(zip(types, keys).map { read(valueReads[$0] ?? "GET", $1) })
         // Redis 7.0 has no expiry of fields.
-        guard try !other.replies(to: [read("HPTTL FIELDS 1 f", [0x6B])])[0].text.contains("unknown")
-        else { return difference }
+        guard version != .redis7 else { return difference }
         _ = try ask(
             keys.indices.filter { types[$0] == "hash" }.map { index in
                 let fields = values[index].strings.enumerated().filter { $0.offset % 2 == 0 }
@@ -52,7 +52,9 @@ package struct Difference: CustomStringConvertible, Sendable {
     private var history: [Request] = []
 
     /// Nil if the replies agree.
-    init?(_ request: Request, _ ours: Reply, _ theirs: Reply) {
+    package init?(_ request: Request, _ ours: Reply, _ theirs: Reply, of version: PeerVersion?) {
+        guard ours != theirs else { return nil }
+        let (ours, theirs) = version?.aligned(ours, theirs, to: request) ?? (ours, theirs)
         guard !AllowedDifference.permits(ours, theirs, to: request) else { return nil }
         self.request = request
         self.ours = ours

@@ -23,8 +23,8 @@ extension CommandFamily {
             "zcard <key>",
             "zscore <key> <member>",
             "zmscore <key> {<member>}",
-            "zrank <key> <member>",
-            "zrevrank <key> <member>",
+            "zrank <key> <member> [WITHSCORE]",
+            "zrevrank <key> <member> [WITHSCORE]",
             "zrandmember <key> [<signedCount> [WITHSCORES]]",
             "zscan <key> 0 [MATCH <glob>] [COUNT <count>]",
 

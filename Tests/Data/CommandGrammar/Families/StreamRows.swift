@@ -30,7 +30,7 @@ extension CommandFamily {
             "xlen <key>",
             "2: xrange <key> <start> <end> [count <count>]",
             "2: xrevrange <key> <end> <start> [count <count>]",
-            "2: xread <read> streams {<key>}2 ={(6: <id> | $)}",
+            "2: xread <read> streams {<key>}2 ={(6: <id> | $ | +)}",
             "xsetid <key> <id> [entriesadded (4: <0..40> | <integer>)] [maxdeletedid <id>]",
             "5: xgroup create <key> <group> (4: 0 | $ | <id>) [mkstream] [entriesread <-2..9>]",
             "xgroup setid <key> <group> (0 | $ | <id>) [entriesread <-2..9>]",

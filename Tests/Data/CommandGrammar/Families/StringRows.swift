@@ -9,6 +9,8 @@ extension CommandFamily {
         ],
         rows: [
             "3: set <key> <value> [NX | XX] [GET] [4: <expiry> | KEEPTTL]",
+            "set <key> <0..2> IFEQ <0..2> [GET] [4: <expiry> | KEEPTTL]",
+            "msetex #{<key> <0..2>} [NX | XX] [4: <expiry> | KEEPTTL]",
             "(get | getdel | strlen) <key>",
             "(getset | setnx) <key> <value>",
             "2: append <key> <value>",

@@ -141,9 +141,10 @@ private struct ServerPair {
     func send(_ lines: [String]) throws {
         let requests = lines.map { Request(line: $0) }
         let replies = zip(try ours.replies(to: requests), try theirs.replies(to: requests))
-        for (line, (own, expected)) in zip(lines, replies) {
-            let nodes: Set = ["radix-tree-nodes"]
-            try #require(!own.isError && own.without(nodes) == expected.without(nodes), "\(line)")
+        for (request, (own, expected)) in zip(requests, replies) {
+            let difference = Difference(request, own, expected, of: .redis7)
+            try #require(!own.isError && difference == nil, "\(request.commandLine)")
+            try #require(own.chunkCounts == expected.chunkCounts)
         }
     }
 
@@ -155,9 +156,16 @@ private struct ServerPair {
             let original = try source.replies(to: [Request(line: "dump s"), info("s")])
             let restore = Request(line: "restore copy 0") + [original[0].bytes!]
             let copy = try target.replies(to: [restore, info("copy")])[1]
-            let nodes: Set = ["radix-tree-nodes"]
-            #expect(copy.without(nodes) == original[1].without(nodes))
+            #expect(Difference(info("s"), copy, original[1], of: .redis7) == nil)
+            #expect(copy.chunkCounts == original[1].chunkCounts)
         }
+    }
+}
+
+extension Reply {
+    /// `radix-tree-keys` of `XINFO STREAM`; empty for other replies.
+    fileprivate var chunkCounts: [Reply] {
+        zip(elements, elements.dropFirst()).filter { $0.0.text == "radix-tree-keys" }.map(\.1)
     }
 }
 

@@ -70,7 +70,7 @@ private struct CopyOptions {
 
     var replaces = false
 
-    /// The errors are those of a Redis Cluster with its default of 16 databases.
+    /// As in Redis 8, a cluster with slots has one database.
     init(_ frame: CommandFrame, in own: Database?) throws(ArgumentError) {
         let ownIndex = Int64(own?.index ?? 0)
         var (position, database) = (3, ownIndex)
@@ -80,7 +80,7 @@ private struct CopyOptions {
             } else if equalsIgnoringCase(frame[position], "db"), position + 1 < frame.count {
                 position += 1
                 let index = try integerArgument(frame[position])
-                guard index >= 0, index < (own == nil ? 16 : HashSlot.count) else {
+                guard index >= 0, index < (own == nil ? 1 : HashSlot.count) else {
                     throw ArgumentError(
                         Int32(exactly: index) == nil
                             ? Self.beyondInt32 : "ERR DB index is out of range")
@@ -93,9 +93,7 @@ private struct CopyOptions {
         }
         guard database == ownIndex else {
             throw ArgumentError(
-                own == nil
-                    ? "ERR Copying to another database is not allowed in cluster mode"
-                    : "ERR COPY to another database is not supported: use DUMP, SELECT and RESTORE")
+                "ERR COPY to another database is not supported: use DUMP, SELECT and RESTORE")
         }
     }
 }
