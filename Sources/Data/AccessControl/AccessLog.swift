@@ -27,6 +27,10 @@ package struct AccessLog: Sendable {
     package struct Entry: Sendable {
         package let refusal: Refusal
         package let count: Int
+        /// Counts the entries since the start of the process.
+        package let id: Int
+        /// Of the first occurrence.
+        package let firstTime: Instant
         /// Of the last occurrence.
         package let time: Instant
         /// The client's line of `CLIENT LIST` at the first occurrence.
@@ -42,7 +46,12 @@ package struct AccessLog: Sendable {
     /// The oldest first.
     package private(set) var entries: [Entry] = []
 
+    private var nextID = 0
+
     package init() {}
+
+    /// Ids are not used again.
+    package mutating func removeAll() { entries = [] }
 
     /// - Returns: Whether the refusal got an entry of its own.
     @discardableResult
@@ -55,8 +64,10 @@ package struct AccessLog: Sendable {
         if entries.count == Self.entryLimit { entries.removeFirst() }
         entries.append(
             Entry(
-                refusal: refusal, count: (earlier?.count ?? 0) + 1, time: now,
+                refusal: refusal, count: (earlier?.count ?? 0) + 1, id: earlier?.id ?? nextID,
+                firstTime: earlier?.firstTime ?? now, time: now,
                 client: earlier?.client ?? client()))
+        if earlier == nil { nextID += 1 }
         return earlier == nil
     }
 }

@@ -5,6 +5,7 @@ import Glibc
 import HostSystem
 import Logging
 import NodeRuntime
+import RESPAdapter
 import TransportSecurity
 
 @main

@@ -68,7 +68,8 @@ import Testing
         let isNewer = ["expire", "ttl", "persist", "etex", "getdel"].contains {
             spec.categories.contains(.hash) && spec.fullName.contains($0)
         }
-        return !isNewer && !["pfmerge", "zrank", "zrevrank"].contains(spec.fullName) && !table.isContainer(spec.id)
+        return !isNewer && !["pfmerge", "zrank", "zrevrank"].contains(spec.fullName)
+            && !table.isContainer(spec.id)
             && (!spec.hasMovableKeys || spec.fullName == "eval")
     }
 
@@ -134,6 +135,23 @@ import Testing
             }
         }
         #expect(kinds.count == 4 && kinds.values.allSatisfy { $0 >= 100 }, "\(kinds)")
+    }
+
+    @Test(arguments: [
+        ("~l* ~w*", "SORT l BY w*", Denial.key(3)), ("%W~* ~l", "SORT_RO l GET # GET w*", .key(5)),
+        ("~l", "SORT l BY nosort GET #", nil), ("%R~*", "SORT l BY w* GET h*->f", nil),
+        ("%W~k", "SET k v IFEQ old", .key(1)),
+        ("~a", "MSETEX 2 a b c a", .key(4)),
+    ])
+    func `patterns need every key, and IFEQ reads its key`(
+        keys: String, line: String, denial: Denial?
+    ) throws {
+        let rules = keys.split(separator: " ").map(String.init)
+        let permissions = Permissions(try RuleSet(parsing: ["+@all"] + rules), for: .standard)
+        withCommandFrame(line.split(separator: " ").map { Array($0.utf8) }) { frame in
+            let id = CommandTable.standard.command(named: frame[0])!
+            #expect(permissions.denial(of: id, frame) == denial)
+        }
     }
 
     @Test func `a rule may name every command and category of redis-server`() throws {

@@ -15,7 +15,8 @@ import TestKit
         let arguments = CommandLine.arguments.filter { $0 != "--databases" }
         guard arguments.count >= 5, let count = Int(arguments[3]), let seed = UInt64(arguments[4])
         else {
-            print("usage: ember-differential [--databases] NODE REDIS_SERVER REQUESTS SEED [FAMILY…]")
+            print(
+                "usage: ember-differential [--databases] NODE REDIS_SERVER REQUESTS SEED [FAMILY…]")
             exit(2)
         }
         let names = arguments[5...]
@@ -41,7 +42,8 @@ import TestKit
     ) throws -> Bool {
         let clock = try FrozenClock(milliseconds: generator.now - 9_000)
         let redis = try RedisServer(
-            isCluster: isCluster, options: ["--enable-debug-command", "yes"], program: other, clock: clock)
+            isCluster: isCluster, options: ["--enable-debug-command", "yes"], program: other,
+            clock: clock)
         defer { redis.crash() }
         let node = try NodeProcess(program, clock: clock)
         defer { node.end() }
@@ -53,11 +55,14 @@ import TestKit
         } else {
             try node.formDatabases()
             try ours.waitUntilServing()
-            for server in [ours, theirs] { _ = try server.replies(to: [Request(words: "SELECT", "3")]) }
+            for server in [ours, theirs] {
+                _ = try server.replies(to: [Request(words: "SELECT", "3")])
+            }
         }
         // In the background, Redis 8 removes a field one millisecond before its commands do.
         _ = try theirs.replies(to: [Request(words: "DEBUG", "SET-ACTIVE-EXPIRE", "0")])
-        var comparison = try Comparison(ours, with: theirs, generator: generator, setClocks: clock.set)
+        var comparison = try Comparison(
+            ours, with: theirs, generator: generator, setClocks: clock.set)
         var round = 0
         while comparison.requestCount < count, comparison.differences.count < 30 {
             let known = comparison.differences.count

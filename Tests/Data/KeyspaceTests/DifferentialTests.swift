@@ -74,7 +74,9 @@ import Testing
                 continue
             }
             // Redis 7.0 lacks `WITHSCORE`.
-            if ["zrank", "zrevrank"].contains(spec.fullName) { theirs.elements[1].bytes = Array("-3".utf8) }
+            if ["zrank", "zrevrank"].contains(spec.fullName) {
+                theirs.elements[1].bytes = Array("-3".utf8)
+            }
             var writer = ReplyWriter()
             CommandTable.standard.describe(spec.id, into: &writer)
             var reader = ReplyReader(Array(writer.bytes))

@@ -25,7 +25,9 @@ import Testing
             }
             let parts = line.split(separator: " => ")
             let reply = Self.send(parts[0], to: primary.store)
-            #expect(parts.count > 1 ? reply.contains(parts[1]) : reply.first != "-", "\(line): \(reply)")
+            #expect(
+                parts.count > 1 ? reply.contains(parts[1]) : reply.first != "-", "\(line): \(reply)"
+            )
         }
         replica.keyspace.take(.replica)
         replica.store.now = primary.store.now

@@ -213,7 +213,8 @@ import Testing
                 rawget rawset redis select setmetatable string struct table tonumber tostring type \
                 unpack xpcall
                 """)
-        let library = "local name, only = next(os) return {ok = name .. only() .. tostring(next(os, name))}"
+        let library =
+            "local name, only = next(os) return {ok = name .. only() .. tostring(next(os, name))}"
         #expect(TestHost().eval(library) == "+clock12.5nil")
     }
 

@@ -10,7 +10,8 @@ import Testing
     /// The fewest words that the arguments need, and whether there can be more.
     private func extent(of arguments: [CommandArgument]) -> (least: Int, varies: Bool) {
         arguments.reduce((0, false)) { sum, argument in
-            let choices = argument.kind == .oneOf ? argument.children.map { [$0] } : [argument.children]
+            let choices =
+                argument.kind == .oneOf ? argument.children.map { [$0] } : [argument.children]
             let extents = choices.map(extent)
             let own = argument.kind == .token || !argument.children.isEmpty ? 0 : 1
             let least = own + (argument.token == nil ? 0 : 1) + extents.map(\.least).min()!

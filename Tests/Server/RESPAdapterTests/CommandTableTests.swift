@@ -252,7 +252,8 @@ import Testing
     private static let newer: Set<String> = [
         "client|setinfo", "cluster|myshardid", "cluster|cancelslotmigrations",
         "cluster|getslotmigrations", "cluster|migrateslots", "cluster|migration",
-        "cluster|slot-stats", "clusterscan", "waitaof", "client|no-touch", "msetex", "zrank", "zrevrank",
+        "cluster|slot-stats", "clusterscan", "waitaof", "client|no-touch", "msetex", "zrank",
+        "zrevrank",
         "hexpire", "hexpireat", "hexpiretime", "hgetdel", "hgetex",
         "hpersist", "hpexpire", "hpexpireat", "hpexpiretime", "hpttl", "hsetex", "httl",
     ]

@@ -28,17 +28,17 @@ import Testing
     @Test func `INFO describes the machine, and counts refusals and awaited keys`() async throws {
         try await withNode { node, client in
             _ = try await client.ask("AUTH", "nobody", "wrong")
-            let waiter = try await node.connect()
-            try await waiter.send("BLPOP", "{t}a", "{t}b", "0")
-            try await eventually("two keys are awaited") {
-                try await client.info("clients")["total_blocking_keys"] == "2"
-            }
+            let waiter = try await RESPClient.connect(port: node.server.port)
+            try await waiter.send(words: ["BLPOP", "{t}a", "{t}b", "0"])
+            try await client.waitForInfo("total_blocking_keys", toBe: "2")
+            #expect(try await client.ask("ACL", "LOG").contains("entry-id\r\n:0\r\n"))
             let fields = try await client.info("default")
             #expect(fields["os"]?.hasPrefix("Linux ") == true)
             #expect(fields["executable"]?.hasPrefix("/") == true)
             #expect(fields["total_system_memory"].flatMap { Int($0) } ?? 0 > 1 << 26)
             #expect(fields["hz"] == "10" && fields["used_memory_peak_perc"]?.last == "%")
-            #expect(fields["acl_access_denied_auth"] == "1" && fields["acl_access_denied_key"] == "0")
+            #expect(
+                fields["acl_access_denied_auth"] == "1" && fields["acl_access_denied_key"] == "0")
         }
     }
 

@@ -187,15 +187,18 @@ enum ACLCommands {
     static func log(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
         guard request.count <= 3 else { throw request.subcommandError }
         if request.count == 3, request.has("reset", at: 2) {
-            request.server.access.log.withLock { $0 = AccessLog() }
+            request.server.access.log.withLock { $0.removeAll() }
             return reply.ok()
         }
         let count = request.count == 3 ? max(0, try request.integer(at: 2)) : 10
         let entries = request.server.access.log.withLock { $0.entries.suffix(count) }
-        let now = NodeClock.now()
+        let (now, wall) = (NodeClock.now(), NodeClock.wallMilliseconds())
+        func unixTime(_ time: Instant) -> Int64 {
+            wall - Int64(time.duration(to: now).wholeMilliseconds)
+        }
         reply.array(entries.count)
         for entry in entries.reversed() {
-            reply.map(7)
+            reply.map(10)
             reply.field("count", entry.count)
             reply.field("reason", entry.refusal.reason.rawValue)
             reply.field("context", entry.refusal.context.rawValue)
@@ -205,6 +208,9 @@ enum ACLCommands {
             reply.bulk("age-seconds")
             reply.double(Double(entry.time.duration(to: now).wholeMilliseconds) / 1_000)
             reply.field("client-info", entry.client)
+            reply.field("entry-id", entry.id)
+            reply.field("timestamp-created", unixTime(entry.firstTime))
+            reply.field("timestamp-last-updated", unixTime(entry.time))
         }
     }
 }

@@ -56,7 +56,9 @@ struct InfoCommand {
         for section in isSentinel ? InfoSection.ofSentinels : InfoSection.ofServers
         where isAll || isDefault && section.isDefault || asked.contains(section.rawValue) {
             if request.holdsKeys, section.readsKeys { continue }
-            InfoCommand(server: request.server, sender: request.sender, holdsKeys: request.holdsKeys).write(section, to: &info)
+            InfoCommand(
+                server: request.server, sender: request.sender, holdsKeys: request.holdsKeys
+            ).write(section, to: &info)
         }
         info.bytes.withUnsafeBytes { reply.verbatim($0) }
     }

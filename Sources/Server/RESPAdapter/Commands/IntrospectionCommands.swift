@@ -37,7 +37,8 @@ enum IntrospectionCommands {
         guard request.count > 2 else { return CommandDocs.describe(table.topLevel, into: &reply) }
         var seen = Set<CommandID>()
         let named = (2..<request.count).compactMap { command(named: request.frame[$0]) }
-        CommandDocs.describe(named.filter { seen.insert($0).inserted }.map { table[$0] }, into: &reply)
+        CommandDocs.describe(
+            named.filter { seen.insert($0).inserted }.map { table[$0] }, into: &reply)
     }
 
     /// `COMMAND LIST [FILTERBY MODULE name | ACLCAT category | PATTERN pattern]`

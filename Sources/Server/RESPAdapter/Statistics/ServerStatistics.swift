@@ -74,7 +74,8 @@ final class ServerStatistics: Sendable {
             if let last = samples.last, last.at < now {
                 let seconds = last.at.duration(to: now) / .seconds(1)
                 let rates = zip(counts, last.counts).map { Double($0 - $1) / seconds }
-                samples.rates = Rates(commands: rates[0], inputBytes: rates[1], outputBytes: rates[2])
+                samples.rates = Rates(
+                    commands: rates[0], inputBytes: rates[1], outputBytes: rates[2])
             }
             samples.last = (counts, now)
         }
@@ -118,7 +119,8 @@ final class ServerStatistics: Sendable {
             connectionsRejected: connectionsRejected.load(ordering: .relaxed),
             commands: sum(.commands), errors: errors.withLock { $0 }, reads: sum(.reads),
             writes: sum(.writes), inputBytes: sum(.inputBytes), outputBytes: sum(.outputBytes),
-            interruptedExpiryCycles: sum(.interruptedExpiryCycles), denials: denials.withLock { $0 },
+            interruptedExpiryCycles: sum(.interruptedExpiryCycles),
+            denials: denials.withLock { $0 },
             keyspace: keyspace.counters())
     }
 

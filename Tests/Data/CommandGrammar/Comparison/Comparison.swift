@@ -113,7 +113,9 @@ package struct Comparison {
         let sent = zip(requests, ourReplies).map(steps)
         var theirReplies = try theirs.replies(to: sent.flatMap(\.requests))[...]
         for (index, request) in requests.enumerated() {
-            let (our, replies) = (ourReplies[index], Array(theirReplies.prefix(sent[index].requests.count)))
+            let (our, replies) = (
+                ourReplies[index], Array(theirReplies.prefix(sent[index].requests.count))
+            )
             theirReplies = theirReplies.dropFirst(replies.count)
             let their = sent[index].position.map { replies[$0] } ?? our
             var difference = Difference(request, our, their, of: version)
@@ -138,7 +140,9 @@ package struct Comparison {
     }
 
     /// What the other server gets for a request, and the position of the request in that.
-    private func steps(for request: Request, answered reply: Reply) -> (requests: [Request], position: Int?) {
+    private func steps(for request: Request, answered reply: Reply) -> (
+        requests: [Request], position: Int?
+    ) {
         guard version?.lacks(reply, to: request) != true else { return ([], nil) }
         // `SORT` of Redis 7.0 reads the `errno` of an earlier command. Parsing a cursor clears it.
         if request.name.hasPrefix("sort") {

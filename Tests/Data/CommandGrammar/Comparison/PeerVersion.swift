@@ -27,7 +27,8 @@ package enum PeerVersion: Sendable {
             isCluster && (request.has("get") || request.sortsByKeys)
         // It takes `IFEQ` twice, and before `NX` or `XX`. Valkey refuses both.
         case (.redis8, "set"):
-            request.has("ifeq") && request.indices.count { ["ifeq", "nx", "xx"].contains(request.word($0)) } > 1
+            request.has("ifeq")
+                && request.indices.count { ["ifeq", "nx", "xx"].contains(request.word($0)) } > 1
         // It takes a name `streams` for the keyword.
         case (.redis8, "xreadgroup"): request.indices.count { request.word($0) == "streams" } > 1
         // It lowers an `ENTRIESREAD` to the entries that the stream ever had. Valkey does not.
@@ -110,13 +111,15 @@ extension Reply {
     /// Takes the other reply's text for each decimal number that has the same value there.
     fileprivate func withNumbers(of other: Reply, within tolerance: Double) -> Reply {
         var reply = self
-        if marker == other.marker, bytes != other.bytes, (text + other.text).contains(where: ".e".contains),
+        if marker == other.marker, bytes != other.bytes,
+            (text + other.text).contains(where: ".e".contains),
             let one = Double(text), let two = Double(other.text), abs(one - two) <= tolerance
         {
             reply.bytes = other.bytes
         }
         for index in elements.indices.prefix(other.elements.count) {
-            reply.elements[index] = elements[index].withNumbers(of: other.elements[index], within: tolerance)
+            reply.elements[index] = elements[index].withNumbers(
+                of: other.elements[index], within: tolerance)
         }
         return reply
     }

@@ -71,8 +71,11 @@ struct CommandArgument {
         for argument in arguments { argument.describe(of: spec, keyIndex: &keyIndex, into: &reply) }
     }
 
-    private func describe(of spec: CommandSpec, keyIndex: inout Int, into reply: inout ReplyWriter) {
-        let named = [("optional", isOptional), ("multiple", isMultiple), ("multiple_token", repeatsToken)]
+    private func describe(of spec: CommandSpec, keyIndex: inout Int, into reply: inout ReplyWriter)
+    {
+        let named = [
+            ("optional", isOptional), ("multiple", isMultiple), ("multiple_token", repeatsToken),
+        ]
         let flags = named.filter(\.1).map(\.0)
         // An argument has either a text to show or children.
         reply.map(3 + [kind == .key, token != nil, !flags.isEmpty].count { $0 })
@@ -144,9 +147,12 @@ private struct SyntaxParser {
         return group
     }
 
-    private static func joined(_ parts: [CommandArgument], as kind: CommandArgument.Kind) -> CommandArgument {
+    private static func joined(_ parts: [CommandArgument], as kind: CommandArgument.Kind)
+        -> CommandArgument
+    {
         guard parts.count > 1 else { return parts[0] }
-        return CommandArgument(name: "\(parts[0].name)-\(kind.rawValue)", kind: kind, children: parts)
+        return CommandArgument(
+            name: "\(parts[0].name)-\(kind.rawValue)", kind: kind, children: parts)
     }
 
     private static func single(_ word: Substring) -> CommandArgument {
@@ -155,8 +161,11 @@ private struct SyntaxParser {
             let token = String(first == "'" ? word.dropFirst().dropLast() : word)
             return CommandArgument(name: token.lowercased(), kind: .token, token: token)
         }
-        guard let kind = kinds[first] else { return CommandArgument(name: String(word), kind: .string) }
+        guard let kind = kinds[first] else {
+            return CommandArgument(name: String(word), kind: .string)
+        }
         let index = word.dropFirst().first?.wholeNumberValue
-        return CommandArgument(name: String(word.dropFirst(index == nil ? 1 : 2)), kind: kind, keySpecIndex: index)
+        return CommandArgument(
+            name: String(word.dropFirst(index == nil ? 1 : 2)), kind: kind, keySpecIndex: index)
     }
 }
