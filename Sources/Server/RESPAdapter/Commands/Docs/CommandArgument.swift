@@ -16,7 +16,7 @@ import Keyspace
 import RESPCodec
 
 /// One argument, or a group of them.
-struct CommandArgument {
+struct CommandArgument: Sendable {
     enum Kind: String {
         case string, key, integer, double, pattern, block
         case unixTime = "unix-time"

@@ -10,7 +10,7 @@ import Keyspace
 import RESPCodec
 
 /// The documentation of one command.
-struct CommandDocs {
+struct CommandDocs: Sendable {
     let group: Substring
     let since: Substring
     let summary: Substring
