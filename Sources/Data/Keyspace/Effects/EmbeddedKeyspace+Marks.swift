@@ -5,7 +5,7 @@ package import EmberCluster
 
 extension EmbeddedKeyspace {
     /// The time of the mark before the last `FLUSHALL` or `FLUSHDB`, in Unix milliseconds. Nil if
-    /// that has found no keys, or the stream has no marks.
+    /// that has found no keys, or the stream has no marks. For a database see ``FlushReport``.
     package var lastFlushMarkTime: Int64? {
         partitions.withPartition(0) { $0.effects?.flushMarkTime }
     }
