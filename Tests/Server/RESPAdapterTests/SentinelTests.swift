@@ -17,12 +17,12 @@ import TransportSecurity
 /// is 100 above these ports, and Sentinel 20,000 above both.
 private struct Scene {
     var fixture = ClusterFixture.alone()
-    var keyspace = KeyspaceKind.databases
     var hasLeader = true
     var hasFailedOver = false
     var isRestarting = false
 
     init() {
+        fixture.keyspace = .databases
         fixture.nodes.append(ClusterFixture.second)
         (fixture.hasReplica, fixture.isInSync) = (true, true)
         fixture.leaseLength = .milliseconds(1_500)
@@ -30,7 +30,6 @@ private struct Scene {
 
     var view: ClusterView {
         var state = fixture.state
-        state.settings.keyspace = keyspace
         for var node in state.nodes {
             let port = node.address.respPort
             node.tls = TLSPorts(resp: port + 100, http: port + 1_100)
@@ -106,8 +105,8 @@ private func values(_ names: String..., of fields: SentinelView.Fields) -> [Stri
         }
         #expect(absence { $0.hasLeader = false } == .noLeader)
         #expect(absence { $0.isRestarting = true } == .unknown)
-        #expect(absence { $0.keyspace = .slots } == .slots)
-        #expect(absence { ($0.keyspace, $0.fixture.slots) = (.slots, []) } == .notFormed)
+        #expect(absence { $0.fixture.keyspace = .slots } == .slots)
+        #expect(absence { ($0.fixture.keyspace, $0.fixture.slots) = (.slots, []) } == .notFormed)
     }
 
     @Test func `a replica that is dead or not in sync is flagged`() throws {
@@ -241,7 +240,9 @@ private func values(_ names: String..., of fields: SentinelView.Fields) -> [Stri
             for line in ["SENTINEL MASTER mymaster", "SENTINEL FAILOVER mymaster", "INFO"] {
                 try await client.expectInline(line, shows: "knows no leader")
             }
-            Scene().with { $0.keyspace = .slots }.publish(to: node)
+        }
+        try await withNode(configure: { $0.sentinelPort = 0 }) { node, _ in
+            let client = try await connect(node)
             for line in [question, "SENTINEL MASTERS", "SENTINEL SENTINELS mymaster", "INFO"] {
                 try await client.expectInline(line, shows: "has the keyspace 'slots'")
             }
