@@ -18,13 +18,25 @@ function session(string $seed): void
 {
     ini_set('session.save_handler', 'rediscluster');
     ini_set('session.save_path', "seed[]=$seed");
+    keep_basket();
+    check(session_destroy(), 'the session ends');
+}
+
+function plain_session(string $address): void
+{
+    ini_set('session.save_handler', 'redis');
+    ini_set('session.save_path', "tcp://$address?database=3");
+    keep_basket();
+}
+
+function keep_basket(): void
+{
     session_start();
     $_SESSION['basket'] = ['tea', 'milk'];
     session_write_close();
     $_SESSION = [];
     session_start();
     check($_SESSION === ['basket' => ['tea', 'milk']], 'the session comes back');
-    check(session_destroy(), 'the session ends');
 }
 
 function cache(string $seed): void

@@ -21,6 +21,8 @@ PACKAGES = {
     "redis-benchmark": "redis-tools", "redis-cli": "redis-tools", "redis-server": "redis-server",
     "systemd-analyze": "systemd", "tclsh": "tcl", "tsc": "node-typescript", "valgrind": "valgrind",
     "wrk": "wrk", "/usr/share/doc/php-redis": "php-redis",
+    "ruby": "ruby", "sidekiq": "ruby-sidekiq", "/usr/share/doc/ruby-redis": "ruby-redis",
+    "/usr/share/doc/ruby-activesupport": "ruby-activesupport",
     "/usr/include/mimalloc.h": "libmimalloc-dev",
     "/usr/share/php/Symfony/Component/Cache": "php-symfony-cache",
 }
