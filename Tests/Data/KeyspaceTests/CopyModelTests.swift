@@ -210,7 +210,9 @@ private final class CopyWorld {
         let databases: [Database?] = hasDatabases ? RandomWriter.slots.map { Database($0) } : [nil]
         for database in databases {
             (copy.store.database, source.store.database) = (database, database)
-            let difference = try copy.firstDifference(from: source)?.after(writer.history)
+            // A small stream is copied in the format of `DUMP`, which has no active times.
+            let difference = try copy.firstDifference(from: source, ignoring: ["active-time"])?
+                .after(writer.history)
             let text = difference?.description ?? ""
             try #require(difference == nil, "seed \(seed), \(what): \(text)")
         }
