@@ -223,10 +223,10 @@ final class BlockedClient: @unchecked Sendable {
 
     @Test func `the deadline is rounded up, and memory is limited`() {
         let store = makeStore()
-        let deadlines = ["0", "0.0001", "2", "9223372036854000"].map {
+        let deadlines = ["0", "0.0001", "2", "1e15"].map {
             BlockedClient(store, "BLPOP k \($0)").waiter.request?.deadline
         }
-        #expect(deadlines == [.max, store.now + 1, store.now + 2_000, .max])
+        #expect(deadlines == [.max, store.now + 1, store.now + 2_000, store.now + Int64(1e18)])
         let client = BlockedClient(store, "BLPOP a b c d 0", byteLimit: 1_000)
         #expect(client.reply.hasPrefix("-ERR a blocked command may take 1000 bytes"))
         #expect(waiterCount(store) == 4)

@@ -199,20 +199,22 @@ private final class CopyWorld {
             let request = Request(words: "RESTORE") + [key, Array(expiry.utf8)] + read[1].strings
             #expect(try restored.replies(to: [request])[0].text == "OK", "seed \(seed)")
         }
-        try expectEqual(restored, source, "DUMP and RESTORE")
+        // A payload has the format of Redis 7.0.
+        try expectEqual(restored, source, "DUMP and RESTORE", ignoring: ["active-time"])
     }
 
     /// Reads at time 0, so that expired keys and fields are compared too, and stay.
-    private func expectEqual(_ copy: StoreServer, _ source: StoreServer, _ what: String) throws {
+    private func expectEqual(
+        _ copy: StoreServer, _ source: StoreServer, _ what: String, ignoring: Set<String> = []
+    ) throws {
         let now = source.store.now
         defer { source.store.now = now }
         (copy.store.now, source.store.now) = (0, 0)
         let databases: [Database?] = hasDatabases ? RandomWriter.slots.map { Database($0) } : [nil]
         for database in databases {
             (copy.store.database, source.store.database) = (database, database)
-            // A small stream is copied in the format of `DUMP`, which has no active times.
-            let difference = try copy.firstDifference(from: source, ignoring: ["active-time"])?
-                .after(writer.history)
+            let difference = try copy.firstDifference(from: source, ignoring: ignoring)?.after(
+                writer.history)
             let text = difference?.description ?? ""
             try #require(difference == nil, "seed \(seed), \(what): \(text)")
         }

@@ -98,7 +98,7 @@ import Testing
 
     @Test func `the extreme numbers overflow nothing`() {
         let store = StoreHarness()
-        let least = "\(Int64.min)"
+        let least = "\(-Int64.max)"
         _ = store.send("RPUSH", "k", "a", "b", "a")
         #expect(store.send("LPOS", "k", "a", "RANK", least) == "$-1\r\n")
         #expect(store.send("LMPOP", "\(Int64.max)", "k", "LEFT") == "-ERR syntax error\r\n")

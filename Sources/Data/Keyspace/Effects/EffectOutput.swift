@@ -234,7 +234,9 @@ extension ReplyWriter {
 
     /// The command that makes a key what this entry is.
     mutating func restore(_ entry: Entry, expiry: Int64?) {
-        ValuePayload.dump(entry).withUnsafeBytes { restore(entry.key, $0, expiry: expiry) }
+        ValuePayload.dump(entry, isForNode: true).withUnsafeBytes {
+            restore(entry.key, $0, expiry: expiry)
+        }
     }
 
     mutating func set(

@@ -4,8 +4,14 @@ package import RDBFormat
 
 extension ValuePayload {
     /// The payload of an entry's value.
-    static func dump(_ entry: Entry) -> [UInt8] {
-        entry.type == .string ? dump(entry.value) : dump { $0.write(entry) }
+    ///
+    /// - Parameter isForNode: See ``ValueOutput/isForNode``.
+    static func dump(_ entry: Entry, isForNode: Bool = false) -> [UInt8] {
+        guard entry.type != .string else { return dump(entry.value) }
+        return dump { output in
+            output.isForNode = isForNode
+            output.write(entry)
+        }
     }
 
     /// The payload of the collection that `write` writes.
@@ -15,7 +21,8 @@ extension ValuePayload {
         write(output)
         var bytes = output.take()
         bytes[0] = output.rdbType.rawValue
-        seal(&bytes, output.rdbType == .hashExpiring2 ? fieldExpiryVersion : version)
+        let isNewer = output.rdbType == .hashExpiring2 || output.rdbType == .stream3
+        seal(&bytes, isNewer ? fieldExpiryVersion : version)
         return bytes
     }
 

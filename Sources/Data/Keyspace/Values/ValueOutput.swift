@@ -20,6 +20,8 @@ final class ValueOutput {
     var bytes: [UInt8] = []
     /// The type that an RDB file states before the value. Known after `begin`.
     var rdbType = RDBType.string
+    /// Whether only nodes read the RDB form, so that it may have what Redis 7.0 cannot load.
+    var isForNode = false
     /// The digest of everything so far.
     private(set) var digest: UInt64 = 0
     private(set) var type = ValueType.string

@@ -144,9 +144,9 @@ package struct Comparison {
         requests: [Request], position: Int?
     ) {
         guard version?.lacks(reply, to: request) != true else { return ([], nil) }
-        // `SORT` of Redis 7.0 reads the `errno` of an earlier command. Parsing a cursor clears it.
+        // `SORT` of Redis reads the `errno` of an earlier command. Parsing an increment clears it.
         if request.name.hasPrefix("sort") {
-            return ([Request(words: "SSCAN", "none", "0"), request], 1)
+            return ([Request(words: "HINCRBYFLOAT", "none", "f", "1x"), request], 1)
         }
         guard request.name == "spop", !reply.strings.isEmpty else {
             return ([request] + (version?.followUps(of: request, answered: reply) ?? []), 0)

@@ -83,7 +83,9 @@ import Testing
             (.stream5, Self.version3 + "00" + Self.producers),
         ] {
             #expect(restore(bytes(hex), as: type, into: store) == ok)
-            #expect(store.send(line: "XINFO STREAM s FULL") == expected, "\(type)")
+            // The second version has no active times, so each consumer counts as active.
+            #expect((store.send(line: "XINFO STREAM s FULL") == expected) == (type != .stream2))
+            #expect(contents(store) == contents(made), "\(type)")
         }
         #expect(restore(bytes(Self.version5), as: .stream5, into: store) == ok)
         #expect(bulks(store.send(line: "XPENDING s g")) == ["1-1", "3-0", "", "1", "al", "2"])
@@ -148,7 +150,8 @@ import Testing
         ] { #expect(store.send(line: line).first != "-") }
         try expectPiecesRebuild(store)
         for line in [
-            "XTRIM s MAXLEN 0", "XSETID s 0-0", "XGROUP DESTROY s g", "XGROUP DESTROY s idle",
+            "XTRIM s MAXLEN 0", "XSETID s 0-0 STATE 600 600", "XGROUP DESTROY s g",
+            "XGROUP DESTROY s idle",
         ] {
             #expect(store.send(line: line).first != "-")
         }
@@ -184,9 +187,10 @@ import Testing
     }
 
     /// Without the three first pairs, two of which count chunks.
+    /// Without the active times, which a payload lacks.
     private func contents(_ store: borrowing StoreHarness) -> [Substring] {
-        Array(
-            store.send(line: "XINFO STREAM s FULL COUNT 0").split(separator: "\r\n").dropFirst(10))
+        let lines = store.send(line: "XINFO STREAM s FULL COUNT 0").split(separator: "\r\n")
+        return zip(lines, lines.dropFirst()).dropFirst(9).filter { $0.0 != "active-time" }.map(\.1)
     }
 
     @Test func `every part of a stream changes its digest`() {

@@ -6,8 +6,8 @@ import RDBFormat
 /// `PartitionView+StreamState.swift` the commands.
 ///
 /// The digest hashes single entries and batches of a fixed size, so borders of chunks and pages do
-/// not change it. Only the commands have the active times of consumers: Redis 7.0 must load the RDB
-/// form, and nodes of 0.6.0 must get the same digest.
+/// not change it. Only what goes to other nodes has the active times of consumers: Redis 7.0 must
+/// load files and payloads, and nodes of 0.6.0 must get the same digest.
 struct StreamSnapshot: ValueSnapshot {
     private enum Part {
         case entries
@@ -135,6 +135,7 @@ struct StreamSnapshot: ValueSnapshot {
         guard output.form != .commands else { return }
         consumer.name.withUnsafeBytes { RDBString.append($0, to: &record) }
         record.append(littleEndian: consumer.seenTime)
+        if output.rdbType == .stream3 { record.append(littleEndian: consumer.activeTime) }
         RDBString.appendLength(consumer.pending.count, to: &record)
         endRecord(output)
     }

@@ -1,3 +1,4 @@
+import RDBFormat
 import RESPCodec
 
 /// A stream: entries in the order of their ids, and the groups that consume them. A copy shares all
@@ -166,6 +167,7 @@ final class StreamObject: ValueObject {
 
     override func snapshot(for output: ValueOutput) -> any ValueSnapshot {
         output.begin(.stream, count: count == 0 ? 0 : value.entries.chunks.count)
+        if output.isForNode, !value.groups.isEmpty { output.rdbType = .stream3 }
         return StreamSnapshot(value)
     }
 }
