@@ -13,7 +13,6 @@ private struct Cluster {
         if database == nil {
             journal.expectChange(.assignSlots([SlotAssignment(shard: shard.id, slots: .all)]))
         } else {
-            journal.expectChange(.raiseLevel(.seventh, seen: journal.index))
             journal.expectChange(.formation(.layOutDatabases([node(1)])))
         }
         for number in 2...3 {
@@ -110,7 +109,6 @@ private struct Cluster {
         var cluster = Cluster(.count, in: first)
         let error = ClusterError.invalidArgument(
             pointer: "/database", message: "does not fit the keyspace of this cluster")
-        _ = cluster.journal.apply(.raiseLevel(.seventh, seen: cluster.journal.index))
         #expect(cluster.create(JobID(high: 2, low: 2), .delete, in: wrong) == .refused(error))
     }
 
