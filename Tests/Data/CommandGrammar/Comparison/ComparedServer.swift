@@ -1,6 +1,6 @@
 import Glibc
 
-/// One side of a comparison: a server with all slots or without a cluster, or a store in this process.
+/// One side of a comparison: a server that serves all keys, or a store in this process.
 package protocol ComparedServer {
     /// One reply for each request. A blocking command does not wait.
     func replies(to requests: [Request]) throws -> [Reply]

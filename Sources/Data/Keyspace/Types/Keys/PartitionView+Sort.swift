@@ -180,7 +180,7 @@ extension PartitionView {
         }
     }
 
-    /// The string or the field that a pattern names for an element. It is valid until a key changes.
+    /// The string or the field that a pattern names for an element. Valid until a key changes.
     ///
     /// - Parameter name: Memory for the name of the key.
     private mutating func value(

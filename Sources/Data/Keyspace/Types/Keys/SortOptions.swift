@@ -151,8 +151,8 @@ struct SortOptions {
         }
         throw ArgumentError(
             """
-            ERR \(option) option of SORT denied in Cluster mode when keys formed by the pattern may \
-            be in different slots.
+            ERR \(option) option of SORT denied in Cluster mode when keys formed by the pattern \
+            may be in different slots.
             """)
     }
 }

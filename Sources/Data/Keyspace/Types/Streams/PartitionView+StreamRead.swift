@@ -73,8 +73,10 @@ struct StreamReadOptions {
     private static func unbalanced(isOfGroup: Bool) -> ArgumentError {
         let (name, ids) = isOfGroup ? ("xreadgroup", " or '>'") : ("xread", ", '+', or '$'")
         return ArgumentError(
-            "ERR Unbalanced '\(name)' list of streams: for each stream key an ID\(ids) must be specified."
-        )
+            """
+            ERR Unbalanced '\(name)' list of streams: for each stream key an ID\(ids) must be \
+            specified.
+            """)
     }
 
     private static func needsGroup(_ option: String) -> ArgumentError {

@@ -9,9 +9,9 @@
 // The first creates a missing stream, and the second a missing group or consumer.
 //
 // With pending entries, the seen time is also the consumer's active time. Another active time takes
-// two commands, which nodes of 0.6.0 can execute too. The first has -2 for `entries-read`, the active
-// time for `seen-time`, and the pending entries. The second has no entries. An older node takes the
-// first as an ordinary command, and the second corrects both numbers.
+// two commands, which nodes of 0.6.0 can execute too. The first has -2 for `entries-read`, the
+// active time for `seen-time`, and the pending entries. The second has no entries. An older node
+// takes the first as an ordinary command, and the second corrects both numbers.
 
 import RESPCodec
 
