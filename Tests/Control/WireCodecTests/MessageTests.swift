@@ -18,7 +18,7 @@ struct MessageTests {
         // These may lack their last fields, as they do in older versions.
         let open = [
             "bus request lease", "bus reply settled", "cluster node", "bus request introduce",
-            "bus reply introduced",
+            "bus reply introduced", "bus request preview",
         ]
         for specimen in specimens(seed: seed) {
             let isOpen = open.contains(specimen.name)
