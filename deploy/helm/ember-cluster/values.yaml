@@ -113,7 +113,7 @@ haproxy:
   enabled: false
   replicas: 2
   image: docker.io/library/haproxy:2.8
-  # A proxy takes up to 10,000 clients, with up to 32 kB for each.
+  # A proxy takes up to 8,000 clients, with up to 32 kB for each.
   resources:
     requests:
       cpu: 100m
