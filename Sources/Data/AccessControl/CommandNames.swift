@@ -118,7 +118,8 @@ package enum CommandNames {
         "sentinel": """
         ckquorum config debug failover flushconfig get-master-addr-by-name get-primary-addr-by-name
         help info-cache is-master-down-by-addr is-primary-down-by-addr master masters monitor myid
-        pending-scripts primaries primary remove replicas reset sentinels set simulate-failure slaves
+        pending-scripts primaries primary remove replicas reset sentinels set simulate-failure
+        slaves
         """,
         "slowlog": "get help len reset",
         "xgroup": "create createconsumer delconsumer destroy help setid",

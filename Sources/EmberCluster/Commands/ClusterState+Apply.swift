@@ -25,11 +25,14 @@ extension ClusterState {
         return outcome
     }
 
+    /// A seal and the keyspace `databases` each rule out whole kinds of entries.
+    private func refusal(ofKind command: ClusterCommand) -> ClusterError? {
+        if let seal, !command.isAllowedWhileSealed { return .joining(target: seal.target) }
+        return hasDatabases ? refusal(inDatabases: command) : nil
+    }
+
     private mutating func make(_ command: ClusterCommand, at index: Revision) -> ApplyOutcome {
-        if let seal, !command.isAllowedWhileSealed {
-            return .refused(.joining(target: seal.target))
-        }
-        if hasDatabases, let refusal = refusal(inDatabases: command) { return .refused(refusal) }
+        if let refusal = refusal(ofKind: command) { return .refused(refusal) }
         switch command {
         case .form(let founder, let address): return form(.primary(founder, at: address), index)
         case .addNode(let admission):

@@ -126,20 +126,20 @@ extension ClusterService {
                 await control.sleep(for: .milliseconds(10))
             } else {
                 guard cursor == start else { break }
-                let place = filter.database.map { "database \($0)" } ?? "slot \(cursor.slot)"
-                throw Self.obstacle(at: place, on: node, isSilent: answer == nil)
+                let location = filter.database.map { "database \($0)" } ?? "slot \(cursor.slot)"
+                throw Self.obstacle(at: location, on: node, isSilent: answer == nil)
             }
         }
         return page
     }
 
-    private static func obstacle(at place: String, on node: NodeID, isSilent: Bool) -> ClusterError
+    private static func obstacle(at location: String, on node: NodeID, isSilent: Bool) -> ClusterError
     {
         let reason =
             isSilent
             ? "does not answer, or runs a slow script"
             : "does not serve them now, or they are between two nodes"
-        return .notReady("node \(node.short) has the keys of \(place), and \(reason)")
+        return .notReady("node \(node.short) has the keys of \(location), and \(reason)")
     }
 
     /// Goes on with a scan as far as this node can. The cursor stays if it cannot go on at all.

@@ -135,17 +135,17 @@ private func values(_ names: String..., of fields: SentinelView.Fields) -> [Stri
         #expect(view.usableCount == 2)
     }
 
-    @Test func `each change of the primary is told once, when the node can name it`() {
+    @Test func `each change of the primary is notified once, when the node can name it`() {
         let (before, after) = (Scene(), Scene().with { $0.hasFailedOver = true })
         let forth = "mymaster 127.0.0.1 7001 127.0.0.1 7004"
-        func told(_ scenes: Scene...) -> [String?] {
+        func notified(_ scenes: Scene...) -> [String?] {
             var switches = PrimarySwitches()
             return scenes.map { switches.follow($0.sentinel()) }
         }
-        #expect(told(before, before, after, after) == [nil, nil, forth, nil])
-        #expect(told(before, after.with { $0.hasLeader = false }, after) == [nil, nil, forth])
-        #expect(told(before.with { $0.isRestarting = true }, after) == [nil, forth])
-        #expect(told(before, after, before)[2] == "mymaster 127.0.0.1 7004 127.0.0.1 7001")
+        #expect(notified(before, before, after, after) == [nil, nil, forth, nil])
+        #expect(notified(before, after.with { $0.hasLeader = false }, after) == [nil, nil, forth])
+        #expect(notified(before.with { $0.isRestarting = true }, after) == [nil, forth])
+        #expect(notified(before, after, before)[2] == "mymaster 127.0.0.1 7004 127.0.0.1 7001")
     }
 }
 

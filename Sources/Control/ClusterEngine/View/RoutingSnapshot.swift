@@ -109,18 +109,16 @@ package final class RoutingSnapshot: Sendable {
         }
         self.targets = targets
         parameters = state.settings.parameters
-        let settings = state.settings.keyspace == .slots ? remembered : nil
-        keyspace = (settings ?? state.settings).keyspace
-        databaseCount = keyspace == .databases ? (settings ?? state.settings).databaseCount : 1
+        let settings = state.hasDatabases ? state.settings : remembered ?? state.settings
+        keyspace = settings.keyspace
+        databaseCount = keyspace == .databases ? settings.databaseCount : 1
         isSealed = state.seal != nil
         // ``Shard/primarySince`` may change without the revision, and nobody publishes that here.
         primarySince = isPrimary ? shard?.configEpoch ?? 0 : 0
         isReplica = shard.map { $0.primary != selfID } ?? false
         replicated = isReplica ? Self.bits(of: runs, in: shard?.id) : []
         let isListed = state.nodes[selfID]?.raftID == member.rawValue
-        // The store keeps and counts imported keys like those of the shard's own slots.
-        var kept = shard.map { state.slots.slots(of: $0.id) } ?? SlotSet()
-        for open in imports { kept.insert(open.slot) }
+        let kept = Self.keptSlots(of: shard?.id, importing: imports, in: state)
         owned = OwnedSlots(
             number: number, cluster: state.id, keyspace: state.settings.keyspace,
             revision: state.revision, memberSince: member.rawValue,
@@ -155,6 +153,15 @@ package final class RoutingSnapshot: Sendable {
         isReplica = other.isReplica
         replicated = other.replicated
         targets = other.targets
+    }
+
+    /// The store keeps and counts imported keys like those of the shard's own slots.
+    private static func keptSlots(
+        of shard: ShardID?, importing imports: [OpenSlot], in state: ClusterState
+    ) -> SlotSet {
+        var kept = shard.map { state.slots.slots(of: $0) } ?? SlotSet()
+        for open in imports { kept.insert(open.slot) }
+        return kept
     }
 
     private static func bits(

@@ -28,7 +28,7 @@ package struct KeyMapping: Hashable, Sendable {
     }
 
     /// Whether the operator has named a database that neither side can have.
-    package func hasNoPlace(for named: Database?) -> Bool {
+    package func lacks(_ named: Database?) -> Bool {
         self == .slots && named ?? .zero != .zero
     }
 

@@ -77,7 +77,7 @@ extension ClusterService {
             source = try await catalog(of: reading.cluster)?.keyspace ?? target
         }
         let mapping = KeyMapping(from: source, to: target, database: request.database)
-        guard !mapping.hasNoPlace(for: request.database) else {
+        guard !mapping.lacks(request.database) else {
             throw .invalidArgument(
                 pointer: "/database",
                 message: "must be 0, because the backup and the cluster have the keyspace slots")

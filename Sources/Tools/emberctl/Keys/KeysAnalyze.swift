@@ -31,15 +31,15 @@ struct KeysAnalyze: ParsableCommand {
 extension KeyOperationResultDocument {
     /// Nil unless the operation has analyzed keys.
     func analysisLines(by ranking: KeysAnalyze.Ranking) -> [StyledText]? {
-        analysis?.lines(by: ranking, place: database == nil ? "SLOT" : "DATABASE")
+        analysis?.lines(by: ranking, column: database == nil ? "SLOT" : "DATABASE")
     }
 }
 
 extension KeyAnalysisDocument {
-    /// - Parameter place: The title of the column with the slots of the keys.
-    fileprivate func lines(by ranking: KeysAnalyze.Ranking, place: String) -> [StyledText] {
+    /// - Parameter column: The title of the column with the slots of the keys.
+    fileprivate func lines(by ranking: KeysAnalyze.Ranking, column: String) -> [StyledText] {
         guard total.key_count > 0 else { return ["No key matches."] }
-        let tables = [typeTable, prefixTable, keyTable(by: ranking, place: place)]
+        let tables = [typeTable, prefixTable, keyTable(by: ranking, column: column)]
         return Array(tables.map(\.lines).joined(separator: [""]))
     }
 
@@ -72,8 +72,8 @@ extension KeyAnalysisDocument {
         return table
     }
 
-    private func keyTable(by ranking: KeysAnalyze.Ranking, place: String) -> Table {
-        let numbers = ["MEMORY", "SIZE", place]
+    private func keyTable(by ranking: KeysAnalyze.Ranking, column: String) -> Table {
+        let numbers = ["MEMORY", "SIZE", column]
         var table = Table(["TYPE"] + numbers + ["KEY"], rightAligned: Set(numbers))
         for one in types {
             for key in ranking == .memory ? one.largest : one.longest {

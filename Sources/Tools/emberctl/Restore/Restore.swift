@@ -36,8 +36,8 @@ struct Restore: ParsableCommand {
     @Option(
         help: ArgumentHelp(
             """
-            Restores only this database. A sharded cluster gets its keys, and the keys of a sharded \
-            cluster go into it; there it is 0 by default.
+            Restores only this database. A sharded cluster gets its keys, and the keys of a \
+            sharded cluster go into it; there it is 0 by default.
             """, valueName: "number"),
         transform: {
             guard let number = Int($0), number < 1_024, let database = Database(number) else {
@@ -151,7 +151,7 @@ struct Restore: ParsableCommand {
         let hasDatabases = config.values["keyspace"].map { "\($0)" } == "databases"
         let mapping = KeyMapping(
             from: source, to: hasDatabases ? .databases : .slots, database: database)
-        guard !mapping.hasNoPlace(for: database) else {
+        guard !mapping.lacks(database) else {
             throw CommandError(
                 "the backup and the cluster have the keyspace slots, with database 0 only",
                 hint: "leave --database out", status: .usage)
