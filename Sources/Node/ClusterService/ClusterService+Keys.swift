@@ -133,7 +133,8 @@ extension ClusterService {
         return page
     }
 
-    private static func obstacle(at location: String, on node: NodeID, isSilent: Bool) -> ClusterError
+    private static func obstacle(at location: String, on node: NodeID, isSilent: Bool)
+        -> ClusterError
     {
         let reason =
             isSilent
