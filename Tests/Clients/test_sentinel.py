@@ -144,7 +144,7 @@ class Proxy(Process):
             ports |= {f"700{number}": node.port, f"800{number}": node.port + HTTP_OFFSET}
         text = (REPOSITORY / "deploy/haproxy/haproxy.cfg").read_text()
         (self.directory / "haproxy.cfg").write_text(
-            re.sub(r"\b[78]0\d\d\b", lambda found: str(ports[found[0]]), text))
+            re.sub("|".join(ports), lambda found: str(ports[found[0]]), text))
 
     def __call__(self, *words):
         try:
