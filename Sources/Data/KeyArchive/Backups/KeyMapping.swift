@@ -20,7 +20,7 @@ package struct KeyMapping: Hashable, Sendable {
     package static let slots = KeyMapping(from: .slots, to: .slots, database: nil)
 
     /// - Parameter database: The one that the operator has named. It is ignored between two sharded
-    ///   clusters; see ``hasNoPlace(for:)``.
+    ///   clusters; see ``lacks(_:)``.
     package init(from source: KeyspaceKind, to target: KeyspaceKind, database: Database?) {
         self.source = source
         self.target = target
