@@ -181,6 +181,8 @@ package final class NodeRuntime: ControlPlane {
         data.start(as: stored.identity.node, boot: stored.boot, control: control)
         messages.start(plan: control.plan)
         run(started.control)
+        // The first turn has published the view when this returns.
+        try await loop.submit {}.get()
         log.info(
             "node started",
             metadata: [

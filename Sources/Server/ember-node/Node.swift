@@ -55,9 +55,11 @@ struct Node {
         let httpPort = try await ports.wait { try api.start() }
         let service = try makeService(runtime, keyspace, replication)
         service.audit.observe { [log] in log.audit($0) }
-        let resp = try await ports.wait {
-            try await RESPServer.start(
-                respSettings(descriptors), service: service, keyspace: keyspace, logger: log)
+        var port = respSettings(descriptors)
+        // Before its first view the node does not know its keyspace, and could give wrong errors.
+        port.acceptsAtOnce = false
+        let resp = try await ports.wait { [port] in
+            try await RESPServer.start(port, service: service, keyspace: keyspace, logger: log)
         }
         var listening = NodeListening(
             host: settings.bind, busPort: settings.busPort, announcedHost: settings.announceHost,
@@ -74,6 +76,7 @@ struct Node {
                 listening: listening, settings: engine,
                 protection: settings.protection, data: replication, witness: witness)
         }
+        resp.beginAccepting()
         try directory.writePorts(address, tls: engine.tlsPorts, sentinel: engine.sentinelPorts)
         let sources = metrics(runtime, resp, service, keyspace, replication)
         api.open(

@@ -104,6 +104,11 @@ package final class RESPServer: Sendable {
         }
     }
 
+    /// See ``RESPServerSettings/acceptsAtOnce``.
+    package func beginAccepting() {
+        for listener in listeners { _ = listener.setOption(.autoRead, value: true) }
+    }
+
     /// Open connections.
     package var connections: Int { context.registry.count }
 
@@ -213,6 +218,7 @@ package final class RESPServer: Sendable {
         return ServerBootstrap(group: group)
             .serverChannelOption(.backlog, value: Int32(context.settings.backlog))
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+            .serverChannelOption(.autoRead, value: context.settings.acceptsAtOnce)
             .serverChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
                     try channel.pipeline.syncOperations.addHandler(AcceptPause())

@@ -11,6 +11,8 @@ package struct RESPServerSettings: Sendable {
     package var port: UInt16 = 0
     /// Nil: only plain connections. The limits hold for both ports together.
     package var tls: TLSListening?
+    /// If false, connections wait in the backlog until ``RESPServer/beginAccepting()``.
+    package var acceptsAtOnce = true
     /// For clients of Sentinel; it speaks TLS if ``port`` does. Nil: none; 0: any free port.
     package var sentinelPort: UInt16?
     /// The same with TLS, beside a plain ``port``.
