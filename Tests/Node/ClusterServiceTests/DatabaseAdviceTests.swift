@@ -36,6 +36,7 @@ import Testing
 
     @Test func `no blocker names a command of Redis Cluster`() throws {
         var draft = Self.formed
+        draft.selfNumber = 3
         draft.health[1] = .dead
         let shard = try #require(draft.state.shards.first { $0.primary == node(1) })
         let primary = try #require(draft.state.nodes[node(1)])
