@@ -43,7 +43,9 @@ extension Backup {
             -> BackupManifest
         {
             var manifest = source.manifest
-            let state = try manifest.snapshot.saved(wasClosed: false).decoded().portable
+            let saved = try manifest.snapshot.saved(wasClosed: false).decoded()
+            // The oldest format has no keyspace, and would form a sharded cluster.
+            let state = saved.hasDatabases ? saved : saved.portable
             manifest.snapshot = SnapshotDocument(of: state, bytes: state.wireBytes)
             manifest.settings = ClusterConfigDocument(state.settings, at: state.featureLevel)
             manifest.files = try copyFiles(of: source, to: store)

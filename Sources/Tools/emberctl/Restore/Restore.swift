@@ -125,6 +125,9 @@ struct Restore: ParsableCommand {
         }
         // The other slots or databases of the cluster may be in use.
         let isWhole = slots == nil && (database == nil || mapping.target == .slots || merge)
+        if isWhole, !merge, mapping.source != mapping.target, mapping.target == .databases {
+            try requireEmptyDatabases(client)
+        }
         var order = ImportRequestDocument(upload: upload.document, merge: merge)
         order.allow_eviction = allowEviction ? true : nil
         var plan = try RestorePlan(order, client: client)
@@ -143,6 +146,17 @@ struct Restore: ParsableCommand {
             try checkKeyCounts(against: upload.tally, with: client)
         }
         try report(operation)
+    }
+
+    /// A sharded backup fills database 0 only, but its users replace those of all databases.
+    private func requireEmptyDatabases(_ client: APIClient) throws {
+        let databases = try client.list("/v1/databases", \DatabaseListDocument.databases)
+        guard let used = databases.first(where: { $0.database > 0 && $0.key_count > 0 }) else {
+            return
+        }
+        throw CommandError(
+            "database \(used.database) has keys, and this restore would replace its users",
+            hint: "add '--database 0' to restore only the keys")
     }
 
     private func mapping(
