@@ -4,7 +4,7 @@
 import ClusterEngine
 import EmberCluster
 
-/// What a node is to its clients in the keyspace `databases`.
+/// The role that a node's clients see in the keyspace `databases`.
 ///
 /// Where one is optional, nil stands for the keyspace `slots`.
 package enum StandaloneRole: Hashable, Sendable {

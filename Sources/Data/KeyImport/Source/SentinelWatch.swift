@@ -1,6 +1,6 @@
 // Sentinels that watch a source decide which of its servers is the primary.
 
-/// What one sentinel says of a primary.
+/// One sentinel's answer about a primary.
 package struct SentinelReport: Sendable {
     let primary: ImportAddress
     /// Each failover raises it.

@@ -206,7 +206,7 @@ enum SentinelCommands {
         }
     }
 
-    /// What Sentinel has for its own configuration and elections.
+    /// Sentinel uses these subcommands for its own configuration and elections.
     private static let refusedNames: Set<String> = [
         "config", "debug", "flushconfig", "info-cache", "is-master-down-by-addr",
         "is-primary-down-by-addr", "monitor", "pending-scripts", "remove", "reset", "set",

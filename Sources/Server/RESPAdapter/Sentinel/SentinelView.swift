@@ -1,4 +1,4 @@
-// What a node tells the clients of Redis Sentinel (DESIGN D29). It decides nothing: every answer
+// A node answers clients of Redis Sentinel here (DESIGN D29). It decides nothing: every answer
 // follows from one `ClusterView`. The names of fields and flags are those that clients read.
 
 import ClusterEngine

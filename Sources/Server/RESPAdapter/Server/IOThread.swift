@@ -99,7 +99,7 @@ final class IOThread: @unchecked Sendable {
     private var flushing: [RESPConnection] = []
 
     var gate: ServingGate
-    /// That of the gate, as far as the connections have followed it.
+    /// The gate's role that was last applied to this thread's connections.
     private var standalone: StandaloneRole?
     /// Wall clock at the last refresh of the gate, in Unix milliseconds.
     private(set) var wallMilliseconds: Int64 = 0

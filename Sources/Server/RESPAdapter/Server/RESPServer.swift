@@ -278,7 +278,7 @@ package final class RESPServer: Sendable {
     }
 }
 
-/// What the clients of one listener speak.
+/// The protocols of one listener.
 struct PortKind: Sendable {
     let tls: TLSContext?
     /// Nil at the ports that serve keys.

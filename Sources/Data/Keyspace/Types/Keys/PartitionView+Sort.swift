@@ -105,7 +105,7 @@ private struct SortedElements {
 }
 
 extension PartitionView {
-    /// What the patterns of one `SORT` may cost: the bytes of the names that they make and of the
+    /// The limit for the patterns of one `SORT`: the bytes of the names that they make and of the
     /// weights that they find, and 64 more for each lookup. A short request can ask for any amount.
     private static let patternCostLimit = 1 << 30
 

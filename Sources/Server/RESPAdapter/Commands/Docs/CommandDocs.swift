@@ -1,4 +1,4 @@
-// What `COMMAND DOCS` says, from which `redis-cli` makes its hints and its help. The texts in the
+// `redis-cli` makes its hints and its help from the reply to `COMMAND DOCS`. The texts in the
 // extensions have one line for each command, and are parsed at the first request:
 //
 //     # group
