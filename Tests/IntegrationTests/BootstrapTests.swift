@@ -28,7 +28,8 @@ extension RealProcesses {
             try await withFolder { folder in
                 let base = try Ports.base(for: 4)
                 let nodes = ["a", "b", "a", "b"].enumerated().map { position, zone in
-                    let limit = position == 3 ? ["--max-memory", "1048576"] : []
+                    // An empty store takes half of this limit.
+                    let limit = position == 3 ? ["--max-memory", "2097152"] : []
                     return TestNode(
                         port: base + position, in: folder, options: ["--zone", zone] + limit)
                 }
