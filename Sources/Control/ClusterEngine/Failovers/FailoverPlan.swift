@@ -321,10 +321,12 @@ extension FailoverPlan.Situation {
     /// Whether a member that is not fit may be the next primary if nobody is.
     fileprivate var takesAnybody: Bool {
         if mode == .unsafe { return true }
+        // The primary may have the only keys, and it may have missed just this round of questions.
+        guard hasReturned, answers[shard.primary] != nil else { return false }
         // A member that does not answer may have writes that nobody else has. In `sync` they were
         // promised, so only an operator gives them up.
         let mayLeaveOut = isLate && !mustHaveAll
-        return hasReturned && (mayLeaveOut || shard.inSync.allSatisfy { answers[$0.node] != nil })
+        return mayLeaveOut || shard.inSync.allSatisfy { answers[$0.node] != nil }
     }
 }
 

@@ -96,6 +96,15 @@ import WireCodec
         #expect(plan([damaged], mode: .unsafe, hasReturned: true).successor == damaged)
     }
 
+    @Test func `a returned primary that answers late is not replaced by an unfit replica`() {
+        for unfit in [answer(2, nil, boot: 2, isRecovered: true), answer(2, nil), answer(4, 10)] {
+            #expect(plan([unfit], hasReturned: true, isLate: true).successor == nil)
+            #expect(plan([unfit], mode: .unsafe, hasReturned: true).successor == unfit)
+        }
+        let fit = recovered(2, 100)
+        #expect(plan([fit], hasReturned: true, isLate: true).successor == fit)
+    }
+
     @Test func `a loss is known only if the old primary has reported where its stream ended`() {
         let replicas = [answer(2, 100, primaryOffset: 130), answer(3, 120)]
         #expect(plan(replicas).lostBytes == nil)
