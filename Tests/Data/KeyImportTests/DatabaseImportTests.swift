@@ -93,6 +93,20 @@ import Testing
         try expectEqualKeys(world)
     }
 
+    @Test func `a cut-over holds back every replica that a sentinel could promote`() throws {
+        let world = try following(isWatched: true)
+        // The sentinel also lists the import, with port 0.
+        world.watchedReplicas = [90: "slave", 91: "s_down,slave", 0: "slave"]
+        for port in [world.model.shards[0].port + 1, 90] {
+            world.silentPort = port
+            #expect(world.finish(sparing: nil)?.contains("s:\(port) does not answer") == true)
+            world.silentPort = nil
+            #expect(world.finish(sparing: port) == "the source has a new replica, s:\(port)")
+        }
+        world.silentPort = 91
+        try expectEqualKeys(world)
+    }
+
     @Test(arguments: 1...2 as ClosedRange<UInt64>)
     func `a Redis Cluster that reshards goes into database 0`(seed: UInt64) throws {
         let world = ImportWorld(seed: seed, shards: 3, databaseCount: 4)

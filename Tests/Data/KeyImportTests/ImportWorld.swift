@@ -37,6 +37,10 @@ final class ImportWorld {
     private let merges: Bool
     /// Whether a sentinel names the source.
     private let isWatched: Bool
+    /// The flags of the replicas that only the sentinel lists, by port.
+    var watchedReplicas: [UInt16: String] = [:]
+    /// This replica of a watched source does not answer.
+    var silentPort: UInt16?
     /// The cluster refuses so many of the next `SELECT`.
     var selectRefusals = 0
     /// How often the copy has begun anew.
@@ -97,13 +101,21 @@ final class ImportWorld {
 
     private var sentinels: [SentinelReport] {
         let port = model.shards[0].port
-        return isWatched ? [try! SentinelReport(naming: port, epoch: Int(port))] : []
+        guard isWatched else { return [] }
+        return [try! SentinelReport(naming: port, epoch: Int(port), replicas: watchedReplicas)]
     }
 
     private func reports(of topology: SourceTopology?) -> [SourceReport] {
         var topology = topology
         topology?.update(sentinels: sentinels)
-        return (topology?.addresses ?? []).compactMap { try? model.report(at: $0) }
+        return (topology?.addresses ?? []).compactMap { try? report(at: $0) }
+    }
+
+    private func report(at address: ImportAddress) throws -> SourceReport? {
+        let ports = [model.shards[0].port + 1] + watchedReplicas.keys
+        guard isWatched, ports.contains(address.port) else { return try model.report(at: address) }
+        guard address.port != silentPort else { return nil }
+        return try SourceReport(of: address, info: "redis_version:8.8.0\nrole:slave")
     }
 
     var source: [String: String] { model.keys }
@@ -146,10 +158,15 @@ final class ImportWorld {
 
     /// - Returns: Whether the cut-over has begun.
     @discardableResult
-    func finish() -> Bool {
+    func finish() -> Bool { finish(sparing: nil) == nil }
+
+    /// - Parameter port: The writers of this replica are not held back.
+    /// - Returns: Why the cut-over has not begun; nil if it has.
+    func finish(sparing port: UInt16?) -> String? {
         let reports = reports(of: session.topology)
         carryOut(session.observe(reports, sentinels: sentinels, since: now.instant, at: now))
-        return session.finish(paused: session.sourceAddresses, since: now.instant) == nil
+        let replicas = (session.topology?.candidates ?? []).filter { $0.port != port }
+        return session.finish(paused: session.sourceAddresses + replicas, since: now.instant)
     }
 
     func write(until deadline: Instant) { session.write(until: deadline) }
@@ -416,9 +433,15 @@ extension ImportWorld {
 }
 
 extension SentinelReport {
-    init(naming port: UInt16, epoch: Int, flags: String = "master") throws {
-        let replies = [["flags", flags, "config-epoch", "\(epoch)"], ["s", "\(port)"]]
-        try self.init(replies.map { Reply.list($0.map { .bulk(Array($0.utf8)) }) })
+    /// - Parameter replicas: Their flags, by port.
+    init(
+        naming port: UInt16, epoch: Int, flags: String = "master", replicas: [UInt16: String] = [:]
+    ) throws {
+        func list(_ words: String...) -> Reply { .list(words.map { .bulk(Array($0.utf8)) }) }
+        try self.init([
+            list("flags", flags, "config-epoch", "\(epoch)"), list("s", "\(port)"),
+            .list(replicas.map { list("ip", "s", "port", "\($0.key)", "flags", $0.value) }),
+        ])
     }
 }
 

@@ -193,7 +193,10 @@ extension ImportSession {
                 report.history == source.stream.position?.history
             else { return "\(address) does not answer as the primary that it was" }
         }
-        return nil
+        return topology.candidates.first { topology.report(of: $0) == nil }.map {
+            "the replica \($0) does not answer, and the sentinels could promote it; let this "
+                + "node reach it, or stop it"
+        }
     }
 
     /// Clients write to the sources no more, so their streams end where the latest reports say.
@@ -207,6 +210,9 @@ extension ImportSession {
         if let cutOverObstacle { return cutOverObstacle }
         guard sourceAddresses.allSatisfy(paused.contains) else {
             return "the source has other primaries now"
+        }
+        if let replica = topology?.candidates.first(where: { !paused.contains($0) }) {
+            return "the source has a new replica, \(replica)"
         }
         for number in sources.indices {
             sources[number].end = sources[number].address.flatMap {

@@ -6,29 +6,47 @@ package struct SentinelReport: Sendable {
     /// Each failover raises it.
     let epoch: UInt64
     let isFailingOver: Bool
+    /// The replicas that the sentinel does not take for dead. It may promote one that has lost its
+    /// link to the primary.
+    let replicas: [ImportAddress]
 
     /// While a failover ends, only the second reply names the promoted replica.
     package static func requests(for name: String) -> [[UInt8]] {
-        [request("SENTINEL", "MASTER", name), request("SENTINEL", "GET-MASTER-ADDR-BY-NAME", name)]
+        ["MASTER", "GET-MASTER-ADDR-BY-NAME", "REPLICAS"].map { request("SENTINEL", $0, name) }
     }
 
     /// - Parameter replies: To ``requests(for:)``.
     /// - Throws: ``ImportError/refused(_:)`` unless it is a sentinel that knows the name.
     package init(_ replies: [Reply]) throws(ImportError) {
         if let error = replies.lazy.compactMap(\.error).first { throw error }
-        let texts = replies.map { ($0.strings ?? []).map { String(decoding: $0, as: UTF8.self) } }
-        guard texts.count == 2, texts[1].count == 2 else { throw .protocolBroken }
-        func field(_ name: String) -> String? {
-            stride(from: 1, to: texts[0].count, by: 2).first { texts[0][$0 - 1] == name }
-                .map { texts[0][$0] }
-        }
-        guard let primary = ImportAddress(texts[1][0][...], texts[1][1][...]),
-            let epoch = field("config-epoch").flatMap({ UInt64($0) })
+        guard replies.count == 3, case .list(let listed) = replies[2] else { throw .protocolBroken }
+        let (server, words) = (Server(replies[0]), Server(replies[1]).words)
+        guard words.count == 2, let primary = ImportAddress(words[0], words[1]),
+            let epoch = server["config-epoch"].flatMap({ UInt64($0) })
         else { throw .protocolBroken }
         self.primary = primary
         self.epoch = epoch
-        isFailingOver =
-            field("flags")?.split(separator: ",").contains("failover_in_progress") == true
+        isFailingOver = server.has(flag: "failover_in_progress")
+        replicas = listed.map(Server.init).filter { !$0.has(flag: "s_down") }
+            .compactMap { ImportAddress($0["ip"], $0["port"]) }
+    }
+
+    /// A sentinel describes a server by a list in which names and values alternate.
+    private struct Server {
+        let words: [Substring]
+
+        init(_ reply: Reply) {
+            words = (reply.strings ?? []).map { String(decoding: $0, as: UTF8.self)[...] }
+        }
+
+        subscript(name: Substring) -> Substring? {
+            stride(from: 1, to: words.count, by: 2).first { words[$0 - 1] == name }
+                .map { words[$0] }
+        }
+
+        func has(flag: Substring) -> Bool {
+            self["flags"]?.split(separator: ",").contains(flag) == true
+        }
     }
 }
 
@@ -37,6 +55,8 @@ struct SentinelWatch: Sendable {
     private let sentinelCount: Int
     private var epoch: UInt64 = 0
     private(set) var primary: ImportAddress?
+    /// The living replicas by all sentinels that have this configuration. It may have repeats.
+    private(set) var replicas: [ImportAddress] = []
     /// Why another server may be the primary now, or soon; nil if nothing suggests that.
     private(set) var obstacle: String?
 
@@ -55,6 +75,7 @@ struct SentinelWatch: Sendable {
         }
         let named = reports.filter { $0.epoch == newest }.map(\.primary)
         if !named.contains(where: { $0 == primary }) { primary = named[0] }
+        replicas = reports.filter { $0.epoch == newest }.flatMap(\.replicas)
         epoch = newest
         obstacle = reports.contains(where: \.isFailingOver) ? "the sentinels are failing over" : nil
     }

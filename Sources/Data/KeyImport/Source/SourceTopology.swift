@@ -52,7 +52,8 @@ package struct SourceTopology: Sendable {
     /// Begins a round with the reports of the sentinels that have answered.
     package mutating func update(sentinels: [SentinelReport]) {
         watch?.update(sentinels)
-        if let named = watch?.primary { addresses = ([named] + addresses).withoutRepeats }
+        guard let watch, let named = watch.primary else { return }
+        addresses = ([named] + addresses + watch.replicas).withoutRepeats
     }
 
     /// Takes the reports of the nodes that have answered in one round.
@@ -82,12 +83,16 @@ package struct SourceTopology: Sendable {
         } ?? watch?.obstacle
     }
 
-    /// The replicas that sentinels could promote, of those that have answered in the latest round.
+    /// The replicas that sentinels could promote: all that they or the primary list, and all others
+    /// that have answered in the latest round.
     ///
     /// A primary that holds its writers back holds its sentinels too, so they take it for dead.
     /// These replicas must then hold writers back as well.
     package var candidates: [ImportAddress] {
-        watch == nil ? [] : reports.filter { !$0.isPrimary }.map(\.address)
+        guard let watch else { return [] }
+        let linked = reports.filter { isPrimary($0.address) }.flatMap(\.replicas)
+        let answered = reports.filter { !$0.isPrimary }.map(\.address)
+        return (linked + watch.replicas + answered).filter { !isPrimary($0) }.withoutRepeats
     }
 
     var isCluster: Bool { !ids.isEmpty }
@@ -135,6 +140,7 @@ package struct SourceTopology: Sendable {
             others = report.replicas
         }
         if !reports.isEmpty { primaries = [Primary(address: present, slots: .all)] }
+        others += watch?.replicas ?? []
         addresses = ([present] + formerPrimaries + others).withoutRepeats
     }
 
