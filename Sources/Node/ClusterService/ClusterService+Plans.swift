@@ -98,6 +98,8 @@ package struct ChangePlan: Hashable, Sendable {
         case replaces(String, names: [String])
         /// The user `default` of a backup would open a closed cluster.
         case keepsDefaultUser
+        /// Users of the keyspace `slots` come into `databases`. Their `db=0` was never stored.
+        case opensAllDatabases
         /// The client uses the token of this name, and a backup has another one.
         case keepsToken(String)
         /// The rules of a user give keys, but not the commands that find their nodes.

@@ -229,6 +229,18 @@ import Testing
         }
     }
 
+    @Test func `the plan warns that users of slots can use every database`() async throws {
+        try await RunningAPI.run { api in
+            api.cluster.close()
+            api.cluster.chooseDatabases()
+            for (users, warning) in [([], nil), ([Self.user("app", nil)], "db=0")] {
+                var request = Exchanges.restoreUsers(users)
+                request.fields["Authorization"] = "Bearer admin"
+                try await expect(request, blockedBy: nil, warning: warning, at: api)
+            }
+        }
+    }
+
     @Test func `the operator keeps token and role`() async throws {
         try await RunningAPI.run { api in
             api.cluster.close()

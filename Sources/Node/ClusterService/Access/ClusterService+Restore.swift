@@ -78,6 +78,9 @@ extension ClusterService {
         let view = try await planningView()
         var warnings: [ChangePlan.Warning] = []
         let users = restoredUsers(of: backup, wasClosed: wasClosed, in: view.state, &warnings)
+        if view.state.hasDatabases, !backup.hasDatabases, !backup.access.users.isEmpty {
+            warnings.append(.opensAllDatabases)
+        }
         let kept = keptToken ?? tokenOfCaller(replacedBy: backup, in: view.state)
         if let kept { warnings.append(.keepsToken(kept)) }
         let tokens = backup.access.tokens.filter { $0.name != kept }

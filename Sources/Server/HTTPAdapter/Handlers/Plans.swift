@@ -122,6 +122,9 @@ extension ChangePlan.Warning {
         case .keepsDefaultUser:
             "the user 'default' of the backup needs no password, and would open this cluster; it "
                 + "is left out"
+        case .opensAllDatabases:
+            "the backup has the keyspace slots; here its users can use every database, also those "
+                + "that were made with db=0"
         case .userCannotFindNodes:
             "client libraries cannot connect to a cluster without CLUSTER SLOTS and COMMAND; add "
                 + "+@handshake as the last rule"

@@ -162,6 +162,20 @@ final class StubCluster: ControlPlane {
         }
     }
 
+    /// Gives the first member all slots, in the keyspace `databases`.
+    func chooseDatabases() {
+        let slots = published.view.state.slots
+        for shard in Self.shardIDs[1...2] {
+            apply(.unassignSlots(slots.slots(of: shard), from: shard))
+        }
+        apply(.assignSlots([Self.assignment(0, 5_461, 16_383)]))
+        publish { view in
+            var state = view.state
+            state.settings.keyspace = .databases
+            return Self.view(state, applied: view.raft.applied.rawValue)
+        }
+    }
+
     /// What the engine does several times a second: jobs go on, and waiters are checked.
     func tick() {
         let (view, script) = state.withLock { ($0.view, $0.script) }
