@@ -48,7 +48,7 @@ private struct StubImports: KeyImports {
     private static let streams = ["watchEvents", "getShardRDB"]
     /// Each request measures anew, and names the nodes that it has not reached.
     private static let measurements = ["getHotKeys"]
-    /// In the keyspace `slots` no primary has the databases, so the list names the asked node.
+    /// These are asked in the keyspace `databases`. In `slots` no node has any.
     private static let ofDatabases = ["listDatabases"]
     private let contract: Contract
 
@@ -91,7 +91,7 @@ private struct StubImports: KeyImports {
     @Test func `every read has the same answer at another node`() async throws {
         for operation in contract.operations
         where operation.path.hasPrefix("/v1/")
-            && !(Self.streams + Self.measurements + Self.ofDatabases).contains(operation.id)
+            && !(Self.streams + Self.measurements).contains(operation.id)
             && (operation.method == "GET" || operation.id == "verifyShard")
         {
             let exchange = try #require(
@@ -100,6 +100,7 @@ private struct StubImports: KeyImports {
                 for api in [first, second] {
                     api.cluster.follow { $0.holdsJobs = true }
                     exchange.setUp(api.cluster)
+                    if Self.ofDatabases.contains(operation.id) { api.cluster.chooseDatabases() }
                 }
                 var request =
                     operation.isAboutOneNode
