@@ -213,6 +213,8 @@ private final class CopyWorld {
         let databases: [Database?] = hasDatabases ? RandomWriter.slots.map { Database($0) } : [nil]
         for database in databases {
             (copy.store.database, source.store.database) = (database, database)
+            // Only the source knows of reads that found nothing. The digests have the stored time.
+            let ignoring = ignoring.union(["seen-time"])
             let difference = try copy.firstDifference(from: source, ignoring: ignoring)?.after(
                 writer.history)
             let text = difference?.description ?? ""

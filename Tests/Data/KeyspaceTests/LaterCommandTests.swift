@@ -133,6 +133,25 @@ import Testing
             """)
     }
 
+    @Test func `a consumer that polls in vain is seen, and writes nothing`() throws {
+        let (server, tape) = (StoreServer(), EffectTape())
+        server.keyspace.setSink(tape)
+        for line in ["XGROUP CREATE s g 0 MKSTREAM", "XREADGROUP GROUP g a STREAMS s >"] {
+            _ = server.store.send(line: line)
+        }
+        let slot = keySlot("s")
+        let (effects, digest) = (tape.bytes, server.keyspace.digest(of: slot).digest)
+        for line in ["XREADGROUP GROUP g a STREAMS s >", "XAUTOCLAIM s g a 0 0", "XCLAIM s g a 0 1"] {
+            server.store.now += 10
+            _ = server.store.send(line: line)
+            #expect(Self.send("XINFO CONSUMERS s g", to: server.store).contains("idle :0 "))
+            let full = Self.send("XINFO STREAM s FULL", to: server.store)
+            #expect(full.contains("seen-time :\(server.store.now)"))
+        }
+        #expect(tape.bytes == effects)
+        #expect(server.keyspace.digest(of: slot).digest == digest)
+    }
+
     @Test func `the lag of a group stays right when its stream is trimmed`() throws {
         try play(
             """

@@ -30,11 +30,17 @@ struct StreamConsumer: StreamNamed {
     static let never: Int64 = -1
 
     let name: [UInt8]
-    /// Unix milliseconds of its last attempt to read or claim.
+    /// Unix milliseconds of its last read or claim that had an effect.
     var seenTime: Int64
+    /// Unix milliseconds of a later attempt that found nothing. Only this store knows it: it is no
+    /// part of effects, copies and digests, so that a consumer that polls writes nothing.
+    var attemptTime: Int64 = .min
     /// Unix milliseconds of its last read or claim that made an entry pending.
     var activeTime = never
     var pending = PagedList<StreamID>()
+
+    /// Unix milliseconds of its last attempt to read or claim, as far as this store knows.
+    var lastSeenTime: Int64 { max(seenTime, attemptTime) }
 
     fileprivate var byteCount: Int { 48 + name.count + pending.byteCount }
 }
@@ -88,12 +94,17 @@ struct ConsumerGroup: StreamNamed {
     mutating func touchConsumer(_ name: UnsafeRawBufferPointer, at time: Int64) -> ConsumerIndex {
         if let index = consumers.index(named: name) {
             consumers[index].seenTime = time
+            consumers[index].attemptTime = .min
             return index
         }
         let consumer = StreamConsumer(name: Array(name), seenTime: time)
         consumerByteCount += consumer.byteCount
         consumers.insert(consumer, at: consumers.lowerBound(named: name))
         return consumers.lowerBound(named: name)
+    }
+
+    mutating func setAttemptTime(of consumer: ConsumerIndex, to time: Int64) {
+        consumers[consumer].attemptTime = time
     }
 
     mutating func setActiveTime(of consumer: ConsumerIndex, to time: Int64) {

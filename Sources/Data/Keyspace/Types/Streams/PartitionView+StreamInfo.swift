@@ -37,7 +37,7 @@ extension PartitionView {
             reply.map(4)
             reply.name(of: consumer)
             reply.pair("pending", consumer.pending.count)
-            reply.pair("idle", max(0, call.time &- consumer.seenTime))
+            reply.pair("idle", max(0, call.time &- consumer.lastSeenTime))
             let isActive = consumer.activeTime != StreamConsumer.never
             reply.pair("inactive", isActive ? max(0, call.time &- consumer.activeTime) : -1)
         }
@@ -78,7 +78,7 @@ extension ReplyWriter {
             for consumer in group.consumers {
                 map(5)
                 name(of: consumer)
-                pair("seen-time", consumer.seenTime)
+                pair("seen-time", consumer.lastSeenTime)
                 pair("active-time", consumer.activeTime)
                 pending(
                     group.pendingEntries(of: consumer), count: consumer.pending.count, limit: limit,

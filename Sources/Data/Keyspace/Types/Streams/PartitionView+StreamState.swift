@@ -140,16 +140,17 @@ extension PartitionView {
         }
     }
 
-    /// Records that a consumer has asked and got nothing. That brings nothing for other waiters.
+    /// Records that a consumer has asked and got nothing. As in Redis, that is a write only if it
+    /// creates the consumer. It brings nothing for other waiters.
     mutating func noteAttempt(
         of name: UnsafeRawBufferPointer, at time: Int64, in handle: GroupHandle
     ) {
-        let isNew = deliver(in: handle) { group, _ in
-            let seenTime = group.consumers.index(named: name).map { group.consumers[$0].seenTime }
-            group.touchConsumer(name, at: time)
-            return seenTime != time
+        if let index = handle.group.consumers.index(named: name) {
+            handle.change { group, _ in group.setAttemptTime(of: index, to: time) }
+            // A page that a running copy shares has been duplicated, perhaps with another size.
+            return countMemory(of: handle.entry)
         }
-        guard isNew else { return }
+        deliver(in: handle) { group, _ in _ = group.touchConsumer(name, at: time) }
         didChangeGroups(of: handle.entry, signalsWaiters: false)
         propagateDelivery([], to: name, in: handle)
     }
