@@ -140,8 +140,8 @@ extension StorePartition {
             return entry
         }
         let capacity = entry.valueCapacity
-        // Memory that a much shorter value would waste is given back.
-        guard value.count <= capacity, capacity <= 64 || value.count > capacity / 4,
+        // A block that would be half empty is given back, as in `splice`.
+        guard value.count <= capacity, capacity <= 64 || value.count > capacity / 2,
             entry.type == .string, !contents.pins.holds(entry)
         else { return move(entry, withString: value) }
         entry.setValue(value)

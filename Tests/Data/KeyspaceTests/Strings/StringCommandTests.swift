@@ -7,6 +7,15 @@ import Testing
 
 /// What the random requests of the grammar do not reach.
 @Suite struct StringCommandTests {
+    @Test(arguments: [100, 1_000, 100_000])
+    func `a string of half the length does not keep the old block`(length: Int) {
+        let store = StoreHarness()
+        for (key, count) in [("a", length), ("a", length / 2), ("b", length / 2)] {
+            _ = store.send("SET", key, String(repeating: "v", count: count))
+        }
+        #expect(store.send("MEMORY", "USAGE", "a") == store.send("MEMORY", "USAGE", "b"))
+    }
+
     private func expectRepliesOfRedis(to requests: [[String]]) throws {
         let redis = try RedisServer(isCluster: false)
         var store = StoreHarness()
