@@ -135,7 +135,7 @@ extension ImportAccess: WireCodable {
         self.init(
             of: job, username: user, password: password,
             nodes: try reader.list("source nodes", limit: Self.nodeLimit), history: history)
-        // These two fields have at least two bytes.
+        // The login at the sentinels is optional. If it is there, it takes two bytes or more.
         guard reader.remaining >= 2 else { return }
         sentinelUsername = try reader.optionalText("sentinel user", limit: nameByteLimit)
         sentinelPassword = try reader.text("sentinel password", limit: nameByteLimit)

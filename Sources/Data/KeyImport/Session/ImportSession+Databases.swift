@@ -46,7 +46,8 @@ extension ImportSession {
         }
     }
 
-    /// Rule 3.
+    /// Whether the database was emptied or swapped at that time or later. If so, a value that was
+    /// requested at that time may be outdated.
     func isReplaced(_ database: Database?, since time: Instant) -> Bool {
         database.flatMap { databases.replacedAt[$0] }.map { $0 >= time } ?? false
     }

@@ -166,7 +166,7 @@ struct KeyWriter {
                 // Only a primary with a lease answers both requests without an error.
                 bytes += request("WAIT", "\(replicaCount)", "500") + request("DBSIZE")
                 if hasDatabases { bytes += request("INFO", "keyspace") }
-            case .piece, .end, .selection: preconditionFailure("it is made when it is sent")
+            case .piece, .end, .selection: preconditionFailure("such a request is never queued")
             }
             asked.append(next)
             _ = unsent.popFirst()
