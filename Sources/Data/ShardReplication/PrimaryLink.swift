@@ -117,10 +117,11 @@ package struct PrimaryLink: Identifiable, Sendable {
         guard store.followers?.contains(request.node) ?? true else {
             throw .refused("the primary does not list the node as a replica, or not yet")
         }
+        // A bootstrap attaches the replicas before it chooses the keyspace. A replica tries again.
         guard request.keyspace == store.keyspaceKind else {
             throw .refused(
                 "the primary has the keyspace '\(store.keyspaceKind)', and the replica "
-                    + "'\(request.keyspace)'; both must have the log of the same cluster")
+                    + "'\(request.keyspace)'; one of them has not applied the bootstrap yet")
         }
         let (start, end, mark) = store.log.withBacklog { ($0.start, $0.end, $0.marks.last) }
         if let position = request.position {

@@ -91,7 +91,9 @@ import Testing
         let reason = world.nodes[1].replicator.ended.last?.end.description ?? ""
         #expect(
             reason.contains("the primary has the keyspace 'databases', and the replica 'slots'"))
+        // The replica does not wait for its next attempt once it knows the keyspace.
         world.lead(0, since: 1)
+        #expect(world.nodes[1].replicator.primary != nil)
         #expect(world.converge(0))
     }
 
