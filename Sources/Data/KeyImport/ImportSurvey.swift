@@ -151,7 +151,7 @@ package struct ImportSurvey: Hashable, Sendable {
         for target in targets {
             let shortage = target.shortage(
                 in: slots[target.address] ?? [], of: byteCounts, isUpload: order.upload != nil,
-                terms)
+                hasDatabases: routes.databaseCount != nil, terms)
             guard let shortage else { continue }
             switch shortage.outcome {
             case .mayRefuse: shortages.append(shortage)

@@ -30,8 +30,10 @@ package struct ImportTarget: Hashable, Sendable {
     ///   - slots: Those of this primary.
     ///   - byteCounts: For each slot, the memory of the keys that come.
     ///   - isUpload: Its client has estimated these, and may be a quarter too low.
+    ///   - hasDatabases: Whether the keyspace is `databases`, which has one shard for ever.
     func shortage(
-        in slots: [HashSlot], of byteCounts: [Double], isUpload: Bool, _ terms: ImportTerms
+        in slots: [HashSlot], of byteCounts: [Double], isUpload: Bool, hasDatabases: Bool,
+        _ terms: ImportTerms
     ) -> MemoryShortage? {
         let limit = terms.change["maxmemory"].flatMap { Int($0) } ?? limit
         let policy = terms.change["maxmemory-policy"] ?? policy
@@ -60,7 +62,7 @@ package struct ImportTarget: Hashable, Sendable {
         }
         return MemoryShortage(
             address: address, outcome: outcome, need: need, used: usedByteCount, limit: limit,
-            policy: policy,
+            policy: policy, hasDatabases: hasDatabases,
             isLimitOfCluster: (terms.change["maxmemory"] ?? terms.parameters["maxmemory"])
                 == "\(limit)")
     }
@@ -109,6 +111,7 @@ package struct MemoryShortage: Hashable, Sendable {
     let used: Int
     let limit: Int
     let policy: String
+    let hasDatabases: Bool
     /// The cluster's `maxmemory` replaces the node's option.
     let isLimitOfCluster: Bool
 }
@@ -126,6 +129,6 @@ extension MemoryShortage: CustomStringConvertible {
             case .evictsOthers: "with \(policy) it could evict keys that it has now"
             }
         return "\(address) uses \(used) bytes and would get about \(need) more, but \(setting) is "
-            + "\(limit): \(consequence); raise that limit, or add shards"
+            + "\(limit): \(consequence); raise that limit" + (hasDatabases ? "" : ", or add shards")
     }
 }

@@ -8,14 +8,15 @@ import Testing
     private static let slot = keySlot("k")
 
     private func shortage(
-        _ policy: String, used: Int, isUpload: Bool = false, _ terms: ImportTerms = ImportTerms()
+        _ policy: String, used: Int, isUpload: Bool = false, hasDatabases: Bool = false,
+        _ terms: ImportTerms = ImportTerms()
     ) -> MemoryShortage? {
         let target = ImportTarget(
             ImportAddress(host: "h", port: 1), keyCount: used == 0 ? 0 : 1,
             info: "maxmemory:1000\r\nused_memory:\(used)\r\nmaxmemory_policy:\(policy)")
         var byteCounts = [Double](repeating: 0, count: HashSlot.count)
         byteCounts[Self.slot.index] = 800
-        return target.shortage(in: [Self.slot], of: byteCounts, isUpload: isUpload, terms)
+        return target.shortage(in: [Self.slot], of: byteCounts, isUpload: isUpload, hasDatabases: hasDatabases, terms)
     }
 
     @Test func `without eviction, only keys of the same slot can make room`() {
@@ -38,6 +39,12 @@ import Testing
         let larger = ImportTerms(planned: ["maxmemory": "1100"])
         #expect(shortage("allkeys-lru", used: 34, isUpload: true, larger) == nil)
         #expect(shortage("allkeys-lru", used: 35, isUpload: true, larger)?.outcome == .evictsOthers)
+    }
+
+    @Test(arguments: [false, true])
+    func `only a cluster with slots is advised to add shards`(hasDatabases: Bool) throws {
+        let found = try #require(shortage("noeviction", used: 900, hasDatabases: hasDatabases))
+        #expect(found.description.hasSuffix(hasDatabases ? "raise that limit" : "or add shards"))
     }
 
     @Test func `the keys of an earlier run are not those of others`() {

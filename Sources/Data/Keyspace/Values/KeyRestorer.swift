@@ -46,7 +46,8 @@ package final class KeyRestorer {
     private static let restartLimit = 3
     /// The elements of a piece take at most about so many bytes more in the store.
     private static let pieceOverhead = 256 << 10
-    private static let fullMemory = "its memory is full; raise maxmemory, or add a shard"
+    private static let fullMemory =
+        "its memory is full; raise maxmemory, or in the keyspace slots add a shard"
 
     private var request = ReplyWriter(capacity: 256)
     private var reply = ReplyWriter(capacity: 64)
