@@ -5,6 +5,18 @@ import Testing
 @testable import emberctl
 
 struct StatusTests {
+    @Test func `a local cluster with databases shows its spares, and no slots`() {
+        let all = [SlotRangeDocument(start: 0, end: 16_383)]
+        let nodes = [("primary", all), ("replica", all), ("primary", [])].map { role, slots in
+            DevStatus.Node(number: 1, address: "a", api: "b", pid: 1, role: role, slots: slots)
+        }
+        let lines = DevStatus(directory: "d", nodes: nodes, hasDatabases: true).lines.prefix(4)
+        let ends = lines.map {
+            $0.rendered(inColor: false).split(separator: " ").suffix(2).joined(separator: " ")
+        }
+        #expect(ends == ["ROLE DATABASES", "primary all", "replica all", "spare -"])
+    }
+
     /// A busy shard of two, and a spare.
     private func status(host: String, zone: String, lag: Int = 100) throws -> ClusterStatus {
         let ids = ["1", "2", "3"].map { String(repeating: $0, count: 40) }

@@ -215,11 +215,13 @@ struct BackupSummary: Encodable {
     }
 
     func show(as output: OutputFormat, _ verb: String) throws {
-        var table = Table(["SHARD", "SLOTS", "KEYS", "SIZE"], rightAligned: ["KEYS", "SIZE"])
+        let hasDatabases = keyspace == KeyspaceArgument.databases.rawValue
+        let title = hasDatabases ? "DATABASES" : "SLOTS"
+        var table = Table(["SHARD", title, "KEYS", "SIZE"], rightAligned: ["KEYS", "SIZE"])
         for shard in shards.sorted(by: { $0.slots.first?.start ?? 0 < $1.slots.first?.start ?? 0 })
         {
             table.add(plain: [
-                Format.id(shard.shard_id), Format.slots(shard.slots), Format.count(shard.key_count),
+                Format.id(shard.shard_id), Format.share(shard.slots, hasDatabases: hasDatabases), Format.count(shard.key_count),
                 Format.bytes(shard.byte_count),
             ])
         }

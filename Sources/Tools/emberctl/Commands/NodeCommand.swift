@@ -32,10 +32,12 @@ struct NodeCommand: ParsableCommand {
                 rightAligned: [title])
             for node in nodes {
                 let databases = node.slot_count > 0 ? "all" : "-"
+                let isSpare = hasDatabases && node.role == "primary" && node.slot_count == 0
+                let role = isSpare ? "spare" : node.role
                 let texts = [
                     Format.id(node.id), node.shownAddress,
                     node.host.isEmpty ? "-" : Endpoint.authority(node.host, node.http_port),
-                    node.role + (node.is_leaving == true ? ",leaving" : ""),
+                    role + (node.is_leaving == true ? ",leaving" : ""),
                     Format.id(node.shard_id),
                     hasDatabases ? databases : Format.count(node.slot_count),
                     node.zone.isEmpty ? "-" : node.zone,

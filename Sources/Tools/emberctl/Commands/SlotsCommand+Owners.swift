@@ -16,10 +16,12 @@ extension SlotsCommand {
             let ranges = try client.list("/v1/slots", \SlotListDocument.ranges)
             try options.output.print(ranges) {
                 let topology = try client.topology()
-                var table = Table(["SLOTS", "SHARD", "PRIMARY"])
+                let hasDatabases = try client.hasDatabases()
+                var table = Table([hasDatabases ? "DATABASES" : "SLOTS", "SHARD", "PRIMARY"])
                 for range in ranges {
+                    let slots = [SlotRangeDocument(start: range.start, end: range.end)]
                     table.add(plain: [
-                        Format.slots([SlotRangeDocument(start: range.start, end: range.end)]),
+                        Format.share(slots, hasDatabases: hasDatabases),
                         range.shard_id.map(Format.id) ?? "-",
                         range.primary_id.map(topology.name(ofNode:)) ?? "-",
                     ])

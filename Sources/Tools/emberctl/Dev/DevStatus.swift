@@ -16,13 +16,35 @@ struct DevStatus: Encodable {
 
     var directory: String
     var nodes: [Node]
+    /// Whether the keyspace is `databases`.
+    var hasDatabases: Bool
 
+    private enum CodingKeys: String, CodingKey { case directory, nodes }
+
+    var lines: [StyledText] {
+        let title = hasDatabases ? "DATABASES" : "SLOTS"
+        var table = Table(["NODE", "ADDRESS", "API", "PROCESS", "ROLE", title])
+        for node in nodes {
+            let slots = node.slots ?? []
+            let role = node.role.map { hasDatabases && slots.isEmpty ? "spare" : $0 }
+            table.add([
+                "\(node.number)", "\(node.address)", "\(node.api)",
+                node.pid == nil ? "\("stopped", .red)" : "\("running", .green)",
+                "\(role ?? "-")", "\(Format.share(slots, hasDatabases: hasDatabases))",
+            ])
+        }
+        return table.lines + ["", "Data and logs are in \(directory)."]
+    }
+}
+
+extension DevStatus {
     init(of cluster: DevCluster) {
         let processes = DevNode.processes()
         let running = cluster.nodes.filter { processes[$0.dataDirectory] != nil }
         let topology = try? cluster.context(for: running).client(retryTimeout: .seconds(6))
             .get("/v1/topology", as: TopologyDocument.self)
         directory = cluster.directory
+        hasDatabases = cluster.shape.keyspace == .databases
         nodes = cluster.nodes.map { node in
             let member = topology?.nodes.first { $0.address == node.address }
             return Node(
@@ -30,17 +52,5 @@ struct DevStatus: Encodable {
                 pid: processes[node.dataDirectory], id: member?.id, role: member?.role,
                 slots: member.flatMap { topology?.shard(withID: $0.shard_id)?.slots })
         }
-    }
-
-    var lines: [StyledText] {
-        var table = Table(["NODE", "ADDRESS", "API", "PROCESS", "ROLE", "SLOTS"])
-        for node in nodes {
-            table.add([
-                "\(node.number)", "\(node.address)", "\(node.api)",
-                node.pid == nil ? "\("stopped", .red)" : "\("running", .green)",
-                "\(node.role ?? "-")", "\(Format.slots(node.slots ?? []))",
-            ])
-        }
-        return table.lines + ["", "Data and logs are in \(directory)."]
     }
 }

@@ -83,6 +83,11 @@ enum Format {
         return ranges.isEmpty ? "-" : shown.joined(separator: ",") + more
     }
 
+    /// The slots of a shard. In the keyspace `databases` a shard has all databases, or none.
+    static func share(_ ranges: [SlotRangeDocument], hasDatabases: Bool) -> String {
+        hasDatabases && !ranges.isEmpty ? "all" : slots(ranges)
+    }
+
     /// A name of the API as words: `handing over` for `handing_over`.
     static func words(_ name: String) -> String { String(name.map { $0 == "_" ? " " : $0 }) }
 
