@@ -16,7 +16,8 @@ import Testing
             info: "maxmemory:1000\r\nused_memory:\(used)\r\nmaxmemory_policy:\(policy)")
         var byteCounts = [Double](repeating: 0, count: HashSlot.count)
         byteCounts[Self.slot.index] = 800
-        return target.shortage(in: [Self.slot], of: byteCounts, isUpload: isUpload, hasDatabases: hasDatabases, terms)
+        return target.shortage(
+            in: [Self.slot], of: byteCounts, isUpload: isUpload, hasDatabases: hasDatabases, terms)
     }
 
     @Test func `without eviction, only keys of the same slot can make room`() {

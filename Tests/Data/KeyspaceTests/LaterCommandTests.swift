@@ -141,7 +141,9 @@ import Testing
         }
         let slot = keySlot("s")
         let (effects, digest) = (tape.bytes, server.keyspace.digest(of: slot).digest)
-        for line in ["XREADGROUP GROUP g a STREAMS s >", "XAUTOCLAIM s g a 0 0", "XCLAIM s g a 0 1"] {
+        for line in [
+            "XREADGROUP GROUP g a STREAMS s >", "XAUTOCLAIM s g a 0 0", "XCLAIM s g a 0 1",
+        ] {
             server.store.now += 10
             _ = server.store.send(line: line)
             #expect(Self.send("XINFO CONSUMERS s g", to: server.store).contains("idle :0 "))

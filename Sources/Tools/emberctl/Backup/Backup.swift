@@ -221,7 +221,8 @@ struct BackupSummary: Encodable {
         for shard in shards.sorted(by: { $0.slots.first?.start ?? 0 < $1.slots.first?.start ?? 0 })
         {
             table.add(plain: [
-                Format.id(shard.shard_id), Format.share(shard.slots, hasDatabases: hasDatabases), Format.count(shard.key_count),
+                Format.id(shard.shard_id), Format.share(shard.slots, hasDatabases: hasDatabases),
+                Format.count(shard.key_count),
                 Format.bytes(shard.byte_count),
             ])
         }

@@ -155,7 +155,8 @@ struct Restore: ParsableCommand {
             return
         }
         throw CommandError(
-            "database \(used.database) has keys, and this restore would replace its users",
+            "database \(used.database) has keys, and a whole restore replaces the users, settings "
+                + "and functions of all databases",
             hint: "add '--database 0' to restore only the keys")
     }
 
