@@ -41,12 +41,6 @@ final class SlotSnapshot: @unchecked Sendable {
         case object(any ValueSnapshot, ValueOutput)
     }
 
-    fileprivate enum PassedKey {
-        case saved
-        /// It did not exist at the snapshot's moment.
-        case new
-    }
-
     fileprivate struct LargeValue {
         let key: [UInt8]
         /// See ``CopyAlias``. Only commands have one.
@@ -68,9 +62,7 @@ final class SlotSnapshot: @unchecked Sendable {
 
     /// The reversed hash at which the walk goes on; nil after its end.
     fileprivate var position: UInt32? = 0
-    /// Keys that the walk passes by.
-    fileprivate var passed: [[UInt8]: PassedKey] = [:]
-    fileprivate var passedByteCount = 0
+    fileprivate var passed = PassedKeys()
     fileprivate var small = PieceQueue()
     /// The last one is read next.
     fileprivate var large: [LargeValue] = []
@@ -96,7 +88,7 @@ final class SlotSnapshot: @unchecked Sendable {
     }
 
     /// Memory of what waits for the reader, without shared values.
-    var byteCount: Int { passedByteCount + small.byteCount + (catchUp?.byteCount ?? 0) }
+    var byteCount: Int { passed.byteCount + small.byteCount + (catchUp?.byteCount ?? 0) }
 }
 
 /// Pieces in the order of their arrival.
@@ -160,13 +152,18 @@ extension StorePartition {
         for value in snapshot.large {
             if case .string(let pin, _, _) = value.source { contents.pins.remove(pin) }
         }
-        (snapshot.position, snapshot.passedByteCount) = (nil, 0)
-        let isLarge = !snapshot.large.isEmpty || snapshot.passed.count > 4_096
+        snapshot.position = nil
+        let isLarge = !snapshot.large.isEmpty || snapshot.byteCount > 256 << 10
         let rest = SlotSnapshot(snapshot.slot, form: snapshot.form, byteLimit: 0)
         swap(&rest.large, &snapshot.large)
         swap(&rest.passed, &snapshot.passed)
-        (snapshot.small, snapshot.catchUp) = (PieceQueue(), nil)
-        if isLarge { contents.lazyFree?(1) { (rest.large, rest.passed) = ([], [:]) } }
+        swap(&rest.small, &snapshot.small)
+        swap(&rest.catchUp, &snapshot.catchUp)
+        guard isLarge else { return }
+        contents.lazyFree?(1) {
+            (rest.large, rest.passed) = ([], PassedKeys())
+            (rest.small, rest.catchUp) = (PieceQueue(), nil)
+        }
     }
 
     /// Ends the snapshots of a slot that loses all its keys, or those of all slots.
@@ -201,10 +198,9 @@ extension StorePartition {
         sweepSnapshots()
         for snapshot in snapshots where snapshot.slot.rawValue == entry.slot {
             guard let position = snapshot.position, entry.hash.bitReversed >= position,
-                case let key = Array(entry.key), snapshot.passed[key] == nil
+                snapshot.passed.reason(for: entry) == nil
             else { continue }
-            snapshot.passed[key] = isNew ? .new : .saved
-            snapshot.passedByteCount += entry.keyCount + 64
+            snapshot.passed.insert(entry, as: isNew ? .new : .saved)
             if !isNew { save(entry, in: snapshot) }
         }
     }
@@ -213,10 +209,7 @@ extension StorePartition {
     @inline(never)
     func forgetIfNew(_ entry: Entry) {
         for snapshot in snapshots where snapshot.slot.rawValue == entry.slot {
-            let key = Array(entry.key)
-            guard snapshot.passed[key] == .new else { continue }
-            snapshot.passed[key] = nil
-            snapshot.passedByteCount -= entry.keyCount + 64
+            if snapshot.passed.reason(for: entry) == .new { snapshot.passed.remove(entry) }
         }
     }
 
@@ -305,11 +298,7 @@ extension StorePartition {
             cursor = table.scan(from: cursor) { entry in
                 guard entry.hash.bitReversed >= position else { return }
                 room -= entry.byteCount
-                let isPassed =
-                    !snapshot.passed.isEmpty
-                    && snapshot.passed.removeValue(forKey: Array(entry.key)) != nil
-                guard isPassed else { return save(entry, in: snapshot) }
-                snapshot.passedByteCount -= entry.keyCount + 64
+                if !snapshot.passed.remove(entry) { save(entry, in: snapshot) }
             }
         } while cursor != 0 && room > 0
         snapshot.position = cursor == 0 ? nil : cursor.bitReversed
