@@ -2,6 +2,9 @@
 /// (``Entry/expiryIndex``), so that a change or a removal finds it at once.
 /// `Heap` cannot tell an item its index.
 ///
+/// The heap doubles until it fills one block. From then on it grows and shrinks by whole blocks, so
+/// no change copies more than one.
+///
 /// The one place where an entry's expiry is kept. Times are Unix milliseconds.
 struct ExpiryQueue: ~Copyable {
     private struct Item {
@@ -10,13 +13,20 @@ struct ExpiryQueue: ~Copyable {
     }
 
     private static let initialCapacity = 16
+    /// Items in a block: 1 MiB, which is copied in a fraction of a millisecond.
+    static var blockCapacity: Int { 1 << 16 }
     static let itemByteCount = MemoryLayout<Item>.stride
 
+    /// The first block.
     private var items: UnsafeMutablePointer<Item>?
+    private var laterBlocks: [UnsafeMutablePointer<Item>] = []
     private var capacity = 0
     private(set) var count = 0
 
-    deinit { items?.deallocate() }
+    deinit {
+        items?.deallocate()
+        for block in laterBlocks { block.deallocate() }
+    }
 
     var byteCount: Int { capacity &* Self.itemByteCount }
 
@@ -28,29 +38,28 @@ struct ExpiryQueue: ~Copyable {
 
     /// Calls `body` with up to `limit` times and keys, from evenly spaced indices of the heap.
     func sample(_ limit: Int, _ body: (Int64, Entry) -> Void) {
-        guard let items else { return }
         let size = min(limit, count)
         for index in 0..<size {
-            let item = items[(2 * index + 1) * count / (2 * size)]
+            let item = self[(2 * index + 1) * count / (2 * size)]
             body(item.when, item.entry)
         }
     }
 
     /// - Parameter position: In `0..<count`.
-    func entry(at position: Int) -> Entry { items![position].entry }
+    func entry(at position: Int) -> Entry { self[position].entry }
 
     /// When the entry expires; nil when it does not.
     @inline(__always)
     func when(_ entry: Entry) -> Int64? {
-        guard entry.expires, let items else { return nil }
-        return items[Int(entry.expiryIndex)].when
+        guard entry.expires, items != nil else { return nil }
+        return self[Int(entry.expiryIndex)].when
     }
 
     /// Sets or changes when the entry expires.
     mutating func set(_ entry: Entry, when: Int64) {
         var index = Int(entry.expiryIndex)
         if !entry.expires {
-            if count == capacity { reallocate(capacity: max(Self.initialCapacity, 2 * capacity)) }
+            if count == capacity { grow() }
             index = count
             count += 1
         }
@@ -59,37 +68,51 @@ struct ExpiryQueue: ~Copyable {
 
     /// Does nothing when the entry does not expire.
     mutating func remove(_ entry: Entry) {
-        guard entry.expires, let items else { return }
+        guard entry.expires, items != nil else { return }
         let index = Int(entry.expiryIndex)
         entry.expiryIndex = Entry.noExpiry
         count -= 1
-        if index < count { sift(items[count], at: index) }
-        if capacity > Self.initialCapacity, count < capacity / 4 {
+        if index < count { sift(self[count], at: index) }
+        if capacity > Self.blockCapacity {
+            // Half a block stays free, so a count at the border does not allocate again and again.
+            guard capacity - count > Self.blockCapacity * 3 / 2 else { return }
+            laterBlocks.removeLast().deallocate()
+            capacity -= Self.blockCapacity
+        } else if capacity > Self.initialCapacity, count < capacity / 4 {
             reallocate(capacity: capacity / 2)
         }
     }
 
     /// The entry has moved to a new block.
     func replace(_ old: Entry, by new: Entry) {
-        guard old.expires, let items else { return }
+        guard old.expires, items != nil else { return }
         new.expiryIndex = old.expiryIndex
-        items[Int(old.expiryIndex)].entry = new
+        address(of: Int(old.expiryIndex)).pointee.entry = new
+    }
+
+    @inline(__always)
+    private func address(of index: Int) -> UnsafeMutablePointer<Item> {
+        if _fastPath(index < Self.blockCapacity) { return items! + index }
+        return laterBlocks[index / Self.blockCapacity - 1] + index % Self.blockCapacity
+    }
+
+    private subscript(index: Int) -> Item {
+        @inline(__always) get { address(of: index).pointee }
     }
 
     /// Puts the item where it belongs, starting at an index that is free to use.
     private func sift(_ item: Item, at start: Int) {
-        guard let items else { preconditionFailure("a queue without memory") }
         var index = start
-        while index > 0, item.when < items[(index - 1) / 2].when {
-            put(items[(index - 1) / 2], at: index)
+        while index > 0, item.when < self[(index - 1) / 2].when {
+            put(self[(index - 1) / 2], at: index)
             index = (index - 1) / 2
         }
         while true {
             var child = 2 * index + 1
             guard child < count else { break }
-            if child + 1 < count, items[child + 1].when < items[child].when { child += 1 }
-            guard items[child].when < item.when else { break }
-            put(items[child], at: index)
+            if child + 1 < count, self[child + 1].when < self[child].when { child += 1 }
+            guard self[child].when < item.when else { break }
+            put(self[child], at: index)
             index = child
         }
         put(item, at: index)
@@ -97,8 +120,16 @@ struct ExpiryQueue: ~Copyable {
 
     @inline(__always)
     private func put(_ item: Item, at index: Int) {
-        items![index] = item
+        address(of: index).pointee = item
         item.entry.expiryIndex = UInt32(truncatingIfNeeded: index)
+    }
+
+    private mutating func grow() {
+        guard capacity >= Self.blockCapacity else {
+            return reallocate(capacity: max(Self.initialCapacity, 2 * capacity))
+        }
+        laterBlocks.append(.allocate(capacity: Self.blockCapacity))
+        capacity += Self.blockCapacity
     }
 
     private mutating func reallocate(capacity newCapacity: Int) {
@@ -113,12 +144,11 @@ struct ExpiryQueue: ~Copyable {
 
     /// For tests: parents expire no later than their children, and entries know their indices.
     func checkInvariants() {
-        guard let items else { return }
         for index in 0..<count {
             precondition(
-                items[index].entry.expiryIndex == UInt32(index), "place \(index) is not known")
+                self[index].entry.expiryIndex == UInt32(index), "place \(index) is not known")
             precondition(
-                index == 0 || items[(index - 1) / 2].when <= items[index].when,
+                index == 0 || self[(index - 1) / 2].when <= self[index].when,
                 "place \(index) expires before its parent")
         }
     }
