@@ -10,22 +10,18 @@ import NIOCore
 /// Removes keys of slots that another shard has now, and watches memory, traffic and idle
 /// clients.
 ///
-/// Only `loop` uses `next`.
+/// Only `loop` uses `next` and `nextDrop`.
 final class StoreUpkeep: @unchecked Sendable {
     /// Interval of the steps: ten per second, as in Redis.
     private static let interval = TimeAmount.milliseconds(100)
     /// Interval while there is nothing to remove, so that an idle node uses almost no CPU time.
     private static let idleInterval = TimeAmount.seconds(1)
-    /// Number of outdated keys that are freed under one lock of a partition: about ten
-    /// microseconds.
-    private static let outdatedKeyLimit = 128
-    /// Maximum time per step for outdated keys: 2 % of the loop's time, enough for about 100,000
-    /// keys a second.
-    private static let outdatedTimeLimit = Duration.milliseconds(2)
 
     private let server: ServerContext
     private let loop: any EventLoop
     private var next: Scheduled<Void>?
+    /// A step between the regular ones, while the keys of a flushed database are freed.
+    private var nextDrop: Scheduled<Void>?
     /// Whether the last check has found the store full; nil before the first one.
     private var isFull: Bool?
     private var memory = MemoryWatch()
@@ -40,7 +36,8 @@ final class StoreUpkeep: @unchecked Sendable {
     func cancel() {
         loop.execute {
             self.next?.cancel()
-            self.next = nil
+            self.nextDrop?.cancel()
+            (self.next, self.nextDrop) = (nil, nil)
         }
     }
 
@@ -105,12 +102,10 @@ final class StoreUpkeep: @unchecked Sendable {
     }
 
     private func dropOutdated() {
-        let start = NodeClock.now()
-        let limit = start.advanced(by: .zero - server.settings.outdatedKeyLifetime)
-        let end = start.advanced(by: Self.outdatedTimeLimit)
-        var freed = 0
-        repeat {
-            freed = server.keyspace.dropOutdated(since: limit, count: Self.outdatedKeyLimit)
-        } while freed > 0 && NodeClock.now() < end
+        nextDrop?.cancel()
+        let pause = OutdatedKeyPace.step(
+            in: server.keyspace, of: server.keyspaceKind,
+            lifetime: server.settings.outdatedKeyLifetime, clock: { NodeClock.now() })
+        nextDrop = pause.map { loop.scheduleTask(in: TimeAmount($0)) { self.dropOutdated() } }
     }
 }
