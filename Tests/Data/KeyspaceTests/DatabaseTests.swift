@@ -266,6 +266,42 @@ private final class Primary: KeyEventSink, @unchecked Sendable {
         #expect(keyspace.bytesUsed() < before + 1_000)
     }
 
+    @Test func `a flushed database in a shared partition gets a quarter of a thread's time`() {
+        let keyspace = primary.store.keyspace
+        primary.send(4, "SET other 1")
+        let before = keyspace.bytesUsed()
+        primary.send(0, "MSET " + (0..<2_000).map { "k\($0) 1" }.joined(separator: " "))
+        primary.send(0, "FLUSHDB")
+        var time = Instant.zero
+        func step(_ kind: KeyspaceKind) -> Duration? {
+            OutdatedKeyPace.step(in: keyspace, of: kind, lifetime: .zero) {
+                time = time.advanced(by: .milliseconds(1))
+                return time
+            }
+        }
+        // The flush has left 976 keys, and a step of two milliseconds frees 256.
+        #expect(step(.slots) == nil)
+        #expect(step(.databases) == .milliseconds(6))
+        #expect(step(.databases) == .milliseconds(6))
+        _ = step(.databases)
+        #expect(step(.databases) == nil)
+        #expect(keyspace.bytesUsed() < before + 1_000)
+    }
+
+    @Test func `a flush leaves the effects that wait for a copy to another thread`() {
+        let (keyspace, postponed) = (primary.store.keyspace, Postponed())
+        keyspace.forEachPartition { $0.lazyFree = { postponed.work.append(($0, $1)) } }
+        for number in 0..<100 { primary.send(0, "SET k\(number) 1") }
+        var (cursor, part) = (SlotCursor(), [UInt8]())
+        _ = keyspace.copyKeys(of: Database.zero.slot, from: &cursor, byteLimit: 1, into: &part)
+        let value = String(repeating: "v", count: 10_000)
+        for _ in 0..<30 { _ = primary.store.send("SET", "hot", value) }
+        #expect(keyspace.memory().snapshots > 300_000)
+        primary.send(0, "FLUSHDB")
+        #expect(postponed.work.count == 1 && keyspace.memory().snapshots == 0)
+        for work in postponed.work { work.free() }
+    }
+
     // MARK: Setting aside
 
     @Test func `diverged writes and their keys are set aside with their databases`() {

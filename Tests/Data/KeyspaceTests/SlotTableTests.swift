@@ -227,4 +227,51 @@ import Testing
         #expect(entries.allSatisfy { !$0.expires })
         for entry in entries { entry.free() }
     }
+
+    @Test func `a long queue of expiries grows and shrinks by one block at a time`() {
+        var queue = ExpiryQueue()
+        let block = ExpiryQueue.blockCapacity
+        let blockByteCount = block * ExpiryQueue.itemByteCount
+        let entries = (0..<2 * block + 100).map { _ in
+            Entry.make(
+                key: UnsafeRawBufferPointer(start: nil, count: 0), hash: 0, slot: 0, valueBytes: 0)
+        }
+        for entry in entries { queue.set(entry, when: 1_000) }
+        #expect(queue.byteCount == 3 * blockByteCount)
+        // These rise from the last block to the first, and others sink across the blocks.
+        let early = Array(entries.suffix(200))
+        for (rank, entry) in early.enumerated() { queue.set(entry, when: Int64(rank)) }
+        for entry in entries.prefix(200) { queue.set(entry, when: 2_000) }
+        queue.checkInvariants()
+        for entry in early {
+            #expect(queue.first?.entry == entry)
+            queue.remove(entry)
+        }
+        #expect(queue.when(entries[0]) == 2_000)
+        var sizes = [queue.byteCount]
+        while queue.count > block / 4 {
+            queue.remove(queue.entry(at: queue.count - 1))
+            if queue.byteCount != sizes.last { sizes.append(queue.byteCount) }
+        }
+        #expect(sizes == [3 * blockByteCount, 2 * blockByteCount, blockByteCount])
+        queue.checkInvariants()
+        for entry in entries { entry.free() }
+    }
+
+    @Test func `the keys that a snapshot passes by are in many small groups`() {
+        var passed = PassedKeys()
+        let entries = (0..<5_000).map { number in
+            Array("k\(number)".utf8).withUnsafeBytes {
+                Entry.make(key: $0, hash: UInt32(number), slot: 0, valueBytes: 0)
+            }
+        }
+        for entry in entries.dropFirst() { passed.insert(entry, as: .saved) }
+        #expect(passed.groups.values.map(\.count).max() == 2)
+        #expect(passed.reason(for: entries[0]) == nil)
+        #expect(passed.reason(for: entries[4_096]) == .saved)
+        let removed = entries.map { passed.remove($0) }
+        #expect(removed == [false] + Array(repeating: true, count: 4_999))
+        #expect(passed.groups.isEmpty && passed.byteCount == 0)
+        for entry in entries { entry.free() }
+    }
 }
