@@ -3,6 +3,7 @@
 import contextlib
 
 import pytest
+import redis
 
 from Tests.Harness.cluster import Cluster
 from Tests.Harness.processes import HOST, wait_until
@@ -65,3 +66,26 @@ def test_an_import_follows_the_failovers_of_a_sentinel(keyspace):
         cluster.operate(f"/v1/operations/{job['id']}/cutover")
         assert contents(node, databases) == contents(third, databases)
         assert node.ask("GET", "lost") is None
+
+
+def test_a_cutover_holds_back_a_replica_that_has_lost_its_link():
+    primary = Peer(cluster_enabled="no")
+    replica = Peer(cluster_enabled="no", replicaof=f"{HOST} {primary.port}")
+    with contextlib.ExitStack() as stack:
+        for server in (primary, replica):
+            stack.enter_context(server)
+        wait_until(replica.is_linked, "the replica follows", 30)
+        sentinel = stack.enter_context(PeerSentinel(primary))
+        wait_until(lambda: sentinel.knows(1, 0), "the sentinel knows the replica", 30)
+        replica.ask("CONFIG", "SET", "masterauth", "wrong", "masteruser", "nobody")
+        primary.ask("CLIENT", "KILL", "TYPE", "replica")
+        cluster = stack.enter_context(Cluster(keyspace="databases", shards=1, replicas=0))
+        job = cluster.post("/v1/imports", {"sentinel": {
+            "addresses": [sentinel.address], "name": "mymaster"}})
+        wait_until(lambda: cluster.operation(job)["phase"] == "following", "the import follows", 60)
+        assert not replica.is_linked()
+        cluster.operate(f"/v1/operations/{job['id']}/cutover")
+
+        replica.ask("REPLICAOF", "NO", "ONE")
+        with replica.connect(timeout=1) as client, pytest.raises(redis.TimeoutError):
+            client("SET", "lost", 1)
