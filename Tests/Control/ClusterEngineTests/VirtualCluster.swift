@@ -12,7 +12,7 @@ final class VirtualCluster {
     struct Node {
         var disk: Disk
         /// Nil while the process is down.
-        var engine: ClusterEngine?
+        var engine: ClusterEngine? { didSet { knownDeadline = nil } }
         var address: NodeAddress
         /// Another for each copy of a disk.
         var place: BootPlace
@@ -20,6 +20,14 @@ final class VirtualCluster {
         var bootCount = 0
         /// When its disk is free again: operations are done in order.
         var diskFreeAt = Instant.zero
+        /// Asking an engine copies it in a build for debugging, so its answer is kept.
+        var knownDeadline: Instant?
+
+        mutating func nextDeadline() -> Instant {
+            let deadline = knownDeadline ?? engine?.nextDeadline ?? .distantFuture
+            knownDeadline = deadline
+            return deadline
+        }
     }
 
     private enum Event {
@@ -257,7 +265,7 @@ final class VirtualCluster {
     func run(for limit: Duration, until isDone: () -> Bool = { false }) -> Bool {
         let end = now.advanced(by: limit)
         while !isDone() {
-            let wake = nodes.compactMap { $0.engine?.nextDeadline }.min() ?? .distantFuture
+            let wake = nodes.indices.map { nodes[$0].nextDeadline() }.min() ?? .distantFuture
             let next = min(wake, queue.first?.at ?? .distantFuture)
             guard next <= end else {
                 now = end
@@ -275,10 +283,7 @@ final class VirtualCluster {
     }
 
     private func tickDueNodes() {
-        for index in nodes.indices {
-            guard let deadline = nodes[index].engine?.nextDeadline, deadline <= now else {
-                continue
-            }
+        for index in nodes.indices where nodes[index].nextDeadline() <= now {
             nodes[index].engine?.tick(
                 at: now, wallClock: 1_700_000_000_000 + now.nanoseconds / 1_000_000)
             carryOut(index)
@@ -416,8 +421,8 @@ final class VirtualCluster {
         _ event: Event, from index: Int, to address: NodeAddress, in cluster: ClusterID? = nil
     ) {
         guard
-            let target = nodes.firstIndex(where: {
-                $0.address.busPort == address.busPort && $0.engine != nil
+            let target = nodes.indices.first(where: {
+                nodes[$0].address.busPort == address.busPort && nodes[$0].engine != nil
             })
         else {
             guard case .message = event else { return }
