@@ -1,6 +1,6 @@
 import Foundation
 
-/// A running program, such as `curl` or `git`. It is ended after five minutes.
+/// A running program, such as `curl` or `git`.
 package final class Tool {
     private let process = Process()
     private let output = Pipe()
@@ -8,10 +8,13 @@ package final class Tool {
     /// - Parameters:
     ///   - command: Its first word is searched in `PATH`.
     ///   - input: The path of a file for its standard input.
-    package init(_ command: [String], in folder: String? = nil, input: String = "/dev/null") throws
-    {
+    ///   - limit: It is ended after this time.
+    package init(
+        _ command: [String], in folder: String? = nil, input: String = "/dev/null",
+        within limit: Duration = .seconds(300)
+    ) throws {
         process.executableURL = URL(filePath: "/usr/bin/timeout")
-        process.arguments = ["300"] + command
+        process.arguments = ["\(limit.components.seconds)"] + command
         if let folder { process.currentDirectoryURL = URL(filePath: folder) }
         // A git hook that runs the tests must not point git at another index.
         process.environment = ProcessInfo.processInfo.environment.filter {
@@ -30,9 +33,11 @@ package final class Tool {
         return (process.terminationStatus, String(decoding: bytes, as: UTF8.self))
     }
 
-    /// The path of a program of this package, which is built beside the tests.
+    /// The path of a program of this package. It stands beside the tests, or beside the program
+    /// that `EMBER_NODE` names.
     package static func built(_ name: String) -> String {
-        URL(filePath: "/proc/self/exe").resolvingSymlinksInPath().deletingLastPathComponent()
+        URL(filePath: ProcessInfo.processInfo.environment["EMBER_NODE"] ?? "/proc/self/exe")
+            .resolvingSymlinksInPath().deletingLastPathComponent()
             .appending(path: name).path
     }
 

@@ -7,7 +7,7 @@ set -euo pipefail
 #   require_swift                  a toolchain of at least `swift_minimum` is first in PATH
 #   ensure_packages PROBE=PACKAGE  Debian packages whose probe is missing (see `is_present`)
 #   ensure_python_tools FILE [DIR] a private environment in .build/DIR (venv), first in PATH
-#   build_jobs                     how many compilers this machine can run at once
+#   swift_build [OPTION…]          `swift build`, as fast as this machine can
 #   build_release PRODUCT… [OPTION…]  the products in release; sets `program` to the last one
 #   build_quickly                  ember-node and emberctl, with the REST API not optimized
 
@@ -165,6 +165,12 @@ ensure_build_packages() {
         pc:jemalloc=libjemalloc-dev
 }
 
+# The compiler allocates all the time, so it is faster with jemalloc and huge pages.
+swift_build() {
+    LD_PRELOAD=$(pkg-config --variable=libdir jemalloc)/libjemalloc.so MALLOC_CONF=thp:always \
+        swift build "$@" --jobs "$(build_jobs)"
+}
+
 # Options go to `swift build`. Modules are optimized across their borders: the machines are generic,
 # and what is not specialised for the one way they are used costs an idle leader a fifth of its
 # time. The tests, built for debugging, find overlapping accesses; a second check costs the
@@ -175,7 +181,7 @@ swift_build_release() {
         -Xswiftc -gline-tables-only "$@")
     # More of them, one on each line.
     [[ -z ${RELEASE_OPTIONS:-} ]] || mapfile -t -O "${#options[@]}" options <<<"$RELEASE_OPTIONS"
-    swift build "${options[@]}" --jobs "$(build_jobs)"
+    swift_build "${options[@]}"
 }
 
 # A program shows its commit in `/version`; `-dirty` when there are changes that are not committed.

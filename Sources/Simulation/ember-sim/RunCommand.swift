@@ -29,6 +29,7 @@ struct RunCommand: ParsableCommand {
 
     @OptionGroup var options: RunOptions
     @Flag(help: "Prints everything that happens.") var trace = false
+    @Flag(help: "Prints all counters of the run, one a line.") var counters = false
     #if EMBER_MUTANTS
         @Option(help: "The name of a bug to plant.") var plant: String?
     #endif
@@ -49,6 +50,9 @@ struct RunCommand: ParsableCommand {
                 + "\(report.counters.events) events, \(report.counters.operations) operations "
                 + "(\(report.counters.undecided) undecided), "
                 + "\(seconds(report.simulated)) s simulated")
+        for (name, count) in Mirror(reflecting: report.counters).children where counters {
+            print("\(name ?? ""): \(count)")
+        }
         guard let violation = report.violation else { return }
         print("FAILED at \(seconds(violation.time)): \(violation.rule) \(violation.message)")
         throw ExitCode.failure

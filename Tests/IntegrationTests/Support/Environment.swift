@@ -3,10 +3,10 @@ import TestKit
 
 /// Where the program under test and the tools are.
 enum Environment {
-    /// The `ember-node` of this build, next to the test bundle. EMBER_NODE_BINARY names another.
+    /// The `ember-node` of this build. `EMBER_NODE` names another.
     static var node: String {
         get throws {
-            let path = variables["EMBER_NODE_BINARY"] ?? Tool.built("ember-node")
+            let path = Tool.built("ember-node")
             guard FileManager.default.isExecutableFile(atPath: path) else {
                 throw TestFailure("no program at \(path); build the package first")
             }

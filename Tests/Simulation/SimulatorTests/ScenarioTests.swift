@@ -1,14 +1,13 @@
+import TestKit
 import Testing
 
 @testable import Simulator
 
 /// A seed or two of each family; sweeps belong to `ember-sim`, in release.
 @Suite struct ScenarioTests {
-    @Test(arguments: [
-        "raft-1", "raft-storage", "lease-drift", "slots-return", "failovers", "migrations",
-        "damaged-keys", "lease-timing", "last-effects", "scans", "surveys",
-    ])
-    func `a fixed seed breaks nothing`(name: String) throws {
+    /// These run in this process, whose build for debugging finds overlapping accesses.
+    @Test(arguments: ["raft-1", "failovers", "migrations"])
+    func `a fixed seed breaks nothing in a checked build`(name: String) throws {
         let scenario = try #require(Scenario.named(name))
         let report = Simulation.run(scenario, seed: 11)
         #expect(report.violation == nil, "\(name) seed 11: \(String(describing: report.violation))")
@@ -16,36 +15,36 @@ import Testing
         #expect(report.simulated > 8_000_000_000)
     }
 
+    @Test(arguments: [
+        "raft-storage", "lease-drift", "slots-return", "damaged-keys", "lease-timing",
+        "last-effects", "scans", "surveys",
+    ])
+    func `a fixed seed breaks nothing`(name: String) throws {
+        let run = try PassedRun(name, seed: 11)
+        #expect(try run.count(of: "faults") > 0)
+        #expect(try run.wholeSeconds >= 8)
+    }
+
     @Test func `a migration survives the death of each party at each step`() throws {
-        let scenario = try #require(Scenario.named("migration-steps"))
-        let report = Simulation.run(scenario, seed: 1)
-        #expect(report.violation == nil, "\(String(describing: report.violation))")
-        #expect(report.counters.ambushes == MoveStep.allCases.count * MoveParty.processes.count)
+        let ambushes = try PassedRun("migration-steps", seed: 1).count(of: "ambushes")
+        #expect(ambushes == MoveStep.allCases.count * MoveParty.processes.count)
     }
 
     @Test(arguments: ["autopilot", "reshaping"])
     func `the planner brings a cluster to its spec through faults`(name: String) throws {
-        let report = Simulation.run(try #require(Scenario.named(name)), seed: 11)
-        #expect(report.violation == nil, "\(name) seed 11: \(String(describing: report.violation))")
-        #expect(report.counters.plannerSteps > 0)
+        #expect(try PassedRun(name, seed: 11).count(of: "plannerSteps") > 0)
     }
 
     @Test func `scripts kill the nodes that they are granted, and no shard suffers`() throws {
-        let report = Simulation.run(try #require(Scenario.named("maintenance")), seed: 11)
-        #expect(report.violation == nil, "\(String(describing: report.violation))")
-        #expect(report.counters.maintainedNodes > 0)
+        #expect(try PassedRun("maintenance", seed: 11).count(of: "maintainedNodes") > 0)
     }
 
     @Test func `the archive restores what the stores have held`() throws {
-        let report = Simulation.run(try #require(Scenario.named("restores")), seed: 11)
-        #expect(report.violation == nil, "\(String(describing: report.violation))")
-        #expect(report.counters.restoredMoments > 10)
+        #expect(try PassedRun("restores", seed: 11).count(of: "restoredMoments") > 10)
     }
 
     @Test func `moved keys survive a power cut of all machines`() throws {
-        let report = Simulation.run(try #require(Scenario.named("blackouts")), seed: 1)
-        #expect(report.violation == nil, "\(String(describing: report.violation))")
-        #expect(report.counters.ambushes == 4)
+        #expect(try PassedRun("blackouts", seed: 1).count(of: "ambushes") == 4)
     }
 
     @Test func `a follower does not ask a member whose address was taken over`() throws {
@@ -60,11 +59,10 @@ import Testing
             12.742000 wipe n0 for 1.523000
             17.000000 reset n6 n3
             """
-        let scenario = try #require(Scenario.named("founders"))
-        let parsed = Schedule.parse(text)
-        #expect(parsed.schedule != nil)
-        let report = Simulation.run(scenario, seed: 298, schedule: parsed.schedule)
-        #expect(report.violation == nil, "\(String(describing: report.violation))")
+        let folder = try TemporaryDirectory()
+        try folder.write(Array(text.utf8), to: "faults")
+        let run = try PassedRun("founders", seed: 298, ["--schedule", folder("faults")])
+        #expect(try run.count(of: "faults") > 0)
     }
 
     @Test func `a schedule is drawn before the run, and survives being written down`() {
@@ -96,5 +94,31 @@ import Testing
         let report = Simulation.run(scenario, seed: 5, schedule: Schedule())
         #expect(report.counters.faults == 0)
         #expect(report.violation == nil)
+    }
+}
+
+/// A run of `ember-sim` that has broken no rule. `EMBER_NODE` can choose an optimized program.
+private struct PassedRun {
+    private let text: String
+
+    init(_ scenario: String, seed: Int, _ options: [String] = []) throws {
+        let run = ["run", "--counters", "--scenario", scenario, "--seed", "\(seed)"] + options
+        let output = try Tool([Tool.built("ember-sim")] + run, within: .seconds(1_800)).finish()
+        try #require(output.status == 0, "\(output.text)")
+        text = output.text
+    }
+
+    /// How long it has run in simulated time.
+    var wholeSeconds: Int {
+        get throws {
+            let digits = text.firstMatch(of: #/(\d+)\.\d+ s simulated/#)?.1
+            return try #require(digits.flatMap { Int($0) }, "\(text)")
+        }
+    }
+
+    /// - Parameter counter: The name of a field of `RunCounters`.
+    func count(of counter: String) throws -> Int {
+        let line = text.split(separator: "\n").first { $0.hasPrefix(counter + ": ") }
+        return try #require(line.flatMap { Int($0.dropFirst(counter.count + 2)) }, "\(text)")
     }
 }
