@@ -55,5 +55,6 @@ def test_databases_stand_where_slots_did(tmp_path, pytestconfig):
         page.see("job:three", "dialog .plan")
         page.see("--database 3", "dialog")
         page.click("Delete keys", "dialog")
+        page.see("1 key changed")
         until(lambda: key_counts()[:4] == [1, 0, 0, 0])
         page.open("/keys?view=memory", "An analysis finds")

@@ -4,6 +4,7 @@ import { withQuery } from "./api.js";
 import { el } from "./dom.js";
 import { count, slotRanges, words } from "./format.js";
 import { live, read } from "./live.js";
+import { hasDatabases } from "./model.js";
 import { route } from "./route.js";
 import { hasRole } from "./session.js";
 import { filterField, longTable, pageLinks, table } from "./table.js";
@@ -59,7 +60,7 @@ function sentence({ type, subject, old, new: now, slots }) {
       return ["Operation ", it, ` is in the phase ${words(now)}`];
     case "slots_changed":
       return [
-        `Slots ${slotRanges(slots)} `,
+        hasDatabases() ? "The databases " : `Slots ${slotRanges(slots)} `,
         old && ["leave ", shardLink(old), now && " and "],
         now && ["go to ", shardLink(now)],
       ];
