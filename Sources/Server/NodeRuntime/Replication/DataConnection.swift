@@ -37,6 +37,8 @@ final class DataConnection<Link: Sendable>: ChannelInboundHandler {
     private var socket: SocketOutput?
     /// Whether the owner waits until the kernel has taken everything.
     private var awaitsDrain = false
+    /// Whether a write of this side is on the stack.
+    private var isWriting = false
     private var reason = "the connection was closed"
 
     private init(
@@ -127,6 +129,8 @@ final class DataConnection<Link: Sendable>: ChannelInboundHandler {
     }
 
     private func write(_ sealed: [UInt8]) {
+        let wasWriting = exchange(&isWriting, with: true)
+        defer { isWriting = wasWriting }
         socket?.write(ByteBuffer(bytes: sealed))
         socket?.flush()
     }
@@ -229,7 +233,16 @@ final class DataConnection<Link: Sendable>: ChannelInboundHandler {
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
-        if isWritable { owner?.becameWritable(link) }
+        guard isWritable else { return }
+        if isWriting {
+            owner?.becameWritable(link)
+            return
+        }
+        // NIO's flush also sends what this event writes, and then reports the event again. A copy
+        // to a fast peer would keep the thread in that one flush.
+        context.eventLoop.assumeIsolated().execute { [self] in
+            if isWritable { owner?.becameWritable(link) }
+        }
     }
 
     func channelInactive(context: ChannelHandlerContext) { fail(reason) }

@@ -35,6 +35,7 @@ final class DataLoop<Partitions: PartitionAccess & Sendable> {
     private let log: Logger
     private var connections: [DataLink: DataConnection<DataLink>] = [:]
     private var processor = ProcessorYield()
+    private let pauses: PollPauses
     private var timer: NIOScheduledCallback?
     private var migrations = MigrationMetrics()
 
@@ -47,7 +48,15 @@ final class DataLoop<Partitions: PartitionAccess & Sendable> {
         self.loop = loop
         self.outputs = outputs
         self.log = log
+        pauses = PollPauses(on: loop)
         driver = DataDriver(replicator, effects: effects, ports: self)
+    }
+
+    func handle(_ task: DataTask) {
+        guard case .disk(.rewriteMayContinue) = task else {
+            return driver.handle(task, at: NodeClock.now())
+        }
+        pauses.run { self.driver.handle(task, at: NodeClock.now()) }
     }
 
     func stop() {
@@ -106,7 +115,7 @@ extension DataLoop: DataConnectionOwner {
 extension DataLoop: NIOScheduledCallbackHandler {
     func handleScheduledCallback(eventLoop: some EventLoop) {
         timer = nil
-        driver.timerFired(at: NodeClock.now())
+        pauses.run { self.driver.timerFired(at: NodeClock.now()) }
     }
 }
 

@@ -158,7 +158,7 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
         }
         onLoop { dataLoop in
             if dataLoop == nil, case .archive(let call) = task { call.dismiss() }
-            dataLoop?.driver.handle(task, at: NodeClock.now())
+            dataLoop?.handle(task)
         }
     }
 

@@ -1,0 +1,39 @@
+import EmberCluster
+import HostSystem
+import NIOCore
+
+/// Makes an event loop poll its sockets during long work in steps, such as a copy or a rewrite.
+///
+/// The loop polls only when no task is due. Without pauses a primary would not hear its replicas
+/// until the work has ended, and a large store takes longer than they may be silent.
+///
+/// Confined to `loop`.
+final class PollPauses {
+    /// The time of the steps between two pauses. Lower: the work takes longer. Higher: input waits
+    /// longer.
+    private static var workLimit: Duration { .milliseconds(5) }
+    /// Long enough for the other tasks that are due to end.
+    private static var pause: Duration { .microseconds(100) }
+
+    private let loop: any EventLoop
+    private var worked = Duration.zero
+    private var pauseEnd = Instant.zero
+
+    init(on loop: any EventLoop) { self.loop = loop }
+
+    /// Runs the step now, or after the present pause. All chains of steps must share the pauses.
+    func run(_ step: @escaping () -> Void) {
+        let start = NodeClock.now()
+        guard start >= pauseEnd else {
+            let delay = TimeAmount(start.duration(to: pauseEnd))
+            loop.assumeIsolated().scheduleTask(in: delay) { self.run(step) }
+            return
+        }
+        step()
+        let end = NodeClock.now()
+        worked += start.duration(to: end)
+        guard worked >= Self.workLimit else { return }
+        worked = .zero
+        pauseEnd = end.advanced(by: Self.pause)
+    }
+}
