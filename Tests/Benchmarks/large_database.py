@@ -114,6 +114,8 @@ class Steps:
         self.table.limit("memory of the primary", resident_mb, " MB")
         for name, action in steps.items():
             self.under_writes(name, action, resident_mb)
+        self.table.zero("reports of a stuck thread",
+                        [node.log_text().count("thread is stuck") for node in self.nodes])
 
     def synchronise(self):
         ids = {node["address"]: node["id"] for node in self.cluster.list("/v1/nodes", "nodes")}
@@ -121,6 +123,7 @@ class Steps:
                           {"primary_id": ids[self.primary.address]})
         self.wait(self.replica.is_linked, "the end of the copy")
         self.cluster.await_health(STEP_SECONDS_MAX)
+        self.table.zero("copies that broke off", self.primary.info()["sync_full"] - 1)
         self.table.zero("keys that the replica lacks",
                         self.primary.ask("DBSIZE") - self.replica.ask("DBSIZE"))
 

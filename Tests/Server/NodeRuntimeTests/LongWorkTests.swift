@@ -105,7 +105,8 @@ import Testing
         }
     }
 
-    @Test func `other tasks run between the turns of a sender whose socket was full`() async throws {
+    @Test func `other tasks run between the turns of a sender whose socket was full`() async throws
+    {
         try await withListener { loop, address in
             let sender = Sender(on: loop)
             loop.execute { sender.open(to: address) }
