@@ -120,7 +120,11 @@ extension ServingGate {
     }
 
     private func routeWithoutSlot(_ request: Request) -> Verdict {
-        if mayRead { return .serve }
+        if mayRead {
+            // A spare has a lease too, but none of the databases.
+            return request.touchesAllKeys && standalone == .secondary
+                ? .refuse(.notPrimary) : .serve
+        }
         guard request.touchesAllKeys else {
             return request.hasScripts && mustWait ? .wait(.service) : .serveWithoutLease
         }

@@ -183,7 +183,10 @@ extension RESPClient {
 
     @Test func `a spare is no master, and sends its clients away`() async throws {
         try await withNode(.databases(seenBy: ClusterFixture.second)) { _, client in
-            for line in ["GET a", "SET a 1", "WATCH a", "EVAL \"redis.call('GET', 'a')\" 0"] {
+            for line in [
+                "GET a", "SET a 1", "WATCH a", "EVAL \"redis.call('GET', 'a')\" 0", "FLUSHDB",
+                "FLUSHALL", "KEYS *", "SCAN 0",
+            ] {
                 try await client.expectInline(line, begins: "-READONLY This node is not a primary")
             }
             try await client.expect("ROLE", shows: "slave\r\n$9\r\n127.0.0.1\r\n:7001\r\n")
