@@ -338,6 +338,9 @@ package struct Scenario: Sendable {
         Scenario("restores", "a restore undoes a mistake while nodes and the bucket fail") {
             .restoring(&$0)
         },
+        Scenario("databases", "one shard serves several databases while its nodes fail") {
+            .databases(&$0)
+        },
         Scenario("swarm", "everything drawn anew for each seed") { random in
             var plan = Plan.varied(
                 nodeCount: [1, 2, 3, 3, 4, 5, 5, 7][random.below(8)], spareCount: random.below(3),

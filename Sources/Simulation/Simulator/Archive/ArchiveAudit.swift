@@ -27,7 +27,7 @@ struct ArchiveAudit {
     let comparison: KeyComparison
     unowned let world: World
 
-    private static let watched = SlotSet(History.watchedSlots.map { SlotRange($0) })
+    private var watched: [HashSlot] { world.plan.keyspace.watchedSlots }
 
     // MARK: Moments
 
@@ -36,7 +36,7 @@ struct ArchiveAudit {
         guard let reading = try await location.reading(at: time, in: catalog) else {
             return world.fail("B1", "\(time) is in the window \(catalog.window), and is not found")
         }
-        let shards = History.watchedSlots.indices.flatMap { halves(of: $0, at: reading.cuts) }
+        let shards = watched.indices.flatMap { halves(of: $0, at: reading.cuts) }
             .map(\.cut.shard)
         // The manual: after "clocks that were all ahead", "times may have older keys".
         if !TimeMark.isSetback(from: catalog.window.last?.end ?? 0, to: world.wallMilliseconds) {
@@ -76,7 +76,7 @@ struct ArchiveAudit {
     func check(_ reading: ArchiveReading, _ random: inout SplitMix64) async throws(ArchiveError) {
         guard reading.backup != world.storage.archive?.damage?.backup else { return }
         let found = try await read(reading, &random)
-        for (index, slot) in History.watchedSlots.enumerated() {
+        for (index, slot) in watched.enumerated() {
             let halves = halves(of: index, at: reading.cuts)
             let contents = halves.map {
                 recorder.keys(of: index, at: $0.cut.position, leaving: $0.leaving)
@@ -150,7 +150,7 @@ struct ArchiveAudit {
             reading.time >= savedAt + skew,
             world.plan.keepsSavedKeys
         else { return }
-        for (keys, name) in zip(found, SavedKeys.other.names)
+        for (keys, name) in zip(found, SavedKeys.other.names(in: world.plan.keyspace))
         where !keys.contains(where: { $0.key == name }) && !run.refusedKeys.contains(name) {
             let cuts = reading.cuts.map(\.text)
             world.fail("B3", "\(describe(reading)) lacks \(KeyComparison.text(name)); \(cuts)")
@@ -171,7 +171,7 @@ struct ArchiveAudit {
 
         let reading = ArchiveReading(backup.id, of: catalog.cluster, at: backup.startedAt)
         let found = try await read(reading, &random)
-        for (index, slot) in History.watchedSlots.enumerated() {
+        for (index, slot) in watched.enumerated() {
             var contents: [[DumpedKey]?] = []
             for part in parts.sorted(by: { $0.half.rawValue < $1.half.rawValue })
             where part.slots.contains(slot) {
@@ -195,7 +195,7 @@ struct ArchiveAudit {
     ) async throws(ArchiveError) -> [[DumpedKey]] {
         world.counters.restoredMoments += 1
         var settings = ArchiveReader.Settings()
-        let slots = random.chance(30) ? SlotSet.all : Self.watched
+        let slots = random.chance(30) ? SlotSet.all : SlotSet(watched.map { SlotRange($0) })
         if slots != .all, random.chance(300) {
             settings.scratchByteLimit = 5_000 + random.below(40_000)
         }
@@ -213,12 +213,12 @@ struct ArchiveAudit {
     ) async throws(ArchiveError) -> [[DumpedKey]] {
         let reader = try await ArchiveReader(
             reading, in: catalog, at: location, settings, seed: seed)
-        var found = History.watchedSlots.map { _ in [DumpedKey]() }
+        var found = watched.map { _ in [DumpedKey]() }
         var finished = SlotSet()
         try await reader.read(slots, matching: nil) { batch in
             for key in batch.keys {
-                let slot = keySlot(key.name)
-                guard let index = History.watchedSlots.firstIndex(of: slot),
+                let slot = key.slot
+                guard let index = watched.firstIndex(of: slot),
                     !finished.contains(slot)
                 else {
                     world.fail("B1", "\(KeyComparison.text(key.name)) comes out of turn")

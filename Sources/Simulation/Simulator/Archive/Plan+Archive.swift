@@ -38,8 +38,10 @@ struct ArchivePlan: Sendable {
 
 extension Plan {
     /// Backups and streams go to a location that fails, while everything else fails too.
-    static func archiving(_ random: inout SplitMix64) -> Plan {
-        var plan = withArchive(&random)
+    ///
+    /// - Parameter cluster: The nodes and their faults; nil draws a cluster with slots.
+    static func archiving(_ random: inout SplitMix64, in cluster: Plan? = nil) -> Plan {
+        var plan = withArchive(cluster ?? drawCluster(&random), &random)
         for _ in 0..<2 + random.below(6) {
             let request = random.pick([
                 ArchiveAction.backup, .backup, .point, .point, .point, .verify, .schedule, .delete,
@@ -65,8 +67,10 @@ extension Plan {
     }
 
     /// Operators undo a mistake in the live cluster.
-    static func restoring(_ random: inout SplitMix64) -> Plan {
-        var plan = withArchive(&random)
+    ///
+    /// - Parameter cluster: The nodes and their faults; nil draws a cluster with slots.
+    static func restoring(_ random: inout SplitMix64, in cluster: Plan? = nil) -> Plan {
+        var plan = withArchive(cluster ?? drawCluster(&random), &random)
         plan.archive?.hasMistake = true
         plan.archive?.window = .seconds(3_600)
         plan.workload.flushShare = 0
@@ -90,7 +94,7 @@ extension Plan {
         schedule.faults.first { $0.action == .split(1, 1 << nodeCount) }?.at
     }
 
-    private static func withArchive(_ random: inout SplitMix64) -> Plan {
+    private static func drawCluster(_ random: inout SplitMix64) -> Plan {
         var plan: Plan
         switch random.below(10) {
         case 0, 1:
@@ -106,6 +110,11 @@ extension Plan {
             plan.workload = Workload(drawnBy: &random)
             plan.addTroubleOfShards(&random)
         }
+        return plan
+    }
+
+    private static func withArchive(_ cluster: Plan, _ random: inout SplitMix64) -> Plan {
+        var plan = cluster
         plan.keepingShare = 1_000
         plan.archive = ArchivePlan(&random)
         plan.schedule.faults.removeAll { if case .jump = $0.action { true } else { false } }
@@ -143,7 +152,7 @@ extension Plan {
 
     /// The first primary goes on without its only replica, and dies. The archive may have more of
     /// its stream than the successor then.
-    private mutating func addLostTail(_ random: inout SplitMix64) {
+    mutating func addLostTail(_ random: inout SplitMix64) {
         (spareCount, replicaCount, promisingShare) = (1, 1, 100)
         let (at, length) = (drawMoment(&random) / 2, Self.time(500 + random.below(2_500)))
         schedule.add(Fault(at: at, .split(1, 1 << nodeCount), for: length + Self.time(100)))

@@ -13,8 +13,11 @@ enum SavedKeys: String, CaseIterable {
     case other
 
     static let pattern = Array("*}saved:*".utf8)
-    /// One for each of ``History/watchedSlots``.
-    var names: [[UInt8]] { DataClient.keys.indices.map { DataClient.key(rawValue, at: $0) } }
+
+    /// One for each watched slot.
+    func names(in keyspace: KeyspaceKind) -> [[UInt8]] {
+        keyspace.watchedSlots.indices.map { DataClient.key(rawValue, at: $0, in: keyspace) }
+    }
 
     /// The command that creates such a key, without the key.
     ///

@@ -16,8 +16,8 @@ final class RecordedStream {
         let offset: UInt64
         /// Of the topology that the node had published.
         let revision: Revision
-        /// For each of ``History/watchedSlots``. Nil if it has changed before and after the offset
-        /// within one event.
+        /// For each watched slot. Nil if it has changed before and after the offset within one
+        /// event.
         let slots: [[DumpedKey]?]
     }
 
@@ -48,7 +48,7 @@ final class StreamRecorder {
         /// Nil for several slots, or all.
         let slot: HashSlot?
         let mark: TimeMark?
-        let removesAll: Bool
+        let isFlush: Bool
     }
 
     /// The units that a primary has appended in the present event.
@@ -84,7 +84,7 @@ final class StreamRecorder {
             }
             batches[batches.count - 1].units.append(unit)
         }
-        store.log.onMark = { add(Unit(end: $1, slot: nil, mark: $0, removesAll: false)) }
+        store.log.onMark = { add(Unit(end: $1, slot: nil, mark: $0, isFlush: false)) }
         store.log.onAppend = { add(Self.read($0, endingAt: $1)) }
     }
 
@@ -97,9 +97,12 @@ final class StreamRecorder {
     private static func read(_ unit: EffectUnit, endingAt end: UInt64) -> Unit {
         var bytes: [UInt8] = []
         unit.forEachPart { bytes += $0 }
-        let slot = bytes.withUnsafeBytes { EffectHead($0) }?.slot
-        let removesAll = slot == nil && bytes.firstRange(of: "\nFLUSHALL\r".utf8) != nil
-        return Unit(end: end, slot: slot, mark: nil, removesAll: removesAll)
+        let head = bytes.withUnsafeBytes { EffectHead($0) }
+        // A flush is in a unit for several slots, or for one database.
+        let isFlush =
+            (head?.slot == nil || head?.database != nil)
+            && bytes.firstRange(of: "\nFLUSH".utf8) != nil
+        return Unit(end: end, slot: head?.slot, mark: nil, isFlush: isFlush)
     }
 
     /// Reads the stores that have changed. Call it after each event.
@@ -111,11 +114,11 @@ final class StreamRecorder {
     private func capture(_ batch: Batch, in world: World) {
         let (stream, units) = (batch.stream, batch.units)
         // For each slot, the units that may have changed it.
-        let changes = History.watchedSlots.map { slot in
+        let changes = world.plan.keyspace.watchedSlots.map { slot in
             units.indices.filter { units[$0].mark == nil && units[$0].slot ?? slot == slot }
         }
         let before = stream.snapshots.last?.slots
-        let after = History.watchedSlots.enumerated().map { index, slot in
+        let after = world.plan.keyspace.watchedSlots.enumerated().map { index, slot in
             // A mark reads all slots again, so a change without a unit shows.
             let isKnown = units.last?.mark == nil && changes[index].isEmpty
             return (isKnown ? before?[index] : nil) ?? batch.process.keyspace.dump(slot)
@@ -123,7 +126,7 @@ final class StreamRecorder {
         let revision = batch.process.published.routing.owned.revision
         let checker = world.checker(ArchiveChecker.self)
         for (position, unit) in units.enumerated() {
-            if unit.removesAll { checker?.flushed(stream, at: batch.node, in: world) }
+            if unit.isFlush { checker?.flushed(stream, at: batch.node, in: world) }
             if let mark = unit.mark {
                 let cut = StreamCut(at: mark, offset: unit.end, in: stream.history)
                 stream.marks.append(RecordedStream.Mark(cut: cut, effectEnd: stream.effectEnd))

@@ -78,7 +78,9 @@ extension World {
 
     private func changeSavedKeys(by command: (SavedKeys, _ keyIndex: Int) -> [String]) {
         var rest = SavedKeys.allCases.flatMap { kind in
-            kind.names.enumerated().map { ($1, command(kind, $0)) }
+            kind.names(in: plan.keyspace).enumerated().map {
+                ($1, plan.keyspace.database(at: $0), command(kind, $0))
+            }
         }
         let isDone = run(for: Self.archiveLimit) { [self] in
             // Only a slot that nobody moves can be written without a client.
@@ -88,11 +90,12 @@ extension World {
             for node in nodes {
                 guard let process = node.process else { continue }
                 refresh(node, process)
-                rest.removeAll { name, words in
-                    guard process.gate.mayServe, process.gate.serves(keySlot(name)) else {
+                rest.removeAll { name, database, words in
+                    guard process.gate.mayServe, process.gate.serves(keySlot(name, in: database))
+                    else {
                         return false
                     }
-                    let reply = execute(words[0], name, Array(words[1...]), at: node)
+                    let reply = execute(words[0], name, Array(words[1...]), in: database, at: node)
                     if reply.hasPrefix("-NOREPLICAS") { storage.archive?.refusedKeys.insert(name) }
                     return true
                 }

@@ -132,7 +132,7 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
     }
 
     private func noteHolders(in state: ClusterState) {
-        for (index, slot) in History.watchedSlots.enumerated() {
+        for (index, slot) in state.settings.keyspace.watchedSlots.enumerated() {
             let shards = [state.slots.owner(of: slot), state.openSlots[slot]?.target]
                 .compactMap(\.self)
             guard !shards.isEmpty, shards != holders[index].last?.shards else { continue }
@@ -143,8 +143,8 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
     // MARK: Primaries
 
     func executed(
-        _ commands: [[[UInt8]]], _ reply: [UInt8], since begin: Int64, by node: SimNode,
-        in world: World
+        _ commands: [[[UInt8]]], on database: Database?, _ reply: [UInt8], since begin: Int64,
+        by node: SimNode, in world: World
     ) {
         guard world.storage.archive?.recorder.hasAppended(node) == true,
             let position = node.process?.replicator.store.position
@@ -175,7 +175,8 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         world.fail("B2", "the \(cut.text) is written at \(world.wallMilliseconds)")
     }
 
-    /// The node has removed all keys in this event. The stream is recorded up to that unit.
+    /// The node has removed all keys, or those of a database, in this event. The stream is recorded
+    /// up to that unit.
     func flushed(_ stream: RecordedStream, at node: SimNode, in world: World) {
         guard let last = stream.marks.last, !world.isWorkloadOver,
             world.time > (lastSuspension ?? 0) + Self.resumptionLimit

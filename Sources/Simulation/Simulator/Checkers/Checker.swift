@@ -38,10 +38,10 @@ package protocol Checker: AnyObject {
     /// A data command was executed for a client at this moment.
     func served(_ slot: HashSlot, by node: SimNode, in world: World)
     /// The node has executed commands of a client, who has got this reply, or will. They arrived at
-    /// this true time.
+    /// this true time. The database is nil in the keyspace `slots`.
     func executed(
-        _ commands: [[[UInt8]]], _ reply: [UInt8], since begin: Int64, by node: SimNode,
-        in world: World)
+        _ commands: [[[UInt8]]], on database: Database?, _ reply: [UInt8], since begin: Int64,
+        by node: SimNode, in world: World)
     /// The node has refused commands of a client for lack of memory.
     func refusedForMemory(_ commands: [[[UInt8]]], by node: SimNode, in world: World)
     /// The node has just evicted the key. Its partition is still held.
@@ -96,8 +96,8 @@ extension Checker {
     package func waited(_ count: Int, through offset: UInt64, at node: SimNode, in world: World) {}
     package func served(_ slot: HashSlot, by node: SimNode, in world: World) {}
     package func executed(
-        _ commands: [[[UInt8]]], _ reply: [UInt8], since begin: Int64, by node: SimNode,
-        in world: World
+        _ commands: [[[UInt8]]], on database: Database?, _ reply: [UInt8], since begin: Int64,
+        by node: SimNode, in world: World
     ) {}
     package func refusedForMemory(_ commands: [[[UInt8]]], by node: SimNode, in world: World) {}
     package func evicted(_ key: [UInt8], by node: SimNode, in world: World) {}

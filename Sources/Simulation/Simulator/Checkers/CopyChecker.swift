@@ -7,7 +7,8 @@ import ShardReplication
 /// it: step by step, through a copy, from a disk, or over a failover. So no replica ever meets an
 /// effect that it cannot execute.
 final class CopyChecker: Checker {
-    private var digests: [HistoryPosition: (digest: SlotDigest, node: Int)] = [:]
+    /// Each watched slot has its own digest, so a key in the wrong database shows.
+    private var digests: [HistoryPosition: (slots: [SlotDigest], node: Int)] = [:]
 
     func started(_ node: SimNode, from recovered: RecoveredLog<ClusterCommand>, in world: World) {
         moved(node, in: world)
@@ -24,15 +25,14 @@ final class CopyChecker: Checker {
         guard offset > 0 else { return }
         let history = histories.former.first { $0.end >= offset }?.history ?? histories.current
         let position = HistoryPosition(history: history, offset: offset)
-        var digest = SlotDigest()
-        for slot in History.watchedSlots {
-            digest += replicator.store.keyspace.digest(of: slot).digest
+        let slots = world.plan.keyspace.watchedSlots.map {
+            replicator.store.keyspace.digest(of: $0).digest
         }
         guard let known = digests[position] else {
-            digests[position] = (digest, node.index)
+            digests[position] = (slots, node.index)
             return
         }
-        guard known.digest != digest else { return }
+        guard known.slots != slots else { return }
         world.fail(
             "D12",
             "n\(node.index) and n\(known.node) have different keys at \(offset) since "

@@ -88,7 +88,7 @@ final class DataDriverChecker: Checker {
                 $0.node == failover.successor.id && $0.boot == failover.successor.boot
             }), replicator.isPaused
         else { return }
-        for slot in History.watchedSlots where state.slots.owner(of: slot) == shard.id {
+        for slot in world.plan.keyspace.watchedSlots where state.slots.owner(of: slot) == shard.id {
             guard replicator.store.keyspace.generation(of: slot) != state.generations[slot] else {
                 continue
             }

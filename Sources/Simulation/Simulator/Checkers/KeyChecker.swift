@@ -20,13 +20,17 @@ struct Origin: Hashable {
 /// history, and those of the former ones up to the fork. F1: nobody serves an older history once
 /// another primary has begun. F3: a handover loses nothing. M1: nobody serves a slot as it was
 /// before a move, once its next shard has served it. W9: a volatile policy evicts only keys that
-/// have an expiry time.
+/// have an expiry time. W10: with databases, a spare executes no command on keys.
 final class KeyChecker: Checker {
     /// A key while one shard has its slot.
     private struct Stay: Hashable {
         let key: [UInt8]
+        /// Nil in the keyspace `slots`.
+        var database: Database?
         /// The pause before the slot came to the shard; 0 for the first shard.
         let arrival: Revision
+
+        var slot: HashSlot { keySlot(key, in: database) }
     }
 
     /// Slots have come from another shard, with their keys.
@@ -42,7 +46,7 @@ final class KeyChecker: Checker {
         var target: Origin { Origin(shard: pause.move.target, since: pause.targetSince) }
     }
 
-    /// A `FLUSHALL`, with the slots as its thread saw them.
+    /// A `FLUSHALL` with the slots as its thread saw them, or a `FLUSHDB` with its database.
     private struct Flush {
         /// The stream offset behind its effect.
         let offset: UInt64
@@ -80,10 +84,17 @@ final class KeyChecker: Checker {
     // MARK: Commands
 
     func executed(
-        _ commands: [[[UInt8]]], _ reply: [UInt8], since begin: Int64, by node: SimNode,
-        in world: World
+        _ commands: [[[UInt8]]], on database: Database?, _ reply: [UInt8], since begin: Int64,
+        by node: SimNode, in world: World
     ) {
         guard let process = node.process else { return }
+        let routing = process.gate.routing
+        if let slot = database?.slot, !routing.isReplica, !routing.isOwnedHere(slot),
+            !routing.isPaused(slot)
+        {
+            return world.fail(
+                "W10", "n\(node.index) has no databases, and says \(Self.text(reply))")
+        }
         guard let assignment = process.replicator.assignment,
             let streamPosition = process.replicator.store.position
         else {
@@ -98,13 +109,15 @@ final class KeyChecker: Checker {
             return world.fail("W4", "n\(node.index) replies \(Self.text(reply))")
         }
         // All keys are of one slot.
-        let slot = commands.joined().first { $0.first == UInt8(ascii: "{") }.map { keySlot($0) }
+        let slot = commands.joined().first { $0.first == UInt8(ascii: "{") }
+            .map { keySlot($0, in: database) }
         let arrival = slot.map { stay(of: $0, by: process.gate.routing.owned.generations) } ?? 0
         if case .primary = assignment.role, let slot {
             compareMoves(of: slot, since: begin, arrival: arrival, node, in: world)
         }
         let contents = check(
-            steps, of: arrival, in: origin, at: streamPosition.offset, node, in: world)
+            steps, on: database, of: arrival, in: origin, at: streamPosition.offset, node, in: world
+        )
         for (key, content) in contents {
             // A replica may be read that is behind.
             let versions = parts[origin]?.versions[key] ?? []
@@ -141,8 +154,8 @@ final class KeyChecker: Checker {
     ///
     /// - Returns: The keys that it has changed, or of which more is known now.
     private func check(
-        _ steps: [KeyStep], of arrival: Revision, in origin: Origin, at offset: UInt64,
-        _ node: SimNode, in world: World
+        _ steps: [KeyStep], on database: Database?, of arrival: Revision, in origin: Origin,
+        at offset: UInt64, _ node: SimNode, in world: World
     ) -> [Stay: KeyContent] {
         let now = node.clock.wallMilliseconds(at: world.time)
         let latest = world.nodes.reduce(now) {
@@ -150,20 +163,24 @@ final class KeyChecker: Checker {
         }
         var contents: [Stay: KeyContent] = [:]
         var isFlushed = false
+        let stay = { Stay(key: $0, database: database, arrival: arrival) }
         for step in steps {
-            if step.name == "FLUSHALL", let process = node.process {
-                noteFlush(by: process, in: origin, at: offset)
+            if step.name.hasPrefix("FLUSH"), let process = node.process {
+                noteFlush(
+                    of: step.name == "FLUSHDB" ? database : nil, by: process, in: origin, at: offset
+                )
                 (contents, isFlushed) = ([:], true)
             }
-            guard let key = step.key.map({ Stay(key: $0, arrival: arrival) }) else { continue }
-            let read = step.source.map { Stay(key: $0, arrival: arrival) } ?? key
+            guard let key = step.key.map(stay) else { continue }
+            let read = step.source.map(stay) ?? key
             let before =
                 contents[read] ?? (isFlushed ? .nothing : find(read, in: origin, upTo: offset))
             var content = before
             if let expected = step.check(on: &content, now: now, latest: latest) {
                 world.fail(
                     "W4",
-                    "n\(node.index) answers \(step.name) \(Self.text(key.key)) with "
+                    "n\(node.index) answers \(step.name) \(Self.text(key.key)) "
+                        + "of slot \(key.slot) with "
                         + "\(Self.text(step.reply)), not \(Self.text(expected)), at \(offset) "
                         + "since \(origin.since)")
             }
@@ -172,13 +189,16 @@ final class KeyChecker: Checker {
         return contents
     }
 
-    private func noteFlush(by process: SimProcess, in origin: Origin, at offset: UInt64) {
+    /// - Parameter database: Nil for all slots.
+    private func noteFlush(
+        of database: Database?, by process: SimProcess, in origin: Origin, at offset: UInt64
+    ) {
         let owned = process.gate.routing.owned
         var whole = Set(securedOffsets.keys)
         for takeover in process.mover.takeovers.open { whole.insert(takeover.id) }
         let flush = Flush(
-            offset: offset, served: owned.slots ?? SlotSet(), generations: owned.generations,
-            whole: whole)
+            offset: offset, served: database.map { SlotSet($0.slot) } ?? owned.slots ?? SlotSet(),
+            generations: owned.generations, whole: whole)
         guard var part = parts[origin] else { return }
         part.flushes.append(flush)
         // The offset does not advance while nobody listens to a store's effects.
@@ -241,7 +261,7 @@ final class KeyChecker: Checker {
         }
         if flush != nil { return .nothing }
         if let arrival {
-            let former = Stay(key: key.key, arrival: arrival.former[keySlot(key.key)] ?? 0)
+            let former = Stay(key: key.key, arrival: arrival.former[key.slot] ?? 0)
             // The source has written nothing in these slots since.
             return find(former, in: arrival.source, upTo: .max)
         }
@@ -250,10 +270,10 @@ final class KeyChecker: Checker {
         return find(key, in: base.origin, upTo: min(base.end, end))
     }
 
-    /// Whether the `FLUSHALL` has removed the key: its slot was served, or was whole and waited for
+    /// Whether the flush has removed the key: its slot was served, or was whole and waited for
     /// the log. The move then counts as having come first.
     private func removes(_ flush: Flush, _ key: Stay, in origin: Origin) -> Bool {
-        let slot = keySlot(key.key)
+        let slot = key.slot
         if flush.served.contains(slot) {
             return stay(of: slot, by: flush.generations) == key.arrival
         }

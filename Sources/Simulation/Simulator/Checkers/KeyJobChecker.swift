@@ -7,6 +7,7 @@ import ShardReplication
 ///
 /// J1: when a job has succeeded, no primary has a key that it should have deleted or expired.
 /// J2: a count has each key once. Failovers may lose keys, so it has at least those that are left.
+/// J3: a job changes no key of another database.
 /// A later failover may lose changes as it loses other writes, so the checks end with it.
 final class KeyJobChecker: Checker {
     private struct Check: Hashable {
@@ -33,17 +34,33 @@ final class KeyJobChecker: Checker {
                 }), checked.insert(Check(job: job.id, node: node.index)).inserted
             else { continue }
             let names = keys.names(in: world.plan).filter {
-                state.slots.owner(of: keySlot($0)) == shard.id
+                state.slots.owner(of: keySlot($0, in: job.kind.keyJobOrder?.database)) == shard.id
             }
+            checkSpared(names, record, at: node, in: world)
             check(keys, names, record, at: node, in: world)
         }
+    }
+
+    private func checkSpared(
+        _ names: [[UInt8]], _ record: KeyJobRecord, at node: SimNode, in world: World
+    ) {
+        guard let spared = JobKeys.databases(in: world.plan).spared else { return }
+        func isKept(_ key: [UInt8]) -> Bool {
+            world.execute("PTTL", key, in: spared, at: node) == ":-1"
+        }
+        // A flush or a failover that has taken any of these keys has taken the last one too.
+        guard JobKeys.counted.names(in: world.plan).last.map(isKept) == true,
+            !names.allSatisfy(isKept)
+        else { return }
+        world.fail("J3", "job \(record.id) has changed keys of database \(spared)")
     }
 
     private func check(
         _ keys: JobKeys, _ names: [[UInt8]], _ record: KeyJobRecord, at node: SimNode,
         in world: World
     ) {
-        let persistent = names.filter { world.execute("PTTL", $0, at: node) == ":-1" }
+        let visited = JobKeys.databases(in: world.plan).visited
+        let persistent = names.filter { world.execute("PTTL", $0, in: visited, at: node) == ":-1" }
         guard keys == .counted else {
             guard let name = persistent.first else { return }
             let text = String(decoding: name, as: UTF8.self)

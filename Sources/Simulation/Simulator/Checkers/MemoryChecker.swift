@@ -20,8 +20,8 @@ final class MemoryChecker: Checker {
     private var arriving: [Int: Int] = [:]
 
     func executed(
-        _ commands: [[[UInt8]]], _ reply: [UInt8], since begin: Int64, by node: SimNode,
-        in world: World
+        _ commands: [[[UInt8]]], on database: Database?, _ reply: [UInt8], since begin: Int64,
+        by node: SimNode, in world: World
     ) {
         guard let process = node.process, let limit = process.memoryLimit,
             let steps = KeyStep.steps(of: commands, reply),

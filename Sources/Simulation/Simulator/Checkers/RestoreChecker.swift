@@ -28,18 +28,14 @@ final class RestoreChecker: Checker {
     /// The operator is about to make the mistake, or has made it.
     func noteSavedKeys(in world: World) {
         let state = world.reference?.state
-        let keys = History.watchedSlots.map { slot in
+        let names = SavedKeys.allCases.flatMap { $0.names(in: world.plan.keyspace) }
+        let keys = world.plan.keyspace.watchedSlots.map { slot in
             // A gate is as old as its node's last command.
             let primary = state?.slots.owner(of: slot).flatMap { state?.shards[$0]?.primary }
             let owner = world.nodes.compactMap(\.process).first { $0.identity.node == primary }
-            return Self.savedKeys(among: owner?.keyspace.dump(slot) ?? [])
+            return (owner?.keyspace.dump(slot) ?? []).filter { names.contains($0.key) }
         }
         versions = keys.indices.map { (versions.isEmpty ? keys[$0] : versions[$0].saved, keys[$0]) }
-    }
-
-    private static func savedKeys(among keys: [DumpedKey]) -> [DumpedKey] {
-        let names = SavedKeys.allCases.flatMap(\.names)
-        return keys.filter { names.contains($0.key) }
     }
 
     func stepped(_ node: SimNode, in world: World) {
@@ -54,7 +50,7 @@ final class RestoreChecker: Checker {
             state.shards[history.shard]?.primarySince == history.since,
             log.state?.shards[history.shard]?.primarySince == history.since
         else { return }
-        for (index, slot) in History.watchedSlots.enumerated()
+        for (index, slot) in world.plan.keyspace.watchedSlots.enumerated()
         where state.slots.owner(of: slot) == history.shard && state.openSlots[slot] == nil
             && log.state?.revision == state.revision
             && checked.insert(Check(history: history, slot: slot)).inserted
@@ -92,12 +88,13 @@ final class RestoreChecker: Checker {
         in world: World
     ) {
         let (saved, mistaken) = versions[index]
-        let other = SavedKeys.other.names[index]
+        let keyspace = world.plan.keyspace
+        let other = SavedKeys.other.names(in: keyspace)[index]
         let matching = saved.filter { order.pattern == nil || $0.key != other }
         let halves = order.onConflict == .replace ? [matching, mistaken] : [mistaken, matching]
         // Clients write only keys with their own tags.
-        let tag = DataClient.key("", at: index)
-        let names = SavedKeys.allCases.map { $0.names[index] }
+        let tag = DataClient.key("", at: index, in: keyspace)
+        let names = SavedKeys.allCases.map { $0.names(in: keyspace)[index] }
         let found = keys.filter { names.contains($0.key) || !$0.key.starts(with: tag) }
         guard let difference = comparison.difference(of: found, from: halves) else { return }
         world.fail("B9", "a restore has succeeded, and at n\(node.index) \(difference)")

@@ -15,34 +15,42 @@ final class WatchChecker: Checker {
         let writeCount: Int
     }
 
+    /// A key, a whole database, or with neither all keys.
+    private struct Target: Hashable {
+        var database: Database?
+        var key: [UInt8]?
+    }
+
     /// By the number of the client.
     private var watches: [Int: Watch] = [:]
     private var writeCount = 0
-    /// The number of the last write of each key; without a key, that of the last `FLUSHALL`.
-    private var lastWrites: [[UInt8]?: Int] = [:]
+    /// The number of the last write or flush of each target.
+    private var lastWrites: [Target: Int] = [:]
 
     func executed(
-        _ commands: [[[UInt8]]], _ reply: [UInt8], since begin: Int64, by node: SimNode,
-        in world: World
+        _ commands: [[[UInt8]]], on database: Database?, _ reply: [UInt8], since begin: Int64,
+        by node: SimNode, in world: World
     ) {
         guard world.plan.workload.watchShare > 0 else { return }
         let steps = KeyStep.steps(of: commands, reply) ?? []
         for step in steps where !step.isRead && step.name != "OTHER" {
             writeCount += 1
-            lastWrites[step.key] = writeCount
+            let target = Target(database: step.name == "FLUSHALL" ? nil : database, key: step.key)
+            lastWrites[target] = writeCount
         }
     }
 
     func evicted(_ key: [UInt8], by node: SimNode, in world: World) {
         writeCount += 1
-        lastWrites[key] = writeCount
+        lastWrites[Target(key: key)] = writeCount
     }
 
     func watched(
         _ watch: ClientWatch, of client: Int, _ reply: [UInt8], by node: SimNode, in world: World
     ) {
         guard let routing = node.process?.gate.routing else { return }
-        let generation = routing.owned.generations[History.watchedSlots[watch.keyIndex]]
+        let slot = world.plan.keyspace.watchedSlots[watch.keyIndex]
+        let generation = routing.owned.generations[slot]
         guard reply.first == UInt8(ascii: "*") else {
             watches[client] = Watch(
                 connection: watch, value: reply, generation: generation,
@@ -58,9 +66,12 @@ final class WatchChecker: Checker {
             if reply.starts(with: Array("*2\r\n".utf8) + begun.value) { return }
             return world.fail("W6", "n\(node.index) executes a transaction on a key that changed")
         }
-        let lastWrite = max(lastWrites[watch.key] ?? 0, lastWrites[nil] ?? 0)
-        guard lastWrite <= begun.writeCount, generation == begun.generation,
-            routing.primarySince == begun.primarySince
+        let database = world.plan.keyspace.database(of: slot)
+        let targets = [
+            Target(database: database, key: watch.key), .init(database: database), .init(),
+        ]
+        guard targets.allSatisfy({ lastWrites[$0] ?? 0 <= begun.writeCount }),
+            generation == begun.generation, routing.primarySince == begun.primarySince
         else { return }
         world.fail("W6", "n\(node.index) refuses a transaction on a key that has not changed")
     }

@@ -7,6 +7,7 @@ import RESPCodec
 struct SimIOThread: CommandThread {
     let process: SimProcess
     let wallMilliseconds: Int64
+    let database: Database?
     var readsCopies = false
     var asking: Asking?
 

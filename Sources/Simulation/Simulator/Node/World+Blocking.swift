@@ -51,9 +51,7 @@ struct SimBlockedClients {
 
     fileprivate mutating func add(_ request: DataRequest, as wait: SimWait, _ gate: ServingGate) {
         requests.append(request)
-        clients.add(
-            request, id: UInt64(wait.number), in: History.watchedSlots[request.key],
-            readsCopy: false, gate)
+        clients.add(request, id: UInt64(wait.number), in: request.slot, readsCopy: false, gate)
     }
 
     fileprivate mutating func remove(_ request: DataRequest, as wait: SimWait) {
@@ -98,14 +96,15 @@ extension World {
                 fail("Q1", "n\(node.index) pops for a client that has gone")
             }
             for other in process.blocked.requests
-            where other.commands[0][1] == request.commands[0][1] {
+            where other.slot == request.slot && other.commands[0][1] == request.commands[0][1] {
                 guard let earlier = other.wait, earlier.number < wait.number,
                     earlier.connection.wakeNumber == nil
                 else { continue }
                 fail("Q2", "n\(node.index) serves wait \(wait.number) before \(earlier.number)")
             }
             for checker in checkers {
-                checker.executed(request.commands, reply, since: time, by: node, in: self)
+                checker.executed(
+                    request.commands, on: request.database, reply, since: time, by: node, in: self)
             }
         }
     }
@@ -130,8 +129,7 @@ extension World {
             process.blocked.remove(request, as: wait)
             return receive(request, at: node)
         }
-        let slot = History.watchedSlots[request.key]
-        if process.keyspace.contains(request.commands[0][1], in: slot, now: now) {
+        if process.keyspace.contains(request.commands[0][1], in: request.slot, now: now) {
             fail("Q3", "a client of n\(node.index) waits for a key that has elements")
         }
         guard now < wait.waiter.request?.deadline ?? 0, !isWorkloadOver else {

@@ -65,6 +65,10 @@ extension World {
         }
         request.begin = time
         refresh(node, process)
+        // A node that does not know of the databases refuses the client's `SELECT`.
+        guard request.database == nil || process.gate.hasDatabases else {
+            return answer(request, .notServed)
+        }
         if mustWait(request, at: node, process) { return postpone(request, at: node) }
         let duration = threads.drawCommandTime()
         guard duration > 0 else { return execute(request, at: node) }
@@ -272,7 +276,9 @@ extension World {
             }
             // A watched key has changed, so nothing was executed.
             if bytes == Array("*-1\r\n".utf8) { continue }
-            checker.executed(request.commands, bytes, since: request.begin, by: node, in: self)
+            checker.executed(
+                request.commands, on: request.database, bytes, since: request.begin, by: node,
+                in: self)
         }
         if process.replicator.store.offset > offset {
             for checker in checkers { checker.moved(node, in: self) }
@@ -285,7 +291,7 @@ extension World {
     func thread(for request: DataRequest, at node: SimNode, _ process: SimProcess) -> SimIOThread {
         SimIOThread(
             process: process, wallMilliseconds: node.clock.wallMilliseconds(at: time),
-            readsCopies: request.readsCopies)
+            database: request.database, readsCopies: request.readsCopies)
     }
 
     /// Executes the `WATCH` of a request, if it has one.
@@ -314,7 +320,7 @@ extension World {
         of request: DataRequest, in session: ClientSession?, at node: SimNode,
         _ process: SimProcess, into reply: inout ReplyWriter
     ) -> HashSlot? {
-        let slot = History.watchedSlots[request.key]
+        let slot = request.slot
         thread(for: request, at: node, process)
             .executeTransaction(request.commands, in: session ?? ClientSession(), into: &reply)
         let verdict = process.gate.admit(ServingGate.Request(.slot(slot)))

@@ -53,10 +53,15 @@ struct SimScript {
         if random.chance(100) { course = random.chance(950) ? .dawdles : .loops }
     }
 
-    fileprivate func request(for commands: [[[UInt8]]]) -> [[UInt8]] {
+    /// With databases, a node that does not serve says `READONLY`.
+    private static let standaloneSource = source.replacing("CLUSTERDOWN", with: "READONLY")
+
+    fileprivate func words(of request: DataRequest) -> [[UInt8]] {
+        let commands = request.commands
+        let source = request.database == nil ? Self.source : Self.standaloneSource
         let first = commands.joined().first { $0.first == UInt8(ascii: "{") }
         let keys = declaresKey ? [first].compactMap { $0 } : []
-        var words = ["EVAL", Self.source, "\(keys.count)"].map { Array($0.utf8) } + keys
+        var words = ["EVAL", source, "\(keys.count)"].map { Array($0.utf8) } + keys
         words.append(Array(course.rawValue.utf8))
         for command in commands { words += [Array("\(command.count)".utf8)] + command }
         return words
@@ -70,7 +75,7 @@ extension World {
         into reply: inout ReplyWriter
     ) -> HashSlot? {
         guard run(script, of: request, at: node, process, into: &reply) else { return nil }
-        let slot = History.watchedSlots[request.key]
+        let slot = request.slot
         if !reply.isEmpty, reply.bytes.first != UInt8(ascii: "-") {
             for checker in checkers { checker.served(slot, by: node, in: self) }
         }
@@ -89,8 +94,9 @@ extension World {
         if network.isHealed { script.course = .ends }
         let thread = SimScriptThread(
             of: process, wallMilliseconds: node.clock.wallMilliseconds(at: time),
-            readsCopies: request.readsCopies, asking: asking, isSlow: script.course != .ends)
-        withCommandFrame(script.request(for: request.commands)) { frame in
+            database: request.database, readsCopies: request.readsCopies, asking: asking,
+            isSlow: script.course != .ends)
+        withCommandFrame(script.words(of: request)) { frame in
             guard let id = thread.commands.resolve(frame, into: &reply) else { return }
             guard script.isInTransaction else {
                 return thread.executeOther(id, frame, into: &reply)
@@ -112,6 +118,7 @@ private final class SimScriptThread: ScriptThread {
     }()
 
     let wallMilliseconds: Int64
+    let database: Database?
     let readsCopies: Bool
     let asking: Asking?
     private(set) var dependsOnKeys = false
@@ -121,10 +128,11 @@ private final class SimScriptThread: ScriptThread {
     private var clock = Instant.zero
 
     init(
-        of process: SimProcess, wallMilliseconds: Int64, readsCopies: Bool, asking: Asking?,
-        isSlow: Bool
+        of process: SimProcess, wallMilliseconds: Int64, database: Database?, readsCopies: Bool,
+        asking: Asking?, isSlow: Bool
     ) {
         (self.process, self.wallMilliseconds) = (process, wallMilliseconds)
+        self.database = database
         self.readsCopies = readsCopies
         self.asking = asking
         step = isSlow ? 1_000_000 : 0

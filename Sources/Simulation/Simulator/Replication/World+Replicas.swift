@@ -14,13 +14,14 @@ extension World {
         guard plan.replicaCount > 0, violation == nil else { return }
         enter("replicas")
         var random = streams.stream("replicas")
-        for (position, spare) in nodes.suffix(plan.replicaCount).enumerated() {
+        let spares = nodes.suffix(plan.replicaCount - plan.firstReplicaCount)
+        for (position, spare) in spares.enumerated() {
             guard let primary = nodes[position / 2].identity?.node else { continue }
             add(spare, asReplicaOf: primary, &random)
         }
         let isDone = run(for: 60_000_000_000) { [self] in
             let shards = reference?.state.shards.filter(\.hasOtherInSync) ?? []
-            return shards.count >= (plan.replicaCount + 1) / 2 && isConverged
+            return shards.count >= max(1, (spares.count + 1) / 2) && isConverged
         }
         if !isDone, violation == nil { fail("L0", "no replicas within 60 s: \(differences)") }
     }

@@ -45,7 +45,7 @@ extension DataClient {
 
     private func fill(_ templates: [String], _ keyIndex: Int) -> [[UInt8]] {
         random.pick(templates).split(separator: " ").map { word in
-            if word.first == "@" { return Self.key(String(word.dropFirst()), at: keyIndex) }
+            if word.first == "@" { return key(String(word.dropFirst()), at: keyIndex) }
             return word.flatMap { character -> [UInt8] in
                 switch character {
                 case "#": Array("\(nextValue())".utf8)

@@ -24,6 +24,10 @@ final class DataRequest {
     /// When the executing thread took it.
     var begin: Int64 = 0
 
+    var slot: HashSlot { client.keyspace.watchedSlots[key] }
+    /// The client has selected it; nil in the keyspace `slots`.
+    var database: Database? { client.keyspace.database(at: key) }
+
     init(
         client: DataClient, operation: Int? = nil, key: Int, commands: [[[UInt8]]],
         readsCopies: Bool = false
@@ -52,17 +56,26 @@ enum DataReply {
 
 final class DataClient {
     let number: Int
+    let keyspace: KeyspaceKind
     var random: SplitMix64
     /// Where each key was served last.
-    var nodeOfKey: [Int]
+    private(set) var nodeOfKey: [Int]
     var lastValue = 0
     /// The next request is its transaction.
     var watch: ClientWatch?
 
-    init(number: Int, random: SplitMix64) {
+    init(number: Int, in keyspace: KeyspaceKind = .slots, random: SplitMix64) {
         self.number = number
+        self.keyspace = keyspace
         self.random = random
         nodeOfKey = Array(repeating: 0, count: DataClient.keys.count)
+    }
+
+    /// The next request on this key goes to the node. All databases share one connection.
+    func route(_ key: Int, to node: Int) {
+        for index in nodeOfKey.indices where index == key || keyspace == .databases {
+            nodeOfKey[index] = node
+        }
     }
 
     /// One key in each watched slot.
@@ -80,7 +93,8 @@ extension World {
     func startDataClients() {
         for number in 0..<plan.clients.data {
             let client = DataClient(
-                number: 1_000 + number, random: streams.stream("data client \(number)"))
+                number: 1_000 + number, in: plan.keyspace,
+                random: streams.stream("data client \(number)"))
             schedule(
                 .turn(client), at: time + client.random.exponential(mean: plan.clients.thinkTime))
         }
@@ -149,7 +163,7 @@ extension World {
                     operation, result(of: bytes), at: time, node: node, bootCount: bootCount,
                     generation: generation)
             }
-            if !request.readsCopies { client.nodeOfKey[request.key] = node }
+            if !request.readsCopies { client.route(request.key, to: node) }
         case .notServed: giveUp(request, .refused(nil))
         case .closed: giveUp(request, .unknown)
         }
@@ -158,14 +172,14 @@ extension World {
 
     private func follow(_ request: DataRequest, to target: Int) {
         request.redirects += 1
-        request.client.nodeOfKey[request.key] = target
+        request.client.route(request.key, to: target)
         schedule(.request(request, node: target), at: time + drawClientLatency(request.client))
     }
 
     private func giveUp(_ request: DataRequest, _ result: History.Result) {
         if result == .unknown { counters.undecided += 1 }
         if let operation = request.operation { history.end(operation, result, at: time) }
-        request.client.nodeOfKey[request.key] = request.client.random.below(nodes.count)
+        request.client.route(request.key, to: request.client.random.below(nodes.count))
     }
 
     private func result(of bytes: [UInt8]) -> History.Result {

@@ -74,3 +74,14 @@ package struct History: Sendable {
         operations[position].generation = generation
     }
 }
+
+extension KeyspaceKind {
+    /// As many as there are watched slots. Some of them share a partition.
+    private static let watchedDatabases = [0, 1, 2, 4, 9, 15].compactMap { HashSlot($0) }
+
+    /// The slots in which clients have their keys.
+    var watchedSlots: [HashSlot] { self == .slots ? History.watchedSlots : Self.watchedDatabases }
+
+    /// The database that a client selects for this one of the ``watchedSlots``; nil in `slots`.
+    func database(at keyIndex: Int) -> Database? { database(of: watchedSlots[keyIndex]) }
+}

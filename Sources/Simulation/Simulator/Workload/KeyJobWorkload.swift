@@ -11,6 +11,11 @@ import RESPCodec
 enum JobKeys: String, CaseIterable {
     case deleted, expiring, counted
 
+    /// With databases, the jobs visit the first one. The second one has keys of the same names.
+    static func databases(in plan: Plan) -> (visited: Database?, spared: Database?) {
+        plan.keyspace == .databases ? (Database(3), Database(7)) : (nil, nil)
+    }
+
     var order: KeyJobOrder {
         let action: KeyJobOrder.Action =
             switch self {
@@ -42,9 +47,15 @@ extension World {
     func startKeyJobs() {
         guard plan.clients.hasKeyJobs else { return }
         var random = streams.stream("key jobs")
-        for node in nodes { write(JobKeys.allCases.flatMap { $0.names(in: plan) }, at: node) }
+        let names = JobKeys.allCases.flatMap { $0.names(in: plan) }
+        let (visited, spared) = JobKeys.databases(in: plan)
+        for node in nodes {
+            if let spared { write(names, in: spared, at: node) }
+            write(names, in: visited, at: node)
+        }
         for keys in JobKeys.allCases {
             var order = keys.order
+            order.database = visited
             order.rateLimit = random.pick([0, 25, 25, 80])
             var delay = Int64(random.below(Int(plan.faultDuration / 1_500_000))) * 1_000_000
             // A slow deletion is half done when the primary dies.
@@ -69,25 +80,29 @@ extension World {
     }
 
     /// Sets those of the keys that the node serves.
-    func write(_ names: [[UInt8]], at node: SimNode) {
+    func write(_ names: [[UInt8]], in database: Database? = nil, at node: SimNode) {
         guard let process = node.process else { return }
         refresh(node, process)
-        for name in names where process.gate.mayServe && process.gate.serves(keySlot(name)) {
-            _ = execute("SET", name, ["1"], at: node)
+        for name in names
+        where process.gate.mayServe && process.gate.serves(keySlot(name, in: database)) {
+            _ = execute("SET", name, ["1"], in: database, at: node)
         }
         for checker in checkers { checker.moved(node, in: self) }
         process.keyDisk?.commit()
     }
 
     /// Executes a command on one key in the node's store, without asking its gate.
-    func execute(_ name: String, _ key: [UInt8], _ rest: [String] = [], at node: SimNode) -> String
-    {
+    func execute(
+        _ name: String, _ key: [UInt8], _ rest: [String] = [], in database: Database? = nil,
+        at node: SimNode
+    ) -> String {
         var reply = ReplyWriter(capacity: 64)
         withCommandFrame([Array(name.utf8), key] + rest.map { Array($0.utf8) }) { frame in
             guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return }
             let now = node.clock.wallMilliseconds(at: time)
+            let slot = keySlot(key, in: database)
             node.process?.keyspace.execute(
-                KeyspaceCall(id, frame, slot: keySlot(key), now: now), into: &reply)
+                KeyspaceCall(id, frame, slot: slot, in: database, now: now), into: &reply)
         }
         return String(decoding: reply.bytes.dropLast(2), as: UTF8.self)
     }

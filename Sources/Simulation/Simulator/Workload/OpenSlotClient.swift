@@ -87,7 +87,7 @@ final class OpenSlotClient: @unchecked Sendable {
 
     func receive(_ reply: DataReply, to call: OpenSlotCall) {
         guard case .reply(let bytes, let node, _, _) = reply else {
-            base.nodeOfKey[call.keyIndex] = base.random.below(world.nodes.count)
+            base.route(call.keyIndex, to: base.random.below(world.nodes.count))
             return takeTurnLater()
         }
         guard bytes.first == UInt8(ascii: "-") else {
@@ -98,7 +98,7 @@ final class OpenSlotClient: @unchecked Sendable {
         let isRedirect = ["-MOVED", "-ASK"].contains(words[0])
         if isRedirect, call.redirects < 5, let target = world.index(ofRESP: Array(words[2].utf8)) {
             call.redirects += 1
-            if words[0] == "-MOVED" { base.nodeOfKey[call.keyIndex] = target }
+            if words[0] == "-MOVED" { base.route(call.keyIndex, to: target) }
             return send(call, to: target)
         }
         if call.script != nil, words.contains("stopped") { return takeTurnLater() }
@@ -106,7 +106,7 @@ final class OpenSlotClient: @unchecked Sendable {
             return world.fail("E2", "a command for an open slot was answered with \(words)")
         }
         if words[0] != "-TRYAGAIN" {
-            base.nodeOfKey[call.keyIndex] = base.random.below(world.nodes.count)
+            base.route(call.keyIndex, to: base.random.below(world.nodes.count))
         }
         takeTurnLater()
     }

@@ -2,6 +2,7 @@
 // repeated or out of order shows: counters, texts that grow, values that expire, and large units.
 
 import DataPath
+import EmberCluster
 import Keyspace
 
 /// A connection on which a client has sent `WATCH`. Confined to the thread that runs the world.
@@ -40,14 +41,20 @@ extension DataClient {
         ["fleeting", "blob"].contains { key.suffix($0.utf8.count).elementsEqual($0.utf8) }
     }
 
-    /// A tag in braces names the slot.
-    static func key(_ name: String, at keyIndex: Int) -> [UInt8] {
-        Array("{".utf8) + keys[keyIndex] + Array("}\(name)".utf8)
+    /// A tag in braces names the slot. With databases the tag is empty, so all databases have the
+    /// same names, and the keys of one request have different hashes.
+    static func key(_ name: String, at keyIndex: Int, in keyspace: KeyspaceKind = .slots) -> [UInt8]
+    {
+        Array("{".utf8) + (keyspace == .slots ? keys[keyIndex] : []) + Array("}\(name)".utf8)
+    }
+
+    func key(_ name: String, at keyIndex: Int) -> [UInt8] {
+        Self.key(name, at: keyIndex, in: keyspace)
     }
 
     private func words(_ words: String, _ keyIndex: Int, _ name: String) -> Command {
         let parts = words.split(separator: " ").map { Array($0.utf8) }
-        return [parts[0], Self.key(name, at: keyIndex)] + parts[1...]
+        return [parts[0], key(name, at: keyIndex)] + parts[1...]
     }
 
     /// No two values of a run are the same.
@@ -76,7 +83,7 @@ extension DataClient {
             }
         let request = DataRequest(
             client: self, key: keyIndex, commands: commands, readsCopies: isCopyRead)
-        if watches { watch = ClientWatch(Self.key("value", at: keyIndex), at: keyIndex) }
+        if watches { watch = ClientWatch(key("value", at: keyIndex), at: keyIndex) }
         request.watch = watch
         return request
     }
@@ -98,10 +105,11 @@ extension DataClient {
             // The effects of such a transaction are one unit for all slots.
             if random.chance(2 * workload.multiKeyShare) { commands.append([Array("DBSIZE".utf8)]) }
         }
-        if random.chance(40) { commands = drawLargeUnit(keyIndex) }
+        if random.chance(40) { commands = drawLargeUnit(keyIndex, of: workload) }
         guard random.chance(workload.flushShare) else { return commands }
         if random.chance(600) { commands = [] }
-        commands.insert([Array("FLUSHALL".utf8)], at: random.below(commands.count + 1))
+        let flush = keyspace == .databases && random.chance(750) ? "FLUSHDB" : "FLUSHALL"
+        commands.insert([Array(flush.utf8)], at: random.below(commands.count + 1))
         return commands
     }
 
@@ -165,11 +173,11 @@ extension DataClient {
     private func drawOnSeveralKeys(_ keyIndex: Int) -> Command {
         guard random.chance(500) else {
             return words("MGET", keyIndex, "value")
-                + ["twin", "text"].map { Self.key($0, at: keyIndex) }
+                + ["twin", "text"].map { key($0, at: keyIndex) }
         }
         let value = nextValue()
         return words("MSET \(value)", keyIndex, "value")
-            + [Self.key("twin", at: keyIndex), Array("\(value)".utf8)]
+            + [key("twin", at: keyIndex), Array("\(value)".utf8)]
     }
 
     /// Values that fill a node's memory, and leave it again.
@@ -183,8 +191,9 @@ extension DataClient {
     }
 
     /// Large in the stream, and nothing afterwards.
-    private func drawLargeUnit(_ keyIndex: Int) -> [Command] {
-        let large = [UInt8](repeating: UInt8(ascii: "x"), count: random.below(200_000))
+    private func drawLargeUnit(_ keyIndex: Int, of workload: Workload) -> [Command] {
+        let byteCount = random.below(workload.largeUnitByteLimit)
+        let large = [UInt8](repeating: UInt8(ascii: "x"), count: byteCount)
         return [words("SET", keyIndex, "large") + [large], words("DEL", keyIndex, "large")]
     }
 }

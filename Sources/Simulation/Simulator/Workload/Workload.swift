@@ -4,7 +4,7 @@ import Keyspace
 /// What the clients of shards with replicas do beside `GET`, `SET`, `DEL`, `INCR`, `APPEND` and
 /// `MULTI`, and the limits that it meets. Shares are in permille of all requests.
 package struct Workload: Sendable {
-    /// `FLUSHALL`, alone or in a transaction.
+    /// `FLUSHALL`, and with databases `FLUSHDB`, alone or in a transaction.
     package var flushShare = 0
     /// `MSET` and `MGET`, also in transactions that hold all slots.
     package var multiKeyShare = 0
@@ -21,6 +21,8 @@ package struct Workload: Sendable {
     package var blockingShare = 0
     /// Requests that are sent as a script. Some of these never end.
     package var scriptShare = 0
+    /// Some transactions write and delete a value of up to so many bytes.
+    var largeUnitByteLimit = 200_000
     /// Each node has a memory limit that leaves up to so many bytes for keys from other shards.
     /// Clients write values that use it up. Nil: no limits.
     package var memoryByteLimit: Int?

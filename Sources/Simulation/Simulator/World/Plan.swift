@@ -1,4 +1,5 @@
 package import ClusterEngine
+import EmberCluster
 
 /// The parameters and faults of a run. A ``Scenario`` draws them from the seed, and a caller may
 /// change them before the run.
@@ -7,7 +8,8 @@ package struct Plan: Sendable {
     package var nodeCount: Int
     /// Nodes that run beside it, for joining.
     package var spareCount = 0
-    /// The last so many spare nodes become replicas before anything goes wrong.
+    /// The last so many spare nodes become replicas before anything goes wrong. With databases, the
+    /// bootstrap makes the replicas for which there are no spare nodes.
     package var replicaCount = 0
     /// Whether a witness reports the death of a process to the others. A power loss ends the
     /// witness too.
@@ -61,6 +63,12 @@ package struct Plan: Sendable {
     package var invariantInterval = 16
 
     package init(nodeCount: Int) { self.nodeCount = nodeCount }
+
+    /// The cluster is formed with this keyspace, by its founders or by the warm-up.
+    var keyspace: KeyspaceKind { settings.forming.keyspace }
+
+    /// The number of replicas that the bootstrap gives each shard.
+    var firstReplicaCount: Int { keyspace == .databases ? replicaCount - spareCount : 0 }
 }
 
 /// Who uses the cluster during a run. The counts are numbers of clients.

@@ -65,7 +65,9 @@ extension World {
         cluster = first.process?.identity.cluster
         let targets = nodes.prefix(plan.nodeCount).map { JoinTarget($0.address) }
         var random = streams.stream("workload")
-        let job = makeJob(.bootstrap(BootstrapManifest(nodes: targets)), at: first, using: &random)
+        let manifest = BootstrapManifest(
+            nodes: targets, replicasPerShard: plan.firstReplicaCount, keyspace: plan.keyspace)
+        let job = makeJob(.bootstrap(manifest), at: first, using: &random)
         propose(.createJob(job), at: first)
         let isDone = run(for: formationLimit) { [self] in isFormed && isConverged }
         if !isDone { fail("L0", "the cluster does not form in time: \(differences)") }

@@ -1,0 +1,63 @@
+// Plans for the keyspace `databases` (DESIGN D29). They have the faults, the clients and the
+// checkers of the other plans, in a cluster of one shard.
+
+import ClusterEngine
+import EmberCluster
+
+extension Plan {
+    /// One shard meets failovers, power cuts, copies, failing disks, key jobs or the archive.
+    static func databases(_ random: inout SplitMix64) -> Plan {
+        var plan = oneShard(&random)
+        switch random.below(20) {
+        case 0..<3:
+            plan.keepingShare = 1_000
+            plan.addPowerCuts(&random)
+        case 3..<6:
+            plan.keepingShare = 1_000
+            plan.addInterruptedCopies(&random)
+        case 6:
+            plan.keepingShare = 1_000
+            plan.addKeyDamage(&random)
+        case 7:
+            plan.keepingShare = 1_000
+            plan.workload.largeUnitByteLimit = Workload().largeUnitByteLimit
+            plan.addFullKeyDisks(&random)
+        case 8, 9:
+            plan.addFailovers(&random)
+            plan.clients.hasKeyJobs = true
+        case 10, 11:
+            plan.faultDuration = 6_000_000_000
+            if random.chance(300) { plan.addLostTail(&random) } else { plan.addFailovers(&random) }
+            return random.chance(600) ? archiving(&random, in: plan) : restoring(&random, in: plan)
+        default: plan.addFailovers(&random)
+        }
+        return plan
+    }
+
+    /// The first node is the primary. Of the next two, one may be a spare that only votes. A fourth
+    /// node may join as a replica.
+    private static func oneShard(_ random: inout SplitMix64) -> Plan {
+        var plan = replicated(&random)
+        plan.settings.forming.keyspace = .databases
+        plan.spareCount = random.pick([0, 0, 1])
+        plan.replicaCount = plan.spareCount + random.pick([1, 2, 2])
+        plan.promisingShare = 500
+        plan.hasWitness = random.chance(700)
+        plan.faultDuration = 8_000_000_000
+        plan.workload = Workload(drawnBy: &random)
+        plan.workload.flushShare = random.pick([0, 5, 30])
+        // Large units take most of the time of a run, above all on narrow links.
+        if plan.connectionRoom < 20_000 || random.chance(700) {
+            plan.workload.largeUnitByteLimit = 5_000
+        }
+        plan.workload.multiKeyShare = 100
+        plan.workload.scriptShare = random.pick([0, 0, 300])
+        return plan
+    }
+
+    private mutating func addFailovers(_ random: inout SplitMix64) {
+        let families: [FaultFamily] = [.crash, .crash, .pause, .partition, .partition, .network]
+        addFaults(families + [.clock], count: 3 + random.below(6), &random)
+        addHandovers(&random)
+    }
+}
