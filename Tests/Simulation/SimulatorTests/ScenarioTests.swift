@@ -17,7 +17,7 @@ import Testing
 
     @Test(arguments: [
         "raft-storage", "lease-drift", "slots-return", "damaged-keys", "lease-timing",
-        "last-effects", "scans", "surveys",
+        "last-effects", "scans", "surveys", "databases",
     ])
     func `a fixed seed breaks nothing`(name: String) throws {
         let run = try PassedRun(name, seed: 11)

@@ -80,7 +80,7 @@ enum MutantPlan {
             .emptyPrimaryServed, .lossByLastReport, .leaseBeforeRole, .pauseBeforeThreads,
             .handoverDropsReplies, .waitCountsSent, .writersNeverWait, .unsentEffectsDropped,
             .repliesBeforeEffects, .fullLinkNeverFed:
-            ["failovers"]
+            ["failovers", "databases"]
         case .lastEffectsUnread: ["last-effects"]
         case .unfinishedBaseCounts, .oldKeysRemovedEarly: ["power-cuts", "failovers"]
         case .unwrittenAcknowledged: ["full-key-disks"]
