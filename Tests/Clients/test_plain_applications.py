@@ -1,5 +1,6 @@
 """Applications that know no cluster run with their defaults in the keyspace `databases`."""
 
+import contextlib
 import pathlib
 
 import pytest
@@ -8,7 +9,7 @@ from Tests.Clients.plain_applications import APPLICATIONS
 from Tests.Harness.cluster import Cluster
 from Tests.Harness.processes import Process, entered, wait_until
 from Tests.Harness.servers import Peer
-from Tests.Harness.tools import prepared, redis_server, report, require, run
+from Tests.Harness.tools import Failure, prepared, redis_server, report, require, run
 
 HERE = pathlib.Path(__file__).parent
 RUBY_PACKAGES = "ruby", "sidekiq", "/usr/share/doc/ruby-activesupport", "/usr/share/doc/ruby-redis"
@@ -70,14 +71,20 @@ class Queue:
         known = self.records("added") | self.records("done")
         wait_until(lambda: self.records("done") - known, f"{self.name} runs a job", 90, self.worker)
 
-    def missing(self):
-        return self.records("added") - self.records("done")
+    def await_jobs(self):
+        """All jobs so far run. RQ takes over a minute to find one whose pop had no reply."""
+        added = self.records("added")
+        with contextlib.suppress(Failure):
+            wait_until(lambda: added <= self.records("done"), "the jobs run", 120, self.worker)
+        self.worker.check()
+        lost = added - self.records("done")
+        assert not lost, f"{self.name} has lost jobs"
 
 
 def test_queues_live_through_failovers(applications_python, size, tmp_path):
     require(*RUBY_PACKAGES)
-    with Cluster(shards=1, replicas=2, keyspace="databases", has_sentinels=True) as cluster:
-        cluster.configure(durability="sync")
+    with Cluster(shards=1, replicas=2, keyspace="databases", has_sentinels=True,
+                 durability="sync") as cluster:
         shard, = cluster.list("/v1/shards", "shards")
         queues = [Queue(name, database, applications_python, cluster, tmp_path)
                   for database, name in enumerate(("celery", "rq", "sidekiq"))]
@@ -85,6 +92,7 @@ def test_queues_live_through_failovers(applications_python, size, tmp_path):
             for number in range(size(20, 2)):
                 for queue in queues:
                     queue.await_progress()
+                    queue.await_jobs()
                 primary = cluster.primary_of("key")
                 if number % 2:
                     cluster.operate("/v1/failovers", {"shard_id": shard["id"]})
@@ -92,11 +100,10 @@ def test_queues_live_through_failovers(applications_python, size, tmp_path):
                     with primary.killed():
                         cluster.primary_of("key")
                     primary.await_start()
+                report("handover" if number % 2 else "kill -9")
                 cluster.await_health()
                 cluster.acknowledge_failovers()
             for queue in queues:
                 queue.await_progress()
-                queue.producer.stop()
-            for queue in queues:
-                wait_until(lambda: not queue.missing(), f"{queue.name} runs all jobs", 30)
+                queue.await_jobs()
                 report(f"{queue.name}: {len(queue.records('added'))} jobs")
