@@ -2,13 +2,16 @@
 and through deploy/haproxy. With `-s` it prints how long they cannot write.
 """
 
+import contextlib
+import functools
 import re
 
 import pytest
 import redis
 
 from Tests.Harness.cluster import Cluster
-from Tests.Harness.processes import HOST, HTTP_OFFSET, Process, entered, free_ports, wait_until
+from Tests.Harness.processes import (HOST, HTTP_OFFSET, Process, Repeater, entered, free_ports,
+                                     wait_until)
 from Tests.Harness.resp import Connection, SentinelClient
 from Tests.Harness.servers import Peer, PeerSentinel, credentials, with_tls, with_token
 from Tests.Harness.tools import REPOSITORY
@@ -74,6 +77,81 @@ def test_redis_py_follows_a_handover_and_a_kill(cluster, protocol):
     client = SentinelClient(cluster.nodes, cluster.sentinels(), 5, min_other_sentinels=2,
                             protocol=protocol, sentinel_kwargs={"protocol": protocol})
     survive_handover_and_kill(cluster, Counter(cluster.nodes, f"count{protocol}", client))
+
+
+class Pusher(Counter):
+    """Pushes each number once, and keeps those that were acknowledged."""
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.pause_after_write = 0
+        self.count, self.kept = 0, set()
+
+    def command(self):
+        self.count += 1
+        return "LPUSH", self.key, self.count
+
+    def note_success(self):
+        self.kept.add(self.count)
+
+
+def test_a_handover_answers_every_pop_that_it_has_executed(cluster, size):
+    pushing, *popping = (SentinelClient(cluster.nodes, cluster.sentinels(), 5) for _ in range(4))
+    popped = set()
+
+    def pop(client):
+        with contextlib.suppress(redis.RedisError):
+            if reply := client("BRPOP", "jobs", 1):
+                popped.add(int(reply[1]))
+
+    shard, = cluster.list("/v1/shards", "shards")
+    with entered(Repeater(functools.partial(pop, client)) for client in popping):
+        with Pusher(cluster.nodes, "jobs", pushing) as pusher:
+            for _ in range(size(30, 2)):
+                pusher.await_writes(50)
+                cluster.operate("/v1/failovers", {"shard_id": shard["id"]})
+                cluster.await_health()
+        wait_until(lambda: pusher.kept <= popped, "every number arrives")
+
+
+class Neighbour(Counter):
+    """Runs on the host of a node, so it is cut off together with that node."""
+
+    def __init__(self, host, *arguments):
+        super().__init__(*arguments)
+        self.host = host
+
+    def run(self):
+        with self.host.visited():
+            super().run()
+
+
+@pytest.mark.parametrize("durability", ["async", "sync"])
+def test_a_primary_that_is_cut_off_takes_no_write_beside_its_successor(durability, size):
+    with Cluster(1, 2, keyspace="databases", has_sentinels=True, has_hosts=True,
+                 durability=durability) as cluster:
+        def counter(key):
+            return cluster.nodes, key, SentinelClient(cluster.nodes, cluster.sentinels(), 0.2,
+                                                      socket_connect_timeout=0.2)
+
+        for number in range(size(5, 1)):
+            lost = cluster.primary_of("key")
+            with (Counter(*counter(f"outside{number}")) as outside,
+                  Neighbour(lost.host, *counter(f"inside{number}")) as inside):
+                outside.await_writes(10)
+                inside.await_writes(10)
+                with lost.host.cut_off():
+                    print(f"cut off: {outside.outage(lost):.0f} ms")
+                    outside.await_writes(200)
+                    assert inside.owner is lost
+                # The client that was cut off finds the successor, too.
+                inside.outage(lost)
+            assert inside.last[lost].sent < outside.first[outside.owner].acknowledged
+            if durability == "sync":
+                for one in (inside, outside):
+                    assert int(outside.owner.ask("GET", one.key)) >= one.writes
+            cluster.await_health()
+            cluster.acknowledge_failovers()
 
 
 def test_subscribers_of_each_node_hear_of_the_new_primary(cluster):
