@@ -1,8 +1,11 @@
 """The Tcl tests of Redis 7.0.15, unchanged and in their external mode, against a lone node.
 
 A test that fails must be listed in tcl-exceptions.txt with a reason, and each line there must be
-needed. The source of Redis comes from Debian, unless REDIS_SOURCE names a tree of it. The log of
-each unit stays in .build/tcl-suite. SUITE_OPTIONS go to the suite, such as "--only NAME".
+needed. In the keyspace `databases`, the tests that the suite skips for a cluster run too, and
+tcl-exceptions-databases.txt has further lines.
+
+The source of Redis comes from Debian, unless REDIS_SOURCE names a tree of it. The log of each unit
+stays in .build/tcl-suite. SUITE_OPTIONS go to the suite, such as "--only NAME".
 """
 
 import collections
@@ -26,9 +29,14 @@ VERSION = "redis-7.0.15"
 SOURCE = pathlib.Path(os.environ.get("REDIS_SOURCE") or REPOSITORY / ".build" / VERSION)
 LOGS = REPOSITORY / ".build" / "tcl-suite"
 # The suite's own options for a server that is not Redis, or that it has not started.
-OPTIONS = ["--cluster-mode", "--singledb", "--ignore-encoding", "--ignore-digest", "--durable",
-           "--timeout", "300", "--tags", "-needs:repl -needs:debug -slow -large-memory",
+OPTIONS = ["--ignore-encoding", "--ignore-digest", "--durable", "--timeout", "300",
+           "--tags", "-needs:repl -needs:debug -slow -large-memory",
            *shlex.split(os.environ.get("SUITE_OPTIONS", ""))]
+# A node refuses SWAPDB. Its tests would leave watched keys and blocked clients to the next ones.
+KEYSPACE_OPTIONS = {"slots": ["--cluster-mode", "--singledb"],
+                    "databases": ["--skiptest", "/^SWAPDB "]}
+EXCEPTIONS = {"slots": ["tcl-exceptions.txt"],
+              "databases": ["tcl-exceptions.txt", "tcl-exceptions-databases.txt"]}
 UNIT_SECONDS_MAX = 900
 # A unit and its node mostly wait for each other, so several run at a time.
 WORKERS = 4
@@ -56,10 +64,11 @@ def fetch_source(scratch):
     shutil.move(scratch / VERSION, SOURCE)
 
 
-def read_exceptions():
+def read_exceptions(keyspace):
     """Patterns of names by unit. Each has a reason above it."""
     exceptions = collections.defaultdict(list)
-    for line in (pathlib.Path(__file__).parent / "tcl-exceptions.txt").read_text().splitlines():
+    texts = (pathlib.Path(__file__).with_name(name).read_text() for name in EXCEPTIONS[keyspace])
+    for line in "".join(texts).splitlines():
         if line and not line.startswith("#"):
             unit, _, pattern = line.partition(": ")
             exceptions[unit].append(pattern)
@@ -81,28 +90,32 @@ def failures(log):
     return found
 
 
-def run_unit(unit):
+def run_unit(unit, keyspace):
     """Returns the log. Each unit gets a new node, so that none suffers from the one before."""
     # The suite listens below its base port.
     port, *_, base_port = free_ports(40)
     with Node(port=port, **with_secret(), **LONG_TIMEOUTS) as node:
-        node.take_all_slots()
+        if keyspace == "slots":
+            node.take_all_slots()
+        else:
+            node.take_all_databases()
         if unit == "unit/scripting":
             # It gives this user rights, and loads functions with it. A node also asks for a role.
             node.ask("ACL SETUSER", "bob", "role=admin")
         # The suite empties its tests/tmp, and looks for the tools in src.
         home = node.directory
         shutil.copytree(SOURCE / "tests", home / "tests")
-        for made in (home / "tests/tmp", home / "src", LOGS):
+        for made in (home / "tests/tmp", home / "src", LOGS / keyspace):
             made.mkdir(parents=True, exist_ok=True)
         for tool in ("redis-cli", "redis-benchmark"):
             (home / "src" / tool).symlink_to(shutil.which(tool))
         # `timeout` ends the suite's client too.
         result = attempt("timeout", UNIT_SECONDS_MAX, "tclsh", "tests/test_helper.tcl", "--single",
                          unit, "--host", HOST, "--port", port, "--baseport", base_port, *OPTIONS,
-                         cwd=home, TERM="dumb")
-        (LOGS / f"{unit.replace('/', '-')}.log").write_text(result.stdout + result.stderr)
-    return result.stdout + result.stderr
+                         *KEYSPACE_OPTIONS[keyspace], cwd=home, TERM="dumb")
+        log = result.stdout + result.stderr
+        (LOGS / keyspace / f"{unit.replace('/', '-')}.log").write_text(log)
+    return log
 
 
 def judge(log, patterns):
@@ -115,7 +128,7 @@ def judge(log, patterns):
 
 
 @functools.cache
-def begin(config):
+def begin(config, keyspace):
     """Starts the first run of all units. Returns the future of each log."""
     require("tclsh", "redis-cli")
     if not SOURCE.exists():
@@ -124,24 +137,26 @@ def begin(config):
     listed = run("tclsh", "tests/test_helper.tcl", "--list-tests", cwd=SOURCE).split()
     units = config.option.only or (
         ["unit/type/incr"] if config.option.small
-        else [unit for unit in listed if read_exceptions()[unit] != ["*"]])
+        else [unit for unit in listed if read_exceptions(keyspace)[unit] != ["*"]])
     credentials()  # The threads must not each make their own.
     pool = concurrent.futures.ThreadPoolExecutor(WORKERS)
     config.add_cleanup(lambda: pool.shutdown(cancel_futures=True))
-    return {unit: pool.submit(run_unit, unit) for unit in units}
+    return {unit: pool.submit(run_unit, unit, keyspace) for unit in units}
 
 
-@pytest.mark.ci(begin=begin)
-def test_only_the_listed_tests_fail(pytestconfig):
-    exceptions = read_exceptions()
-    logs = {unit: future.result() for unit, future in begin(pytestconfig).items()}
+@pytest.mark.parametrize("keyspace", [
+    pytest.param("slots", marks=pytest.mark.ci(begin=lambda config: begin(config, "slots"))),
+    "databases"])
+def test_only_the_listed_tests_fail(pytestconfig, keyspace):
+    exceptions = read_exceptions(keyspace)
+    logs = {unit: future.result() for unit, future in begin(pytestconfig, keyspace).items()}
     lasting = []
     for unit in logs:
         faults = judge(logs[unit], exceptions[unit])
         for _ in range(REPETITIONS):
             if faults:
                 warnings.warn(f"{unit} runs again, because of {faults}")
-                logs[unit] = run_unit(unit)
+                logs[unit] = run_unit(unit, keyspace)
                 faults = judge(logs[unit], exceptions[unit])
         lasting += [f"{unit}: {name}: {message}" for name, message in faults.items()]
     passed = sum(len(re.findall(r"^\[ok\]", log, re.M)) for log in logs.values())

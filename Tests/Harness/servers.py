@@ -184,6 +184,13 @@ class Node(Server):
         return TLSConnection(self.port, self.endpoint[0], timeout, **self.login,
                              ssl_ca_certs=credentials() / "ca.crt")
 
+    def take_all_databases(self):
+        """Forms a cluster of this node alone, with the keyspace `databases`."""
+        self.call("POST", "/v1/cluster/bootstrap?wait=60s",
+                  {"nodes": [{"address": self.address}], "keyspace": "databases",
+                   "write_spec": False})
+        wait_until(lambda: self.read("/role/primary"), f"{self.name} takes writes", 120, self)
+
     @property
     def sentinel(self):
         """Host and port, if it has the setting `sentinel_port`."""
