@@ -1,7 +1,8 @@
 """The instructions that a GET and a SET cost, by callgrind. On an idle machine they show a change
 of one percent. On a busy one the node's timers add to them.
 
-BASELINE=/path/to/ember-node compares with that program.
+BASELINE=/path/to/ember-node compares with that program. The keyspace `databases` is compared with
+`slots`.
 """
 
 import os
@@ -57,11 +58,11 @@ def count_threads(node):
     return counts
 
 
-def count(program, prepare=lambda node: None, **settings):
+def count(program, prepare=lambda node: None, form=Node.take_all_slots, **settings):
     """Instructions of the I/O thread per request, by command and pipeline."""
     counts, io_thread = {}, None
     with under_callgrind(program, **settings) as node:
-        node.take_all_slots()
+        form(node)
         wait_until(lambda: node.ask("SET", "a", "b"), "the first write", 120, node)
         prepare(node)
         send(node, "SET", 16)
@@ -84,6 +85,9 @@ def measure(_, table):
             table.compare(what, [instructions], [theirs[what]], higher_is_better=False)
         else:
             table.limit(what, instructions)
+    for what, instructions in count(product("ember-node"), form=Node.take_all_databases).items():
+        table.compare(f"{what}, databases beside slots", [instructions], [ours[what]],
+                      higher_is_better=False)
 
 
 BENCHMARK = Benchmark({"instructions": measure})
