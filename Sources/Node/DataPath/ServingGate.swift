@@ -27,6 +27,9 @@ package struct ServingGate {
     package private(set) var mustWait = false
     /// Nil in the keyspace `slots`.
     package private(set) var standalone: StandaloneRole?
+    /// Whether the keyspace is `databases`. It is stored, because a getter would make each command
+    /// copy the gate.
+    package private(set) var hasDatabases = false
     /// Whether this node serves nothing because others do not serve their slots.
     private(set) var isHeldBack = false
     /// The writes that the disk has room for.
@@ -107,6 +110,7 @@ package struct ServingGate {
         holdsLease = holdsLease(at: refreshedAt)
         mustWait = !holdsLease && refreshedAt < term.waitDeadline
         standalone = StandaloneRole(routing, holdsLease: holdsLease, mustWait: mustWait)
+        hasDatabases = standalone != nil
         disk = serving.effects.diskAdmission
         writeByteLimit = disk.requestByteLimit
         isLoading = serving.effects.isLoading
@@ -140,8 +144,6 @@ package struct ServingGate {
 
     /// Whether the keyspace is `databases`.
     @inline(__always)
-    package var hasDatabases: Bool { standalone != nil }
-
     /// Whether the slot's sharded channels are here: this node's shard owns the slot. In the
     /// keyspace `databases` every node has all channels.
     package func hasChannels(of slot: HashSlot) -> Bool {
