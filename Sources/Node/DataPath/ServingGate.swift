@@ -142,8 +142,6 @@ package struct ServingGate {
     /// Whether keys of a slot that this node holds may be taken out of it.
     package func admitsRemoval(from slot: HashSlot) -> Bool { mayServe && routing.isHeld(slot) }
 
-    /// Whether the keyspace is `databases`.
-    @inline(__always)
     /// Whether the slot's sharded channels are here: this node's shard owns the slot. In the
     /// keyspace `databases` every node has all channels.
     package func hasChannels(of slot: HashSlot) -> Bool {
