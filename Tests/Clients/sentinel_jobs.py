@@ -56,7 +56,8 @@ def rq():
     from rq import Queue, Retry, SimpleWorker
 
     sentinel = redis.Sentinel([address.split(":") for address in ADDRESSES])
-    connection = sentinel.master_for("mymaster", db=DATABASE, retry=RETRY, connection_class=Following)
+    connection = sentinel.master_for("mymaster", db=DATABASE, retry=RETRY,
+                                     connection_class=Following)
     queue = Queue(connection=connection)
     return (lambda number: queue.enqueue("sentinel_jobs.job", number, retry=Retry(max=3)),
             SimpleWorker([queue], connection=connection, maintenance_interval=5).work)
