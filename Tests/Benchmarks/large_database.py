@@ -167,6 +167,8 @@ def measure_copies(options, table):
 
 def measure_shared(options, table):
     with new_steps(options, table) as steps:
+        # The database gets no replica here.
+        steps.nodes = [steps.primary]
         steps.cluster.configure(databases=PARTITIONS + 1)
         with steps.primary.connect() as connection:
             wait_until(lambda: connection("SELECT", PARTITIONS), "one more database")
