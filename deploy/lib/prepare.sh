@@ -173,7 +173,7 @@ swift_build() {
 
 # Options go to `swift build`. Modules are optimized across their borders: the machines are generic,
 # and what is not specialised for the one way they are used costs an idle leader a fifth of its
-# time. The tests, built for debugging, find overlapping accesses; a second check costs the
+# time. A build for debugging finds overlapping accesses; that check would cost the
 # data path a twentieth. Line tables are all that a backtrace needs, and they compile faster.
 swift_build_release() {
     local options=(--package-path "$repository" --configuration release

@@ -27,8 +27,8 @@ package struct ServingGate {
     package private(set) var mustWait = false
     /// Nil in the keyspace `slots`.
     package private(set) var standalone: StandaloneRole?
-    /// Whether the keyspace is `databases`. It is stored, because a getter would make each command
-    /// copy the gate.
+    /// Whether the keyspace is `databases`. With a getter in place of this stored property, each
+    /// command would copy the gate.
     package private(set) var hasDatabases = false
     /// Whether this node serves nothing because others do not serve their slots.
     private(set) var isHeldBack = false

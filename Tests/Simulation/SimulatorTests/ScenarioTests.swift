@@ -6,7 +6,7 @@ import Testing
 /// A seed or two of each family; sweeps belong to `ember-sim`, in release.
 @Suite struct ScenarioTests {
     /// These run in this process, whose build for debugging finds overlapping accesses.
-    @Test(arguments: ["raft-1", "failovers", "migrations"])
+    @Test(arguments: ["raft-1", "failovers", "migrations", "databases"])
     func `a fixed seed breaks nothing in a checked build`(name: String) throws {
         let scenario = try #require(Scenario.named(name))
         let report = Simulation.run(scenario, seed: 11)
@@ -17,7 +17,7 @@ import Testing
 
     @Test(arguments: [
         "raft-storage", "lease-drift", "slots-return", "damaged-keys", "lease-timing",
-        "last-effects", "scans", "surveys", "databases",
+        "last-effects", "scans", "surveys",
     ])
     func `a fixed seed breaks nothing`(name: String) throws {
         let run = try PassedRun(name, seed: 11)

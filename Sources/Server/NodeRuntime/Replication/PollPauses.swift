@@ -12,7 +12,7 @@ final class PollPauses {
     /// The time of the steps between two pauses. Lower: the work takes longer. Higher: input waits
     /// longer.
     private static var workLimit: Duration { .milliseconds(5) }
-    /// Long enough for the other tasks that are due to end.
+    /// Other due tasks end within this time, so the loop then polls.
     private static var pause: Duration { .microseconds(100) }
 
     private let loop: any EventLoop
