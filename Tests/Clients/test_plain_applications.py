@@ -94,6 +94,8 @@ def test_queues_live_through_failovers(applications_python, size, tmp_path):
                     queue.await_progress()
                     queue.await_jobs()
                 primary = cluster.primary_of("key")
+                # The workers keep their queues short. Nobody works on this one.
+                primary.ask("RPUSH", "backlog", *range(1_000))
                 if number % 2:
                     cluster.operate("/v1/failovers", {"shard_id": shard["id"]})
                 else:
@@ -103,6 +105,7 @@ def test_queues_live_through_failovers(applications_python, size, tmp_path):
                 report("handover" if number % 2 else "kill -9")
                 cluster.await_health()
                 cluster.acknowledge_failovers()
+                assert cluster.primary_of("key").ask("LLEN", "backlog") == 1_000 * (number + 1)
             for queue in queues:
                 queue.await_progress()
                 queue.await_jobs()

@@ -1,4 +1,4 @@
-/// The keys that the walk of a ``SlotSnapshot`` passes by, because clients have written them first.
+/// The keys that the walk of a ``SlotSnapshot`` skips, because clients have written them first.
 ///
 /// A dictionary rehashes all its keys in one step, and a database may have millions. So the keys
 /// are in 4,096 groups by their position in the walk. The walk frees one group after the other.
