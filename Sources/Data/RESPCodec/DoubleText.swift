@@ -15,13 +15,13 @@ package func parseDouble(_ text: UnsafeRawBufferPointer) -> Double? {
 
 /// Reads a double as Redis reads the end of a range. It allows blanks before the number, and
 /// anything behind a zero byte. An empty text is 0. Nil for NaN and for other trailing bytes.
-package func scanDouble(_ text: UnsafeRawBufferPointer) -> (value: Double, isOutOfRange: Bool)? {
-    if let value = parseShortDecimal(text) { return (value, false) }
+package func scanDouble(_ text: UnsafeRawBufferPointer) -> Double? {
+    if let value = parseShortDecimal(text) { return value }
     let scanned = ember_scan_double(text.baseAddress, text.count)
     guard scanned.count == text.count || text[scanned.count] == 0, !scanned.value.isNaN else {
         return nil
     }
-    return (scanned.value, scanned.is_out_of_range)
+    return scanned.value
 }
 
 /// Reads up to 15 digits with an optional point. The digits and the power of ten are exact doubles

@@ -87,6 +87,7 @@ import Testing
 
     @Test func `wrong arguments are refused`() {
         let client = Client(isPacked: true)
+        let long = String(repeating: "x", count: 300)
         for (request, error) in [
             ("HEXPIRE h x FIELDS 1 a", "value is not an integer or out of range"),
             ("HEXPIRE h -1 FIELDS 1 a", "invalid expire time, must be >= 0"),
@@ -96,6 +97,7 @@ import Testing
             ("HEXPIRE h 1 FIELDS 0 a", "Parameter `numFields` should be greater than 0"),
             ("HEXPIRE h 1 FIELDS 2 a", "wrong number of arguments"),
             ("HEXPIRE h 1 FIELDS 1 a b", "unknown argument: b"),
+            ("HGETEX h \(long) FIELDS 1 a", "unknown argument: \(long)"),
             (
                 "HEXPIRE h 1 NX NX FIELDS",
                 "FIELDS requires at least numfields and one field argument"

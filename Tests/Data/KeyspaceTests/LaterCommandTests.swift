@@ -95,6 +95,38 @@ import Testing
         #expect(effects.split(separator: "SORT").count == 1)
     }
 
+    @Test(arguments: ["", " 1", "\0"])
+    func `SORT refuses a weight that the effect of an older node may have`(text: String) throws {
+        let (store, tape) = (StoreServer(), EffectTape())
+        _ = store.store.send("RPUSH", "{t}l", "2", text)
+        #expect(store.store.send("SORT", "{t}l").hasPrefix("-ERR One or more scores"))
+        // Another store has only numbers there, and gives the effect.
+        let other = StoreServer(seed: 2)
+        _ = other.store.send("RPUSH", "{t}l", "1")
+        other.keyspace.setSink(tape)
+        _ = other.store.send("SORT", "{t}l", "STORE", "{t}sorted")
+        store.keyspace.take(.replica)
+        var reader = EffectReader()
+        _ = try reader.apply(tape.bytes, to: store.store)
+        #expect(store.store.send("LINDEX", "{t}sorted", "1") == "$1\r\n2\r\n")
+    }
+
+    @Test func `tiny weights and wide indices reach older nodes in a form they take`() throws {
+        let effects = try play(
+            """
+            RPUSH {t}l 1 1e-320 0
+            SORT {t}l STORE {t}l => :3
+            LSET {t}l 4294967296 a
+            LSET {t}l 9223372036854775807 b
+            LSET {t}l 2147483648 c => -ERR index out of range
+            LINDEX {t}l 4294967296 => $-1
+            LRANGE {t}l 0 -1 => *3 $1 a $6 1e-320 $1 b
+            """)
+        for word in ["SORT", "4294967296", "9223372036854775807"] {
+            #expect(effects.split(separator: word).count == 1, "\(word)")
+        }
+    }
+
     @Test func `a deleted id is not used again, and a plus reads the last entry`() throws {
         try play(
             """

@@ -75,7 +75,7 @@ import Testing
         #expect(["+inf", "0x10", "1e2", "+.5"].map(parse) == [.infinity, 16, 100, 0.5])
         #expect(parse(String(repeating: "0", count: 300) + "7") == 7)
         let lenient = ["", " 1", "1\0x", "1e999", "1 ", "nan"].map {
-            Array($0.utf8).withUnsafeBytes { scanDouble($0)?.value }
+            Array($0.utf8).withUnsafeBytes { scanDouble($0) }
         }
         #expect(lenient == [0, 1, 1, .infinity, nil, nil])
     }

@@ -25,6 +25,8 @@ package enum PeerVersion: Sendable {
         // In a cluster, it refuses every pattern.
         case (.redis7, "sort"), (.redis7, "sort_ro"):
             isCluster && (request.has("get") || request.sortsByKeys)
+        // It reads more than 32 bits of the index.
+        case (.redis7, "lset"): Int64(request.word(2)).map { Int32(exactly: $0) == nil } ?? false
         // It takes `IFEQ` twice, and before `NX` or `XX`. Valkey refuses both.
         case (.redis8, "set"):
             request.has("ifeq")
@@ -33,8 +35,6 @@ package enum PeerVersion: Sendable {
         case (.redis8, "xreadgroup"): request.indices.count { request.word($0) == "streams" } > 1
         // It lowers an `ENTRIESREAD` to the entries that the stream ever had. Valkey does not.
         case (.redis8, "xgroup"): request.has("entriesread")
-        // It lets the largest index overflow.
-        case (.redis8, "lset"): request.has("\(Int64.max)") || request.has("\(Int64.min)")
         default: false
         }
     }
@@ -44,7 +44,7 @@ package enum PeerVersion: Sendable {
         "ERR The ID specified in XSETID is smaller than current", "ERR timeout is out of range",
         "ERR Unbalanced '", "ERR The + ID is meaningless", "ERR NOVALUES option",
         "ERR value is out of range, value must between -9223372036854775807 and",
-        "ERR DB index is out of range",
+        "ERR DB index is out of range", "ERR One or more scores can't be converted",
     ]
 
     /// Whether the other server does not get a request that ours has refused in this way.

@@ -65,8 +65,7 @@ struct FieldRequest {
     private var rest: Int { call.arguments.count - position }
 
     private var unknownArgument: ArgumentError {
-        let word = String(decoding: call.arguments[position].prefix(128), as: UTF8.self)
-        return ArgumentError("ERR unknown argument: \(word)")
+        ArgumentError("ERR unknown argument: ", quoting: Array(call.arguments[position]))
     }
 
     /// Passes the next argument if it is this word.

@@ -14,6 +14,8 @@ private struct SortedElements {
 
     private var bytes: [UInt8] = []
     private var items: [Item] = []
+    /// Whether a weight is so close to 0 that older nodes refuse it.
+    private(set) var hasTinyWeight = false
 
     init(of entry: Entry?) {
         guard let entry else { return }
@@ -38,17 +40,21 @@ private struct SortedElements {
     /// Sorts by the weights as numbers. A missing weight is 0, and equal ones leave the order to
     /// the elements.
     ///
+    /// - Parameter isEffect: Older nodes and Redis 7.0 also took empty texts and leading blanks.
     /// - Returns: False if a weight is no number.
-    mutating func sortByNumbers(_ weight: (UnsafeRawBufferPointer) -> UnsafeRawBufferPointer?)
-        -> Bool
-    {
+    mutating func sortByNumbers(
+        _ weight: (UnsafeRawBufferPointer) -> UnsafeRawBufferPointer?, isEffect: Bool
+    ) -> Bool {
         let bytes = bytes
         let areNumbers = bytes.withUnsafeBytes { bytes in
             for index in items.indices {
                 let element = UnsafeRawBufferPointer(rebasing: bytes[items[index].range])
                 guard let text = weight(element) else { continue }
-                guard let score = scanDouble(text), !score.isOutOfRange else { return false }
-                items[index].score = score.value
+                guard let score = isEffect ? scanDouble(text) : parseDouble(text) else {
+                    return false
+                }
+                items[index].score = score
+                if score != 0, abs(score) <= .leastNormalMagnitude { hasTinyWeight = true }
             }
             return true
         }
@@ -153,7 +159,7 @@ extension PartitionView {
             if sorts { elements.sort() }
         } else if options.isAlphabetic {
             elements.sortByBytes(weight)
-        } else if !elements.sortByNumbers(weight) {
+        } else if !elements.sortByNumbers(weight, isEffect: call.isEffect) {
             throw ArgumentError("ERR One or more scores can't be converted into double")
         }
         if options.isDescending, sorts || !isSet { elements.reverse() }
@@ -199,9 +205,8 @@ extension PartitionView {
         _ elements: SortedElements, _ options: SortOptions, _ call: KeyspaceCall, at position: Int,
         into reply: inout ReplyWriter
     ) {
-        let (key, isOwnEffect) = (
-            call.arguments[position], options.weights == nil && options.gets.isEmpty
-        )
+        let key = call.arguments[position]
+        let isOwnEffect = options.weights == nil && options.gets.isEmpty && !elements.hasTinyWeight
         var (builder, items) = (ListBuilder(context), [UInt8]())
         var (count, byteCount) = (0, 0)
         if !isOwnEffect {

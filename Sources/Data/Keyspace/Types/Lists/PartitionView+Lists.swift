@@ -70,15 +70,22 @@ extension PartitionView {
     mutating func lset(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let lookup = find(call, 1, as: .list, into: &reply) else { return }
         guard var entry = lookup.entry else { return reply.error("ERR no such key") }
-        guard let index = integerArgument(call.arguments[2], into: &reply) else { return }
+        guard let given = integerArgument(call.arguments[2], into: &reply) else { return }
+        // Redis 8 and Valkey read only the low 32 bits, and an import must follow their writes.
+        let index = Int64(Int32(truncatingIfNeeded: given))
         guard let range = itemRange(at: index, of: entry.itemCount) else {
             return reply.error("ERR index out of range")
         }
         replaceItems(range, with: call.arguments[3], ofList: &entry)
         didChange(entry)
         notify(.list, "lset", entry.key)
-        propagate(call)
         reply.ok()
+        guard index != given else { return propagate(call) }
+        // Older nodes read all bits.
+        propagate("LSET", call.arguments[1]) {
+            $0.add(index)
+            $0.add(call.arguments[3])
+        }
     }
 
     mutating func ltrim(_ call: KeyspaceCall, into reply: inout ReplyWriter) {

@@ -51,7 +51,7 @@ extension SortedSetBound {
         let isOpen = text.first == UInt8(ascii: "(")
         guard let number = scanDouble(UnsafeRawBufferPointer(rebasing: text[(isOpen ? 1 : 0)...]))
         else { return nil }
-        self.init(score: number.value, isBehindEqual: isUpper != isOpen)
+        self.init(score: number, isBehindEqual: isUpper != isOpen)
     }
 
     /// Reads `[name`, `(name` for an end that is not included, `-` or `+`.
