@@ -107,6 +107,24 @@ import Testing
         try expectEqualKeys(world)
     }
 
+    @Test func `a replica with priority 0 need not answer for a cut-over`() throws {
+        let world = try following(isWatched: true)
+        let linked = world.model.shards[0].port + 1
+        world.watchedReplicas = [linked: "slave,never"]
+        #expect(world.finish(sparing: linked) == "the source has a new replica, s:\(linked)")
+        world.silentPort = linked
+        try expectEqualKeys(world)
+    }
+
+    @Test func `a priority of 0 counts only if all sentinels that answer list it`() throws {
+        var topology = SourceTopology(sentinelCount: 2)
+        topology.update(sentinels: [
+            try SentinelReport(naming: 1, epoch: 1, replicas: [2: "never", 3: "never"]),
+            try SentinelReport(naming: 1, epoch: 1, replicas: [2: "never", 3: "slave"]),
+        ])
+        #expect(topology.candidates.map(\.port) == [3])
+    }
+
     @Test(arguments: 1...2 as ClosedRange<UInt64>)
     func `a Redis Cluster that reshards goes into database 0`(seed: UInt64) throws {
         let world = ImportWorld(seed: seed, shards: 3, databaseCount: 4)

@@ -433,14 +433,19 @@ extension ImportWorld {
 }
 
 extension SentinelReport {
-    /// - Parameter replicas: Their flags, by port.
+    /// - Parameter replicas: Their flags, by port. The flag `never` stands for the priority 0.
     init(
         naming port: UInt16, epoch: Int, flags: String = "master", replicas: [UInt16: String] = [:]
     ) throws {
         func list(_ words: String...) -> Reply { .list(words.map { .bulk(Array($0.utf8)) }) }
         try self.init([
             list("flags", flags, "config-epoch", "\(epoch)"), list("s", "\(port)"),
-            .list(replicas.map { list("ip", "s", "port", "\($0.key)", "flags", $0.value) }),
+            .list(
+                replicas.map { port, flags in
+                    let priority = flags.contains("never") ? "0" : "100"
+                    return list(
+                        "ip", "s", "port", "\(port)", "flags", flags, "slave-priority", priority)
+                }),
         ])
     }
 }

@@ -9,6 +9,8 @@ package struct SentinelReport: Sendable {
     /// The replicas that the sentinel does not take for dead. It may promote one that has lost its
     /// link to the primary.
     let replicas: [ImportAddress]
+    /// The replicas, alive or dead, that have told the sentinel the priority 0.
+    let neverPromoted: Set<ImportAddress>
 
     /// While a failover ends, only the second reply names the promoted replica.
     package static func requests(for name: String) -> [[UInt8]] {
@@ -29,6 +31,9 @@ package struct SentinelReport: Sendable {
         isFailingOver = server.has(flag: "failover_in_progress")
         replicas = listed.map(Server.init).filter { !$0.has(flag: "s_down") }
             .compactMap { ImportAddress($0["ip"], $0["port"]) }
+        neverPromoted = Set(
+            listed.map(Server.init).filter { $0["slave-priority"] == "0" }
+                .compactMap { ImportAddress($0["ip"], $0["port"]) })
     }
 
     /// A sentinel describes a server by a list in which names and values alternate.
@@ -57,6 +62,8 @@ struct SentinelWatch: Sendable {
     private(set) var primary: ImportAddress?
     /// The living replicas by all sentinels that have this configuration. It may have repeats.
     private(set) var replicas: [ImportAddress] = []
+    /// The replicas that have the priority 0 for every sentinel that has answered.
+    private(set) var neverPromoted: Set<ImportAddress> = []
     /// Why another server may be the primary now, or soon; nil if nothing suggests that.
     private(set) var obstacle: String?
 
@@ -76,6 +83,9 @@ struct SentinelWatch: Sendable {
         let named = reports.filter { $0.epoch == newest }.map(\.primary)
         if !named.contains(where: { $0 == primary }) { primary = named[0] }
         replicas = reports.filter { $0.epoch == newest }.flatMap(\.replicas)
+        neverPromoted = reports.reduce(reports[0].neverPromoted) {
+            $0.intersection($1.neverPromoted)
+        }
         epoch = newest
         obstacle = reports.contains(where: \.isFailingOver) ? "the sentinels are failing over" : nil
     }

@@ -83,8 +83,8 @@ package struct SourceTopology: Sendable {
         } ?? watch?.obstacle
     }
 
-    /// The replicas that sentinels could promote: all that they or the primary list, and all others
-    /// that have answered in the latest round.
+    /// The replicas that sentinels could promote: all that have answered in the latest round, and
+    /// all that the sentinels or the primary list, unless their priority is 0.
     ///
     /// A primary that holds its writers back holds its sentinels too, so they take it for dead.
     /// These replicas must then hold writers back as well.
@@ -92,7 +92,8 @@ package struct SourceTopology: Sendable {
         guard let watch else { return [] }
         let linked = reports.filter { isPrimary($0.address) }.flatMap(\.replicas)
         let answered = reports.filter { !$0.isPrimary }.map(\.address)
-        return (linked + watch.replicas + answered).filter { !isPrimary($0) }.withoutRepeats
+        let listed = (linked + watch.replicas).filter { !watch.neverPromoted.contains($0) }
+        return (listed + answered).filter { !isPrimary($0) }.withoutRepeats
     }
 
     var isCluster: Bool { !ids.isEmpty }
