@@ -25,7 +25,8 @@ extension NodeCommand {
             let report = Report(
                 node: member, version: try? hasty.get("/v1/nodes/\(member.id)/version"),
                 health: try? hasty.get("/v1/nodes/\(member.id)/health"))
-            let role = "\(member.role) of shard \(Format.id(member.shard_id))"
+            let isSpare = try member.isSpare(hasDatabases: client.hasDatabases())
+            let role = isSpare ? "spare" : "\(member.role) of shard \(Format.id(member.shard_id))"
             var fields: [OperationText.Field] = [
                 ("Id", "\(member.id)"), ("Address", "\(member.shownAddress)"),
                 ("State", member.styledHealth), ("Release", "\(report.version?.version ?? "-")"),

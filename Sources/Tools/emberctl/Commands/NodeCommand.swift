@@ -32,8 +32,7 @@ struct NodeCommand: ParsableCommand {
                 rightAligned: [title])
             for node in nodes {
                 let databases = node.slot_count > 0 ? "all" : "-"
-                let isSpare = hasDatabases && node.role == "primary" && node.slot_count == 0
-                let role = isSpare ? "spare" : node.role
+                let role = node.isSpare(hasDatabases: hasDatabases) ? "spare" : node.role
                 let texts = [
                     Format.id(node.id), node.shownAddress,
                     node.host.isEmpty ? "-" : Endpoint.authority(node.host, node.http_port),

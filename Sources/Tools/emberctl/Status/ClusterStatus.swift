@@ -214,6 +214,11 @@ extension NodeDocument {
     /// A member has no address after another node has taken it over.
     var shownAddress: String { host.isEmpty ? "-" : address }
 
+    /// In the keyspace `databases`, a primary without slots is a spare.
+    func isSpare(hasDatabases: Bool) -> Bool {
+        hasDatabases && role == "primary" && slot_count == 0
+    }
+
     var styledHealth: StyledText {
         let name = health == "left" ? "stopped" : health
         return StyledText(name, health == "alive" ? .green : health == "suspect" ? .yellow : .red)
