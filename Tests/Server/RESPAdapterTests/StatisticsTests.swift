@@ -226,4 +226,16 @@ private func counts(_ value: String?) -> [Int] {
         }
         #expect(histogram.countsByPowerOfTwo == [2, 1, 0, 1])
     }
+
+    @Test(arguments: [true, false])
+    func `the hold of a script counts if holds are measured`(isMeasured: Bool) {
+        let seed = HashSeed(low: 1, high: 2)
+        let partitions = LockedPartitions(seed: seed, measuresHolds: isMeasured)
+        let unit = ScriptUnit(partitions)
+        unit.hold(.slot(keySlot("k")))
+        let start = NodeClock.threadNanoseconds()
+        while NodeClock.threadNanoseconds() - start < 50_000 {}
+        unit.release()
+        #expect((partitions.longestHoldMicroseconds >= 50) == isMeasured)
+    }
 }

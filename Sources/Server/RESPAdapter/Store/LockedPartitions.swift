@@ -17,6 +17,8 @@ package final class LockedPartitions: LockablePartitions, @unchecked Sendable {
     let measuresHolds: Bool
     /// In nanoseconds of the holding thread's processor time.
     private let longestHold = Atomic<Int64>(0)
+    /// When ``lock(_:)`` has taken each partition, in the same time. Its lock guards each entry.
+    private let holdStarts: UnsafeMutablePointer<Int64>
 
     /// - Parameters:
     ///   - partitionCount: A power of two. More: fewer collisions between I/O threads. Fewer: less
@@ -27,6 +29,7 @@ package final class LockedPartitions: LockablePartitions, @unchecked Sendable {
         layout = PartitionLayout(partitionCount: partitionCount)
         partitions = .allocate(capacity: partitionCount)
         locks = .allocate(capacity: partitionCount)
+        holdStarts = .allocate(capacity: partitionCount)
         for index in 0..<partitionCount {
             (locks + index).initialize(to: PartitionLock())
             (partitions + index).initialize(
@@ -51,29 +54,38 @@ package final class LockedPartitions: LockablePartitions, @unchecked Sendable {
         partitions.deallocate()
         locks.deinitialize(count: layout.partitionCount)
         locks.deallocate()
+        holdStarts.deallocate()
     }
 
     @inline(__always)
     package func withPartition<Result: ~Copyable>(
         _ index: Int, _ body: (inout StorePartition) -> sending Result
     ) -> sending Result {
-        let partition = lock(index)
+        let partition = acquire(index)
         let start = _slowPath(measuresHolds) ? NodeClock.threadNanoseconds() : nil
         defer {
             if let start { noteHold(since: start) }
-            unlock(index)
+            locks[index].unlock()
         }
         return body(&partition.pointee)
     }
 
-    @inline(__always)
     package func lock(_ index: Int) -> UnsafeMutablePointer<StorePartition> {
-        if _slowPath(!locks[index].tryLock()) { waitForLock(index) }
-        return partitions + index
+        let partition = acquire(index)
+        if measuresHolds { holdStarts[index] = NodeClock.threadNanoseconds() }
+        return partition
+    }
+
+    package func unlock(_ index: Int) {
+        if measuresHolds { noteHold(since: holdStarts[index]) }
+        locks[index].unlock()
     }
 
     @inline(__always)
-    package func unlock(_ index: Int) { locks[index].unlock() }
+    private func acquire(_ index: Int) -> UnsafeMutablePointer<StorePartition> {
+        if _slowPath(!locks[index].tryLock()) { waitForLock(index) }
+        return partitions + index
+    }
 
     /// A script may hold the partition for seconds. An I/O thread answers `-BUSY` meanwhile.
     @inline(never)
