@@ -160,6 +160,9 @@ import Testing
         let few = read(data, environment: ["EMBER_MAX_MEMORY=7"]).problems
         #expect(few.count == 1 && few[0].contains("EMBER_MAX_MEMORY"), "\(few)")
         #expect(read(data + ["--max-memory", "1gb"]).settings.resp.memoryLimit == 1 << 30)
+        // An empty store takes more than this.
+        let small = read(data + ["--max-memory", "1mb"]).problems
+        #expect(small.count == 1 && small[0].contains("2097152"), "\(small)")
         #expect(read(data + ["--max-memory", "1 gig"]).problems.count == 1)
     }
 

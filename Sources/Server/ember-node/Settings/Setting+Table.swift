@@ -39,9 +39,9 @@ extension Setting {
                     refusal: "is not none, everysec or always"),
                 help: "keys on disk: not at all; flushed every second; flushed before each reply "
                     + "to a write"),
-            // The tables of an empty store take some hundred kilobytes.
+            // The tables of an empty store take a little more than 1 MiB.
             Setting(
-                "max-memory", \.resp.memoryLimit, .byteLimit(1 << 20...1 << 50),
+                "max-memory", \.resp.memoryLimit, .byteLimit(2 << 20...1 << 50),
                 default: "0: no limit",
                 help: "memory for keys and values; above it, keys are evicted, or commands that "
                     + "need more are refused with -OOM"),

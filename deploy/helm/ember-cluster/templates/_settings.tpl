@@ -78,7 +78,7 @@
 {{- end }}
 {{- $room := div (mul $free 4) 5 }}
 {{- $_ := merge $settings (dict
-  "max-memory" (min (div (mul $limit 6) 10) (max $room 1048576))
+  "max-memory" (min (div (mul $limit 6) 10) (max $room 2097152))
   "client-buffers-mb" $buffers
   "client-buffer-mb" (min $buffers 256)) }}
 {{- end }}
