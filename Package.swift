@@ -185,7 +185,7 @@ let data: [Target] = [
     Layer.data.target(
         "SlotMigration", ["EmberCluster", "RESPCodec", "Keyspace", "ShardReplication"]),
     Layer.data.target(
-        "KeyStorage", ["EmberCluster", "ShardReplication", "WireCodec", "DurableLog"]),
+        "KeyStorage", ["EmberCluster", "Keyspace", "ShardReplication", "WireCodec", "DurableLog"]),
     Layer.data.target("KeyImport", ["EmberCluster", "RESPCodec", "Keyspace", "RDBFormat", deque]),
     Layer.data.target("KeyBackup", ["EmberCluster", "RESPCodec", "RDBFormat"]),
     Layer.data.target("BackupExport", ["EmberCluster", "RDBFormat", "Keyspace", "KeyBackup"]),

@@ -33,7 +33,7 @@ enum ImportRules {
         "ArchiveReplay": ["EmberCluster", "RDBFormat", "WireCodec", "Keyspace", "KeyArchive"],
         "WireCodec": ["EmberCluster", "GossipProtocol", "RaftConsensus", "CIsal"],
         "DurableLog": ["EmberCluster", "RaftConsensus", "WireCodec"],
-        "KeyStorage": ["EmberCluster", "ShardReplication", "WireCodec", "DurableLog"],
+        "KeyStorage": ["EmberCluster", "Keyspace", "ShardReplication", "WireCodec", "DurableLog"],
         "ClusterEngine": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
             "Keyspace", "WireCodec", "DurableLog", "DequeModule",

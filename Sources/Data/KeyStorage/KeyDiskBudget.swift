@@ -47,6 +47,12 @@ struct KeyDiskBudget: Sendable {
         return min(settings.keptByteLimit, max(0, slack / 4))
     }
 
+    /// The size that a ``SpillFile`` may reach: about a quarter of the slack that is left. So a
+    /// copy goes on in memory long before it would stop the writes of clients.
+    static func spillByteLimit(under admission: DiskAdmission) -> Int {
+        admission.requestByteLimit / 2
+    }
+
     private static func slack(
         in space: DiskSpace, for log: KeyLog<some Disk>, keyByteCount: Int
     ) -> Int {

@@ -1,5 +1,6 @@
 package import DurableLog
 import EmberCluster
+import Keyspace
 package import ShardReplication
 
 /// A log that is ready for more, and how it was found.
@@ -86,6 +87,9 @@ extension KeyLog {
     ) throws(KeyLogError) {
         for name in scan.surplus.reversed() { try remove(name, settingAside: id, on: disk) }
         try onDisk { () throws(DiskError) in
+            for name in try disk.list() where name.hasPrefix(SpillFile.prefix) {
+                try disk.remove(name)
+            }
             if let last = scan.segments.last, let size = try disk.byteCount(of: last.name),
                 size != last.byteCount
             {

@@ -1,10 +1,11 @@
 package import DurableLog
 @_spi(Mutants) import EmberCluster
+package import Keyspace
 package import ShardReplication
 
 /// Gives a ``KeyLogWriter`` a lock, a thread that waits for the device, and a timer. The runtime
 /// and the simulator differ in these only.
-package protocol KeyLogHost: AnyObject, StoreDisk {
+package protocol KeyLogHost: AnyObject, StoreDisk, SpillDisk {
     associatedtype Storage: Disk
     associatedtype Journal: BacklogAccess
 
@@ -35,6 +36,8 @@ extension KeyLogHost {
     /// Call this once a second, and at the start.
     package func tick() {
         withWriter { $0.requestPeriodicFlush() }
+        // A file that stays is removed at the next start.
+        for name in withWriter({ $0.takeUnusedSpillFiles() }) { try? disk.remove(name) }
         checkSpace()
         write(isRetry: true)
         saveOrphans(hasRoom: hasRoom) { setAside(commands: $0, as: SetAsideID(.orphaned, $1)) }
@@ -159,5 +162,28 @@ extension KeyLogHost {
         }
         didSetAside(id)
         return true
+    }
+
+    // MARK: SpillDisk
+
+    package var spillDisk: (any SpillDisk)? { self }
+
+    package func makeSpillFile() -> SpillFile { withWriter { $0.makeSpillFile() } }
+
+    package func write(_ bytes: [UInt8], to file: SpillFile, at offset: Int) -> Bool {
+        guard offset + bytes.count <= KeyDiskBudget.spillByteLimit(under: admission) else {
+            return false
+        }
+        do throws(DiskError) {
+            if offset == 0 { try disk.create(file.name) }
+            try disk.write(bytes, to: file.name, at: offset)
+            return true
+        } catch {
+            return false
+        }
+    }
+
+    package func read(_ file: SpillFile, from offset: Int, count: Int) -> [UInt8] {
+        (try? disk.read(file.name, from: offset, count: count)) ?? []
     }
 }

@@ -12,6 +12,7 @@
 
 package import DurableLog
 package import EmberCluster
+package import Keyspace
 import ShardReplication
 
 /// The key disk, as the other threads of a node see it.
@@ -99,6 +100,9 @@ package struct KeyLogWriter<Storage: Disk> {
     private var isTickDue = false
     /// Whether the store reads the files again. The journal is void meanwhile.
     private var isReloading = false
+    /// Those that may be on the disk.
+    private var spillFiles: [SpillFile] = []
+    private var lastSpillNumber = 0
 
     /// - Parameter offset: Of the stream, behind the last recovered record.
     package init(
@@ -292,6 +296,23 @@ package struct KeyLogWriter<Storage: Disk> {
 
     /// A reader has found damage. No effects that are written so far can be read any more.
     mutating func giveUpStream() { log.index.noteBreak() }
+
+    // MARK: Spill files
+
+    /// The file has no bytes yet, and is not on the disk.
+    package mutating func makeSpillFile() -> SpillFile {
+        lastSpillNumber += 1
+        let file = SpillFile(number: lastSpillNumber)
+        spillFiles.append(file)
+        return file
+    }
+
+    /// The names of the files whose copies have ended or were given up.
+    mutating func takeUnusedSpillFiles() -> [String] {
+        spillFiles.indices.reversed().compactMap { index in
+            isKnownUniquelyReferenced(&spillFiles[index]) ? spillFiles.remove(at: index).name : nil
+        }
+    }
 
     // MARK: Reloading
 

@@ -200,12 +200,12 @@ package struct PrimaryLink: Identifiable, Sendable {
                 into: &bytes, from: store.log, upTo: .max, duringCopy: isFull && !isComplete)
         }
         guard case .copying(let slot) = phase, !store.areKeysBusy else { return false }
-        copyNext(slot, of: store.keyspace, byteLimit: store.partByteLimit)
+        copyNext(slot, of: store)
         return true
     }
 
-    private mutating func copyNext<Partitions>(
-        _ number: Int, of keyspace: EmbeddedKeyspace<Partitions>, byteLimit: Int
+    private mutating func copyNext<Partitions, Log>(
+        _ number: Int, of store: ReplicatedStore<Partitions, Log>
     ) {
         guard let slot = HashSlot(number) else {
             // A slot that was empty when it was read may have had keys before that. So the copy is
@@ -215,9 +215,9 @@ package struct PrimaryLink: Identifiable, Sendable {
             return
         }
         var part: [UInt8] = []
-        copied = keyspace.copyKeys(
-            of: slot, from: &cursor, byteLimit: byteLimit, withGeneration: true,
-            into: &part)
+        copied = store.keyspace.copyKeys(
+            of: slot, from: &cursor, byteLimit: store.partByteLimit, withGeneration: true,
+            spillingTo: store.disk?.spillDisk, into: &part)
         if cursor.isAtEnd {
             phase = .copying(slot: number + 1)
             cursor = SlotCursor()

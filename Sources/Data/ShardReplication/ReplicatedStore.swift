@@ -363,7 +363,9 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
             note(.whole)
             return false
         }
-        keyspace.copyKeys(of: slot, from: &cursor, byteLimit: byteLimit) { units in
+        keyspace.copyKeys(
+            of: slot, from: &cursor, byteLimit: byteLimit, spillingTo: disk?.spillDisk
+        ) { units in
             log.withBacklog { $0.journal?.append(.copy, units) }
         }
         if cursor.isAtEnd { (number, cursor) = (number + 1, SlotCursor()) }

@@ -2,6 +2,7 @@
 // have all that it has acknowledged, or know that something may be missing.
 
 package import EmberCluster
+package import Keyspace
 
 /// The disk that keeps a store. The owner of the store implements it.
 package protocol StoreDisk {
@@ -12,6 +13,8 @@ package protocol StoreDisk {
     var admission: DiskAdmission { get }
     /// Whether the store should write a new base. A stalled disk then waits for one.
     var mayRewrite: Bool { get }
+    /// Where effects wait for the copy of a large slot; nil: in memory.
+    var spillDisk: (any SpillDisk)? { get }
     /// Whether a copy of so many bytes fits beside all files that are there.
     func hasRoom(for byteCount: Int) -> Bool
     /// Keeps writes that the shard's primary lacks in files of their own.

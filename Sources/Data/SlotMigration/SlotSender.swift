@@ -232,8 +232,7 @@ package struct SlotSender: Identifiable, Sendable {
             guard isUrgent || !allowance.isUsedUp else {
                 return try forward(into: &output, from: store)
             }
-            try copyNext(
-                slot, of: store.keyspace, byteLimit: store.partByteLimit, isLimited: !isUrgent)
+            try copyNext(slot, of: store, isLimited: !isUrgent)
             return true
         case .securing, .ready, .pausing, .draining:
             return try forward(into: &output, from: store)
@@ -299,14 +298,14 @@ package struct SlotSender: Identifiable, Sendable {
         if self.part == nil, let slot = part.completed { filter.noteCopied(slot) }
     }
 
-    private mutating func copyNext<Partitions>(
-        _ position: Int, of keyspace: EmbeddedKeyspace<Partitions>, byteLimit: Int,
-        isLimited: Bool
+    private mutating func copyNext<Partitions, Log>(
+        _ position: Int, of store: ReplicatedStore<Partitions, Log>, isLimited: Bool
     ) throws(LinkEnd) {
         guard position < slots.count else { return secure(inRound: 0) }
         var bytes: [UInt8] = []
-        let offset = keyspace.copyKeys(
-            of: slots[position], from: &cursor, byteLimit: byteLimit, into: &bytes)
+        let offset = store.keyspace.copyKeys(
+            of: slots[position], from: &cursor, byteLimit: store.partByteLimit,
+            spillingTo: store.disk?.spillDisk, into: &bytes)
         if let byteCount = cursor.outrunByteCount {
             throw .outrun(behind: UInt64(byteCount), duringCopy: true)
         }

@@ -137,6 +137,7 @@ final class KeptStore: KeyLogHost {
         try flush()
     }
 
+    var spillFiles: [String] { disk.sizes.keys.filter { $0.hasPrefix(SpillFile.prefix) } }
     var segments: [String] { ((try? disk.list()) ?? []).filter { $0.hasPrefix("keys-") } }
     var setAside: [SetAsideFiles] { (try? SetAsideFiles.list(on: disk)) ?? [] }
 

@@ -14,6 +14,7 @@ import WireCodec
         var admission = DiskAdmission.unlimited
         var room = Int.max
         let mayRewrite = false
+        var spillDisk: (any SpillDisk)? { nil }
 
         func hasRoom(for byteCount: Int) -> Bool { byteCount <= room }
         func setAside(writes: [UInt8], commands: [UInt8], as number: UInt64) -> Bool { true }

@@ -15,6 +15,7 @@ private final class MarkedDisk: StoreDisk {
     var kept = UInt64.max
     var admission = DiskAdmission.unlimited
     let mayRewrite = false
+    var spillDisk: (any SpillDisk)? { nil }
 
     func hasRoom(for byteCount: Int) -> Bool { true }
     func setAside(writes: [UInt8], commands: [UInt8], as number: UInt64) -> Bool { true }

@@ -8,6 +8,7 @@ import Testing
 final class SmallDisk: StoreDisk {
     let kept = UInt64.max
     let mayRewrite = false
+    var spillDisk: (any SpillDisk)? { nil }
     var admission = DiskAdmission.unlimited
 
     func hasRoom(for byteCount: Int) -> Bool { true }

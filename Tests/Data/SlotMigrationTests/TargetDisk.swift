@@ -1,4 +1,5 @@
 import EmberCluster
+import Keyspace
 import ShardReplication
 import Testing
 
@@ -12,6 +13,7 @@ struct TargetDisk: StoreDisk {
     let admission: DiskAdmission
     var kept: UInt64 { .max }
     var mayRewrite: Bool { false }
+    var spillDisk: (any SpillDisk)? { nil }
 
     func hasRoom(for byteCount: Int) -> Bool { true }
     func setAside(writes: [UInt8], commands: [UInt8], as number: UInt64) -> Bool { true }

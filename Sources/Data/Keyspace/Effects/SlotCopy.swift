@@ -19,6 +19,10 @@ package struct SlotCursor: Sendable {
     fileprivate var isOfBase = false
     /// How often the slot has begun again.
     fileprivate var restartCount = 0
+    /// These come before the effects that wait in memory.
+    fileprivate var spilled = SpilledEffects()
+    /// Spilled effects that were read for the next part.
+    fileprivate var restored: [[UInt8]] = []
     package fileprivate(set) var isAtEnd = false
     /// Set, and no part is made, if too many effects have waited for a copy without generations.
     /// Its receiver must drop the slot. A copy with generations begins the slot again by itself.
@@ -36,9 +40,13 @@ struct CatchUp {
     fileprivate var effects = PieceQueue()
     /// Bytes that have come since the last part.
     fileprivate var newByteCount = 0
+    /// Bytes of older effects, which the reader has moved to the disk.
+    fileprivate var spilledByteCount = 0
 
+    /// Of the effects in memory.
     var byteCount: Int { effects.byteCount }
-    fileprivate var isOutrun: Bool { byteCount > limits.outrun }
+    fileprivate var waitingByteCount: Int { byteCount + spilledByteCount }
+    fileprivate var isOutrun: Bool { waitingByteCount > limits.outrun }
 
     /// Forgets the effects that have come since ``byteCount`` was `mark`.
     mutating func truncate(to mark: Int) {
@@ -66,12 +74,15 @@ extension EmbeddedKeyspace {
     ///   - withGeneration: The receiver gets the whole stream. The first part empties the slot and
     ///     says of which generation its keys are, if it has ever had one. Otherwise the receiver's
     ///     slot must be empty, and it must get no effect on it from before the last part.
+    ///   - disk: Takes effects that wait for the copy; the same one for all parts.
     /// - Returns: The offset of the sink at which the part belongs.
     package func copyKeys(
         of slot: HashSlot, from cursor: inout SlotCursor, byteLimit: Int,
-        withGeneration: Bool = false, into stream: inout [UInt8]
+        withGeneration: Bool = false, spillingTo disk: (any SpillDisk)? = nil,
+        into stream: inout [UInt8]
     ) -> UInt64 {
-        withPartition(of: slot) { partition in
+        exchangeSpilled(&cursor, with: disk)
+        return withPartition(of: slot) { partition in
             partition.copy(slot, &cursor, byteLimit, withGeneration: withGeneration, into: &stream)
             return partition.effects?.sink.offset ?? 0
         }
@@ -83,7 +94,7 @@ extension EmbeddedKeyspace {
         guard let snapshot = cursor.snapshot else { return false }
         return withPartition(of: snapshot.slot) { _ in
             guard let catchUp = snapshot.catchUp, !snapshot.isAtEnd else { return true }
-            return catchUp.byteCount > catchUp.limits.urgent
+            return catchUp.waitingByteCount > catchUp.limits.urgent
         }
     }
 
@@ -91,14 +102,51 @@ extension EmbeddedKeyspace {
     /// any, before anybody can change the keys: so the position in the stream is right.
     package func copyKeys(
         of slot: HashSlot, from cursor: inout SlotCursor, byteLimit: Int,
-        deliver: (UnsafeRawBufferPointer) -> Void
+        spillingTo disk: (any SpillDisk)? = nil, deliver: (UnsafeRawBufferPointer) -> Void
     ) {
+        exchangeSpilled(&cursor, with: disk)
         withPartition(of: slot) { partition in
             var stream: [UInt8] = []
             cursor.isOfBase = true
             partition.copy(slot, &cursor, byteLimit, withGeneration: true, into: &stream)
             if !stream.isEmpty { stream.withUnsafeBytes { deliver($0) } }
         }
+    }
+
+    /// Moves the oldest waiting effects to the disk, and reads those of the next part from it.
+    /// No client waits while the disk works.
+    private func exchangeSpilled(_ cursor: inout SlotCursor, with disk: (any SpillDisk)?) {
+        guard let disk, let snapshot = cursor.snapshot else { return }
+        let (surplus, room) = withPartition(of: snapshot.slot) { _ -> ([[UInt8]], Int) in
+            guard snapshot.isAtEnd else { return (snapshot.surplus, 0) }
+            guard snapshot.catchUp?.spilledByteCount ?? 0 > 0 else { return ([], 0) }
+            return (snapshot.surplus, snapshot.takeRoomForEffects())
+        }
+        let writtenCount = surplus.prefix { cursor.spilled.append($0, on: disk) }.count
+        guard writtenCount > 0 || room > 0 else { return }
+        let restored = cursor.spilled.take(byteCount: room, from: disk)
+        cursor.restored = restored ?? []
+        withPartition(of: snapshot.slot) { partition in
+            for _ in 0..<writtenCount { _ = snapshot.catchUp?.effects.popFirst() }
+            snapshot.catchUp?.spilledByteCount = cursor.spilled.byteCount
+            if restored == nil { partition.endAsOutrun(snapshot) }
+        }
+    }
+}
+
+extension SlotSnapshot {
+    /// The oldest effects in memory that belong on the disk. They stay in the queue.
+    fileprivate var surplus: [[UInt8]] {
+        guard let catchUp else { return [] }
+        let kept = min(catchUp.limits.urgent, CatchUpLimits.keptPieceCount * byteLimit)
+        return catchUp.effects.first(CatchUpLimits.spillStepPieceCount, leaving: kept)
+    }
+
+    /// The bytes of the next part. It has more effects than have come since the last one, so the
+    /// copy ends.
+    fileprivate func takeRoomForEffects() -> Int {
+        defer { catchUp?.newByteCount = 0 }
+        return byteLimit + (catchUp?.newByteCount ?? 0)
     }
 }
 
@@ -121,6 +169,7 @@ extension StorePartition {
             if withGeneration { copyGeneration(of: slot, isDue: cursor.hasBegun, into: &stream) }
             if cursor.snapshot != nil { cursor.restartCount += 1 }
             (cursor.snapshot, cursor.hasBegun) = (nil, false)
+            (cursor.spilled, cursor.restored) = (SpilledEffects(), [])
             guard keyCount(in: slot) > 0 else {
                 cursor.isAtEnd = true
                 return
@@ -131,8 +180,9 @@ extension StorePartition {
             cursor.snapshot?.catchUp = CatchUp(limits: limits)
         }
         guard let snapshot = cursor.snapshot else { return }
-        let pieces = nextPieces(of: snapshot)
-        cursor.isAtEnd = snapshot.isAtEnd && snapshot.catchUp?.effects.isEmpty != false
+        let restored = exchange(&cursor.restored, with: [])
+        let pieces = restored.isEmpty ? nextPieces(of: snapshot) : restored
+        cursor.isAtEnd = snapshot.isAtEnd && snapshot.catchUp?.waitingByteCount ?? 0 == 0
         if Mutant.catchUpCut.isPlanted { cursor.isAtEnd = snapshot.isAtEnd }
         let keyspace = keyspace(of: slot)
         let isMarked = withGeneration && (cursor.hasBegun || !cursor.isAtEnd)
@@ -146,12 +196,11 @@ extension StorePartition {
         cursor.snapshot = nil
     }
 
-    /// A part has more effects than have come since the last one, so the copy ends.
     private mutating func nextPieces(of snapshot: SlotSnapshot) -> [[UInt8]] {
-        defer { snapshot.catchUp?.newByteCount = 0 }
+        var room = snapshot.takeRoomForEffects()
         guard snapshot.isAtEnd else { return [read(snapshot).bytes] }
+        precondition(snapshot.catchUp?.spilledByteCount ?? 0 == 0, "older effects are on the disk")
         var pieces: [[UInt8]] = []
-        var room = snapshot.byteLimit + (snapshot.catchUp?.newByteCount ?? 0)
         while room > 0, let piece = snapshot.catchUp?.effects.popFirst() {
             pieces.append(piece.bytes)
             room -= piece.bytes.count
@@ -189,9 +238,11 @@ extension StorePartition {
     }
 
     mutating func endOutrunCopies() {
-        for snapshot in snapshots where snapshot.catchUp?.isOutrun == true {
-            end(snapshot, as: .outrun(byteCount: snapshot.catchUp?.byteCount ?? 0))
-        }
+        for snapshot in snapshots where snapshot.catchUp?.isOutrun == true { endAsOutrun(snapshot) }
+    }
+
+    fileprivate mutating func endAsOutrun(_ snapshot: SlotSnapshot) {
+        end(snapshot, as: .outrun(byteCount: snapshot.catchUp?.waitingByteCount ?? 0))
     }
 }
 

@@ -23,7 +23,8 @@ final class SlotSnapshot: @unchecked Sendable {
         case running
         /// The slot has lost all its keys since. Nothing more can be read.
         case emptied
-        /// More effects have waited than ``CatchUpLimits`` allows. Nothing more can be read.
+        /// More effects have waited than ``CatchUpLimits`` allows, or the disk has lost some.
+        /// Nothing more can be read.
         case outrun(byteCount: Int)
         case ended
     }
@@ -119,6 +120,16 @@ struct PieceQueue {
             byteCount -= count
             if pieces[last].bytes.isEmpty { pieces.removeLast() }
         }
+    }
+
+    /// The bytes of up to `count` first pieces, so that `kept` bytes at least stay behind them. The
+    /// last piece is never among them, so they do not change any more.
+    func first(_ count: Int, leaving kept: Int) -> [[UInt8]] {
+        var rest = byteCount
+        return pieces.dropLast().prefix(count).prefix { piece in
+            rest -= piece.bytes.count
+            return rest >= kept
+        }.map(\.bytes)
     }
 
     mutating func popFirst() -> SlotSnapshot.Piece? {

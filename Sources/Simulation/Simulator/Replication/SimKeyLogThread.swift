@@ -111,6 +111,11 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
 
     func didSetAside(_ id: SetAsideID) { world.trace(.disk, node, 5) { "set aside: \(id)" } }
 
+    func makeSpillFile() -> SpillFile {
+        world.trace(.disk, node, 7) { "the effects of a copy spill to the disk" }
+        return writer.makeSpillFile()
+    }
+
     // MARK: StoreDisk and KeyDiskPort
 
     var kept: UInt64 { flushing == .always ? state.flushed : state.written }
