@@ -85,6 +85,7 @@ def test_queues_live_through_failovers(applications_python, size, tmp_path):
     require(*RUBY_PACKAGES)
     with Cluster(shards=1, replicas=2, keyspace="databases", has_sentinels=True,
                  durability="sync") as cluster:
+        cluster.configure(sync_without_replicas="refuse")
         shard, = cluster.list("/v1/shards", "shards")
         queues = [Queue(name, database, applications_python, cluster, tmp_path)
                   for database, name in enumerate(("celery", "rq", "sidekiq"))]

@@ -30,6 +30,7 @@ extension ClusterEngine {
             fork: state.failovers[shard.primarySince]?.fork, wallClock: clock.wallTime(at: now))
         view.restraint = state.restraint(on: shard.id, at: view.wallClock)
         view.isSyncOrdered = state.settings.durability == .sync
+        view.requiresReplicas = state.settings.requiresReplicas
         view.nodes = state.nodes
         view.endedAt = view.hasEnded ? gossip.report(of: shard.primary)?.since : nil
         if controllers.failovers.isDeciding(shard.id, since: shard.primarySince) {

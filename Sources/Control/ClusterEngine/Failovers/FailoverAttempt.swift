@@ -46,13 +46,18 @@ struct FailoverAttempt: Identifiable, Sendable {
         return successor.report.position.map { $0.offset >= target } ?? false
     }
 
-    /// Whether a replica that has not answered may have acknowledged writes that the others lack.
-    /// It may still be executing what the old primary has sent (DESIGN D30).
+    /// Whether the members that have not answered are worth a longer wait.
     func mayGain(from missing: [NodeID], in view: FailoverController.View) -> Bool {
+        let reports = view.ready.compactMap { answers[$0]?.report }.filter(\.isComplete)
+        // A primary that has come back may have the only keys.
+        if reports.isEmpty, missing.contains(view.shard.primary) { return true }
         guard missing.contains(where: view.ready.contains) else { return false }
-        return !view.ready.contains { node in
-            guard let report = answers[node]?.report, report.isComplete else { return false }
-            return view.isSynchronous || view.streamEnd != nil && report.position == view.streamEnd
+        // A silent replica leaves the in-sync set, and a successor without one refuses writes.
+        let completeCount = answers.values.count(where: \.report.isComplete)
+        if view.requiresReplicas, completeCount < 2 { return true }
+        // It may still be executing acknowledged writes that the others lack (DESIGN D30).
+        return !reports.contains {
+            view.isSynchronous || view.streamEnd != nil && $0.position == view.streamEnd
         }
     }
 

@@ -40,6 +40,8 @@ struct FailoverController: Sendable {
         var isSynchronous = false
         /// ``FailoverPlan/Situation/isSyncOrdered``.
         var isSyncOrdered = false
+        /// Whether a primary refuses writes while no replica is in sync.
+        var requiresReplicas = false
         /// Where the present history began. Data of the last one is whole up to there.
         let fork: StreamPosition?
         let wallClock: Int64

@@ -98,29 +98,49 @@ extension FailoverPlanTests {
         #expect(!controller.isDeciding(shard.id, since: 20))
     }
 
-    /// - Parameter milliseconds: Until the leader goes on without the silent replica.
-    @Test(arguments: [(5, false, 1_000), (9, false, 100), (5, true, 100)] as [(UInt64, Bool, Int)])
-    func `a silent replica is waited for while it may have more`(
-        answered: UInt64, isSynchronous: Bool, milliseconds: Int
-    ) {
+    /// The time from the leader's first question until it goes on with these answers alone.
+    private func wait(
+        in view: FailoverController.View, answers: [FailoverPlan.Answer], hasReturned: Bool = false
+    ) -> Duration? {
         var controller = FailoverController(restartWait: .seconds(10))
         let begin = Instant(nanoseconds: 50_000_000_000)
-        var view = view(shard, leaseEnd: .zero, ready: [2, 3].map(Self.node))
-        view.streamEnd = StreamPosition(history: 20, offset: 9)
-        view.isSynchronous = isSynchronous
+        if hasReturned { controller.returned(to: shard, hasProof: true, at: begin) }
         let request = QuiesceRequest(shard: shard.id, primarySince: 20, target: nil)
         var asked: Instant?
         for step in 0..<200 {
             let now = begin.advanced(by: .milliseconds(50 * step))
             let steps = controller.nextSteps(for: view, at: now)
-            if let asked, steps.contains(where: { if case .append = $0 { true } else { false } }) {
-                #expect(asked.duration(to: now) == .milliseconds(milliseconds))
-                return
-            }
+            let isOver = steps.contains { if case .quiesce = $0 { false } else { true } }
+            if let asked, isOver { return asked.duration(to: now) }
             if !steps.isEmpty { asked = asked ?? now }
-            controller.quiesced(answer(2, answered), of: request, at: now)
+            for answer in answers { controller.quiesced(answer, of: request, at: now) }
         }
-        Issue.record("no successor")
+        return nil
+    }
+
+    /// - Parameter milliseconds: Until the leader goes on without the silent replica.
+    @Test(arguments: [(5, false, 1_000), (9, false, 100), (5, true, 100)] as [(UInt64, Bool, Int)])
+    func `a silent replica is waited for while it may have more`(
+        answered: UInt64, isSynchronous: Bool, milliseconds: Int
+    ) {
+        var view = view(shard, leaseEnd: .zero, ready: [2, 3].map(Self.node))
+        view.streamEnd = StreamPosition(history: 20, offset: 9)
+        view.isSynchronous = isSynchronous
+        #expect(wait(in: view, answers: [answer(2, answered)]) == .milliseconds(milliseconds))
+    }
+
+    @Test func `a silent replica is waited for if the successor takes no writes without it`() {
+        var view = view(shard, leaseEnd: .zero, ready: [2, 3, 4].map(Self.node))
+        (view.isSynchronous, view.requiresReplicas) = (true, true)
+        #expect(wait(in: view, answers: [answer(2, 5)]) == .seconds(1))
+        #expect(wait(in: view, answers: [answer(2, 5), answer(3, 5)]) == .milliseconds(100))
+    }
+
+    @Test func `a primary that has come back is waited for if no replica could take over`() {
+        #expect(wait(in: view(shard), answers: [], hasReturned: true) == .seconds(1))
+        let replaceable = view(shard, ready: [Self.node(2)])
+        #expect(
+            wait(in: replaceable, answers: [answer(2, 5)], hasReturned: true) == .milliseconds(100))
     }
 
     @Test func `restarted replicas wait ten seconds for the last primary`() {
