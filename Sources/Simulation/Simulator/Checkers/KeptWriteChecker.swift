@@ -16,6 +16,8 @@ final class KeptWriteChecker: Checker {
 
     /// Ascending.
     private var writes: [Origin: [Write]] = [:]
+    /// How the stream of each node has grown, by the node's index.
+    private var arrivals: [Int: [(origin: Origin, end: Write)]] = [:]
     /// By the last entry of the log that anybody has applied.
     private var inSync: [ShardID: [NodeID]] = [:]
     /// The in-sync set when this primary was chosen.
@@ -70,11 +72,17 @@ final class KeptWriteChecker: Checker {
 
     func stepped(_ node: SimNode, in world: World) {
         guard world.plan.replicaCount > 0, let replicator = node.process?.replicator,
-            case .primary? = replicator.assignment?.role,
             let histories = replicator.store.histories
         else { return }
         let current = Origin(shard: histories.current.shard, since: histories.current.since)
-        guard !judged.contains(current) else { return }
+        let (offset, last) = (replicator.store.offset, arrivals[node.index]?.last)
+        if last?.origin != current || last?.end.offset != offset {
+            let end = Write(offset: offset, time: world.time)
+            arrivals[node.index, default: []].append((current, end))
+        }
+        guard case .primary? = replicator.assignment?.role, !judged.contains(current) else {
+            return
+        }
         // A primary can die before it is judged. What its choice has lost shows only now.
         let skipped = guards.keys.filter {
             $0.shard == current.shard && $0.since < current.since && !judged.contains($0)
@@ -88,10 +96,12 @@ final class KeptWriteChecker: Checker {
             if let lost, world.autopilotRun.hasOnlyMaintenances {
                 world.fail("F7", "\(current.shard) loses a write of \(seconds(lost.time)) s")
             }
-            guard let lost, let holder = requiredHolder(of: lost, before: current, in: world),
+            guard let lost else { continue }
+            let keepers = world.nodes.filter { !mayHaveLost(lost, of: origin, at: $0) }
+            guard let holder = requiredHolder(among: keepers, before: current, in: world),
                 skipped.allSatisfy({
                     $0.since <= origin.since
-                        || requiredHolder(of: lost, before: $0, in: world) != nil
+                        || requiredHolder(among: keepers, before: $0, in: world) != nil
                 })
             else { continue }
             world.fail(
@@ -102,14 +112,23 @@ final class KeptWriteChecker: Checker {
         }
     }
 
-    /// A node that had to have the write when the primary was chosen, and has not lost it since.
-    private func requiredHolder(of write: Write, before origin: Origin, in world: World) -> SimNode?
-    {
+    /// The manual says that a machine which loses power loses "about the last second" of its own
+    /// files. A replica that was away has written an older write in the second in which it came.
+    private func mayHaveLost(_ write: Write, of origin: Origin, at node: SimNode) -> Bool {
+        let arrival = arrivals[node.index]?.first {
+            $0.origin.shard == origin.shard && $0.origin.since >= origin.since
+                && $0.end.offset >= write.offset
+        }
+        let times = [write.time, max(write.time, arrival?.end.time ?? 0)]
+        return node.keyLosses.contains { times.contains(where: $0.contains) }
+    }
+
+    /// One of these nodes that had to have all writes when the primary was chosen.
+    private func requiredHolder(
+        among nodes: [SimNode], before origin: Origin, in world: World
+    ) -> SimNode? {
         guard let members = guards[origin], world.storage.hasPromises || members.count == 1
         else { return nil }
-        return world.nodes.first { node in
-            members.contains { $0 == node.identity?.node }
-                && !node.keyLosses.contains { $0.contains(write.time) }
-        }
+        return nodes.first { node in members.contains { $0 == node.identity?.node } }
     }
 }
