@@ -26,7 +26,7 @@ extension RealProcesses {
                 try await expectKept(changes, on: clients)
 
                 // All nodes are killed at once, so no node can copy keys from another.
-                for node in nodes { try await node.kill() }
+                try await killAtOnce(nodes)
                 for node in nodes { try await node.start() }
                 try await expectKept(changes, on: clients)
             }

@@ -181,7 +181,7 @@ extension RealProcesses {
 
         /// Without a leader the node applies no entry again.
         private func restartAlone(_ nodes: [TestNode], old: String, new: String) async throws {
-            for node in nodes { try await node.kill() }
+            try await killAtOnce(nodes)
             let node = nodes[2]
             let bare = TestNode(port: node.client.port, data: node.data)
             defer { bare.destroy() }

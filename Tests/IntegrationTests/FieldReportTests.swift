@@ -130,7 +130,7 @@ extension RealProcesses {
         @Test func `a primary and its replica come back at each other's port`() async throws {
             try await withShard { nodes in
                 try await write("kept", at: nodes[0].client, replicas: 2)
-                for node in nodes[..<2] { try await node.kill() }
+                try await killAtOnce(nodes[..<2])
                 let swapped = [0, 1].map {
                     TestNode(port: nodes[1 - $0].client.port, data: nodes[$0].data)
                 }

@@ -100,8 +100,7 @@ extension RealProcesses {
                         try await client.get("/v1/shards/\(shard)").json["in_sync_replica_ids"]
                             .list.count == 2
                     })
-                for node in nodes { node.send(SIGSTOP) }
-                for node in nodes { try await node.kill() }
+                try await killAtOnce(nodes)
                 // The second node only makes a quorum.
                 _ = try await shell(
                     "rm -r \(data)/keys \(nodes[1].data)/keys; cp -a \(data)/backup \(data)/keys")

@@ -42,7 +42,7 @@ extension RealProcesses {
                 let clients = nodes.map(\.client)
                 try await Cluster.bootstrap(clients)
                 try await set("first", through: clients[0])
-                for node in nodes { try await node.kill() }
+                try await killAtOnce(nodes)
                 for node in nodes { try await node.start() }
                 try await expect("first", through: clients[1])
 

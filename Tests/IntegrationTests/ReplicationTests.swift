@@ -90,7 +90,7 @@ extension RealProcesses {
             try await withReplicas { nodes in
                 let clients = nodes.map(\.client)
                 try await load("kept", through: clients[0])
-                for node in nodes { try await node.kill() }
+                try await killAtOnce(nodes)
                 // Replicas are back first, and wait for the primaries, which may have more.
                 for node in nodes.reversed() { try await node.start() }
                 try await expectLoaded("kept", through: clients[0])

@@ -129,6 +129,13 @@ final class TestNode {
     var logText: String { (try? String(contentsOfFile: log, encoding: .utf8)) ?? "" }
 }
 
+/// Kills the nodes so that none of them sees another one end. Otherwise those that are killed last
+/// would have time for a failover.
+func killAtOnce(_ nodes: some Collection<TestNode>) async throws {
+    for node in nodes { node.send(SIGSTOP) }
+    for node in nodes { try await node.kill() }
+}
+
 /// Nodes that lead themselves and know nothing of each other. They are gone afterwards, whatever
 /// happens; when something is thrown their logs are printed first.
 func withNodes<T>(
