@@ -181,8 +181,9 @@ package final class NodeRuntime: ControlPlane {
         data.start(as: stored.identity.node, boot: stored.boot, control: control)
         messages.start(plan: control.plan)
         run(started.control)
-        // The first turn has published the view when this returns.
-        try await loop.submit {}.get()
+        // The start of the control loop queues its first turn, which publishes the view. The first
+        // task here follows that start, and the second one follows the turn.
+        try await loop.submit {}.flatMap { loop.submit {} }.get()
         log.info(
             "node started",
             metadata: [
