@@ -15,6 +15,8 @@ extension ServingGate {
         var readsCopies: Bool
         /// Whether it reads or writes keys without naming them, as `KEYS` does.
         var touchesAllKeys = false
+        /// Whether it asks about the whole selected database. `DBSIZE` does, and touches no keys.
+        var spansDatabase = false
         /// Whether it may write keys of any slot, as `FLUSHALL` does. It waits for every slot that
         /// changes hands, because it could not remove keys that the other shard has by now.
         var writesAllKeys = false
@@ -38,6 +40,7 @@ extension ServingGate {
         ) {
             self.init(routing, isWrite: id.isWrite, readsCopies: readsCopies)
             touchesAllKeys = !id.isKeyed && id.touchesAllKeys
+            spansDatabase = !id.isKeyed && id.staysInDatabase
             writesAllKeys = touchesAllKeys && isWrite
             if isWrite { write = WriteSize(id, frame) }
         }
@@ -98,6 +101,9 @@ extension ServingGate {
         if case .serve = admit(Request(.slot(slot))) { true } else { false }
     }
 
+    /// Whether the cluster has databases, and this node is neither their primary nor a replica.
+    package var lacksDatabases: Bool { standalone == .secondary && !routing.isReplica }
+
     private func route(_ request: Request, to slot: HashSlot) -> Verdict {
         if Mutant.servedWithoutLease.isPlanted, routing.isOwnedHere(slot) { return .serve }
         if mayRead, routing.isPaused(slot) || routing.isClaimed(slot) { return .wait(.service) }
@@ -121,11 +127,11 @@ extension ServingGate {
 
     private func routeWithoutSlot(_ request: Request) -> Verdict {
         if mayRead {
-            // A spare has a lease too, but none of the databases.
-            return request.touchesAllKeys && standalone == .secondary
-                ? .refuse(.notPrimary) : .serve
+            // A spare has a lease too.
+            let needsKeys = request.touchesAllKeys || request.spansDatabase
+            return needsKeys && standalone == .secondary ? .refuse(.notPrimary) : .serve
         }
-        guard request.touchesAllKeys else {
+        guard request.touchesAllKeys || request.spansDatabase && lacksDatabases else {
             return request.hasScripts && mustWait ? .wait(.service) : .serveWithoutLease
         }
         // As in Redis, a replica answers `SCAN` and its kin without `READONLY`.

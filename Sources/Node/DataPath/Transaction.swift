@@ -28,6 +28,7 @@ package struct Transaction {
     var maySelect = false
     /// Whether a command reads or writes keys without naming them, as `FLUSHALL` does.
     private var touchesAllKeys = false
+    private var spansDatabase = false
     /// Whether a command may change keys.
     package private(set) var hasWrites = false
     /// The most that one of its writes asks of the disk.
@@ -82,7 +83,7 @@ package struct Transaction {
     /// What `EXEC` asks of the node.
     package func request(readsCopies: Bool) -> ServingGate.Request {
         var request = ServingGate.Request(routing, isWrite: hasWrites, readsCopies: readsCopies)
-        request.touchesAllKeys = touchesAllKeys
+        (request.touchesAllKeys, request.spansDatabase) = (touchesAllKeys, spansDatabase)
         request.writesAllKeys = writesAllKeys
         request.hasScripts = hasScripts
         guard hasWrites, !isAborted else { return request }
@@ -137,6 +138,7 @@ package struct Transaction {
             routing = .crossSlot
         }
         touchesAllKeys = touchesAllKeys || id.touchesAllKeys
+        spansDatabase = spansDatabase || !id.isKeyed && id.staysInDatabase
         if spec.isCostly { costlyCount += 1 }
         flushes = flushes || id.touchesAllKeys && id.isWrite
         if id.isWrite {

@@ -185,10 +185,16 @@ extension RESPClient {
         try await withNode(.databases(seenBy: ClusterFixture.second)) { _, client in
             for line in [
                 "GET a", "SET a 1", "WATCH a", "EVAL \"redis.call('GET', 'a')\" 0", "FLUSHDB",
-                "FLUSHALL", "KEYS *", "SCAN 0",
+                "FLUSHALL", "KEYS *", "SCAN 0", "DBSIZE", "EVAL \"redis.call('DBSIZE')\" 0",
             ] {
                 try await client.expectInline(line, begins: "-READONLY This node is not a primary")
             }
+            for line in ["SAVE", "BGSAVE", "SYNC"] {
+                try await client.expectInline(line, begins: "-READONLY This node has no databases")
+            }
+            try await client.expectInline("MULTI", begins: "+OK")
+            try await client.expectInline("DBSIZE", begins: "+QUEUED")
+            try await client.expectInline("EXEC", begins: "-READONLY This node is not a primary")
             try await client.expect("ROLE", shows: "slave\r\n$9\r\n127.0.0.1\r\n:7001\r\n")
             try await client.expect("HELLO", "2", shows: "role\r\n$7\r\nreplica")
             try await client.expect("SSUBSCRIBE", "a", "b", begins: "*3\r\n$10\r\nssubscribe")

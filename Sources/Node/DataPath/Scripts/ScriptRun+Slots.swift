@@ -60,6 +60,7 @@ extension ScriptRun {
             reply.error(Self.crossSlotError)
             return false
         case .anywhere:
+            if gate.lacksDatabases, id.staysInDatabase { return refuse(.notPrimary, into: &reply) }
             if database != nil, id.isExecutedByKeyspace, !widen() { return false }
             guard !id.touchesAllKeys || admitAllKeys(isWrite: id.isWrite, into: &reply) else {
                 return false

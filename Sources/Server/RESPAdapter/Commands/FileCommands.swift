@@ -1,14 +1,23 @@
 // The keys as a file: on the disk of the node, or sent to `redis-cli --rdb` and `--cluster backup`.
 
 import ClusterService
+import DataPath
 import EmberCluster
+import HostSystem
 import Logging
 import NIOCore
 import RESPCodec
 
 enum FileCommands {
-    static func save(_: Request) -> PendingReply {
-        PendingReply { service in
+    /// An empty file from a spare would pass for a backup.
+    private static func requireDatabases(for request: Request) throws(CommandError) {
+        guard ServingGate(request.server.serving, at: NodeClock.now()).lacksDatabases else { return }
+        throw .line("READONLY This node has no databases; connect to the primary or a replica.")
+    }
+
+    static func save(_ request: Request) throws(CommandError) -> PendingReply {
+        try requireDatabases(for: request)
+        return PendingReply { service in
             do throws(KeyFilesError) {
                 try await service.keyFiles.save()
                 return .ok
@@ -25,6 +34,7 @@ enum FileCommands {
         guard request.count == 1 || request.count == 2 && request.has("schedule", at: 1) else {
             throw .syntax
         }
+        try requireDatabases(for: request)
         let files = request.server.service.keyFiles
         let obstacle = files.status.isSaving ? KeyFilesError.isSaving : files.obstacle
         if let obstacle { throw .line(obstacle.line) }
@@ -91,6 +101,7 @@ enum FileCommands {
         guard !client.options.isReplica else { return refuseReplica(request, into: &reply) }
         // It is a backup, and no key pattern restricts it.
         try client.authorize(.admin)
+        try requireDatabases(for: request)
         guard client.shareChannel() else {
             return reply.error("ERR SYNC and PSYNC are invalid with pending output")
         }
