@@ -53,8 +53,8 @@ struct FailoverAttempt: Identifiable, Sendable {
         if reports.isEmpty, missing.contains(view.shard.primary) { return true }
         guard missing.contains(where: view.ready.contains) else { return false }
         // A silent replica leaves the in-sync set, and a successor without one refuses writes.
-        let completeCount = answers.values.count(where: \.report.isComplete)
-        if view.requiresReplicas, completeCount < 2 { return true }
+        let staying = view.shard.inSync.count { answers[$0.node]?.report.isComplete == true }
+        if view.requiresReplicas, staying < 2 { return true }
         // It may still be executing acknowledged writes that the others lack (DESIGN D30).
         return !reports.contains {
             view.isSynchronous || view.streamEnd != nil && $0.position == view.streamEnd

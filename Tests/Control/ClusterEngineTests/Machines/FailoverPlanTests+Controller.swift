@@ -130,9 +130,11 @@ extension FailoverPlanTests {
     }
 
     @Test func `a silent replica is waited for if the successor takes no writes without it`() {
-        var view = view(shard, leaseEnd: .zero, ready: [2, 3, 4].map(Self.node))
+        var view = view(shard, leaseEnd: .zero, ready: [2, 3].map(Self.node))
         (view.isSynchronous, view.requiresReplicas) = (true, true)
         #expect(wait(in: view, answers: [answer(2, 5)]) == .seconds(1))
+        // Node 4 is not in sync.
+        #expect(wait(in: view, answers: [answer(2, 5), answer(4, 5)]) == .seconds(1))
         #expect(wait(in: view, answers: [answer(2, 5), answer(3, 5)]) == .milliseconds(100))
     }
 
