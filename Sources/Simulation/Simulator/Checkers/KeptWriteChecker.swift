@@ -17,7 +17,7 @@ final class KeptWriteChecker: Checker {
     /// Ascending.
     private var writes: [Origin: [Write]] = [:]
     /// How the stream of each node has grown, by the node's index.
-    private var arrivals: [Int: [(origin: Origin, end: Write)]] = [:]
+    private var arrivals: [Int: [(histories: HistoryChain, end: Write)]] = [:]
     /// By the last entry of the log that anybody has applied.
     private var inSync: [ShardID: [NodeID]] = [:]
     /// The in-sync set when this primary was chosen.
@@ -76,9 +76,9 @@ final class KeptWriteChecker: Checker {
         else { return }
         let current = Origin(shard: histories.current.shard, since: histories.current.since)
         let (offset, last) = (replicator.store.offset, arrivals[node.index]?.last)
-        if last?.origin != current || last?.end.offset != offset {
+        if last?.histories.current != histories.current || last?.end.offset != offset {
             let end = Write(offset: offset, time: world.time)
-            arrivals[node.index, default: []].append((current, end))
+            arrivals[node.index, default: []].append((histories, end))
         }
         guard case .primary? = replicator.assignment?.role, !judged.contains(current) else {
             return
@@ -97,11 +97,11 @@ final class KeptWriteChecker: Checker {
                 world.fail("F7", "\(current.shard) loses a write of \(seconds(lost.time)) s")
             }
             guard let lost else { continue }
-            let keepers = world.nodes.filter { !mayHaveLost(lost, of: origin, at: $0) }
-            guard let holder = requiredHolder(among: keepers, before: current, in: world),
+            let intact = world.nodes.filter { !mayHaveLost(lost, of: origin, at: $0) }
+            guard let holder = requiredHolder(among: intact, before: current, in: world),
                 skipped.allSatisfy({
                     $0.since <= origin.since
-                        || requiredHolder(among: keepers, before: $0, in: world) != nil
+                        || requiredHolder(among: intact, before: $0, in: world) != nil
                 })
             else { continue }
             world.fail(
@@ -115,9 +115,10 @@ final class KeptWriteChecker: Checker {
     /// The manual says that a machine which loses power loses "about the last second" of its own
     /// files. A replica that was away has written an older write in the second in which it came.
     private func mayHaveLost(_ write: Write, of origin: Origin, at node: SimNode) -> Bool {
-        let arrival = arrivals[node.index]?.first {
-            $0.origin.shard == origin.shard && $0.origin.since >= origin.since
-                && $0.end.offset >= write.offset
+        let arrival = arrivals[node.index]?.first { histories, end in
+            let fork = histories.former.last { $0.history.since == origin.since }?.end ?? 0
+            let common = histories.current.since == origin.since ? .max : fork
+            return histories.current.shard == origin.shard && min(common, end.offset) >= write.offset
         }
         let times = [write.time, max(write.time, arrival?.end.time ?? 0)]
         return node.keyLosses.contains { times.contains(where: $0.contains) }

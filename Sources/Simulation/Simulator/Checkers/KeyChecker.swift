@@ -328,8 +328,8 @@ final class KeyChecker: Checker {
 
     // MARK: Failovers
 
-    /// Whether the record names the loss of a primary that has died. The manual: "With `sync`,
-    /// `lost_bytes` is 0 if the new primary has every acknowledged write". F7 checks these.
+    /// Whether the record names the loss of a primary that did not answer. In `sync` a 0 only says
+    /// that no acknowledged write is lost.
     private func namesLossOfDead(_ failover: Failover, in world: World) -> Bool {
         let states = world.nodes.compactMap { $0.process?.engine.state }
         let primary = states.compactMap { $0.shards[failover.shard] }.first {
@@ -338,9 +338,7 @@ final class KeyChecker: Checker {
         let isSilent = failover.account.candidates.contains {
             $0.node == primary && $0.verdict == .silent
         }
-        guard isSilent || failover.account.fence == .released,
-            let lost = failover.account.lostBytes
-        else { return false }
+        guard isSilent, let lost = failover.account.lostBytes else { return false }
         return lost > 0
             || states.allSatisfy {
                 $0.settings.durability == .async && $0.settings.revision < failover.primarySince
@@ -364,14 +362,17 @@ final class KeyChecker: Checker {
     }
 
     private func judge(_ failover: Failover, in world: World) {
-        let isHandover = failover.account.fence == .released && !hasRestarted(failover, in: world)
-        guard isHandover || namesLossOfDead(failover, in: world),
+        let isRestarted = hasRestarted(failover, in: world)
+        // The manual: "With `sync`, `lost_bytes` is 0 if the new primary has every acknowledged
+        // write; a primary that died may have executed more". F7 checks the acknowledged ones.
+        let mayHaveMore = isRestarted && world.storage.hasPromises && failover.account.lostBytes == 0
+        guard failover.account.fence == .released && !mayHaveMore || namesLossOfDead(failover, in: world),
             let part = parts[Origin(shard: failover.shard, since: failover.primarySince)]
         else { return }
         let fork = failover.account.candidates.first?.position
         let kept = fork?.history == failover.primarySince ? fork?.offset ?? 0 : part.base?.end ?? 0
         let lost = part.end - min(part.end, kept)
-        let isLossless = failover.account.mode == .graceful && isHandover
+        let isLossless = failover.account.mode == .graceful && !isRestarted
         let limit = isLossless ? 0 : failover.account.lostBytes ?? .max
         guard lost > limit else { return }
         world.fail(
