@@ -225,6 +225,11 @@ package struct PrimaryLink: Identifiable, Sendable {
         if !part.isEmpty { output.insert(.copy, part, at: copied) }
     }
 
+    /// Keeps the memory of a copy small while the replica takes no parts.
+    mutating func spill<Partitions, Log>(from store: ReplicatedStore<Partitions, Log>) {
+        if !store.areKeysBusy { store.keyspace.spill(&cursor, to: store.disk?.spillDisk) }
+    }
+
     /// - Parameter end: Of the stream.
     func checkInvariants(end: UInt64) {
         precondition(acknowledged <= sent, "\(acknowledged) acknowledged of \(sent) bytes")

@@ -368,6 +368,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         for link in replicas where link.heard.duration(to: now) > settings.silenceLimit {
             end(link.id, .silent(settings.silenceLimit), at: now)
         }
+        for index in replicas.indices { replicas[index].spill(from: store) }
         withLinks { for index in $0.indices { $0[index].output.isHeartbeatDue = true } }
         primary?.acknowledge(store, every: settings.heartbeatInterval, at: now)
         verification?.loseSilent(at: now)

@@ -13,7 +13,7 @@ struct FlushProgress {
 }
 
 extension DataDriver {
-    /// A step of a rewrite ends at either limit, which takes about 0.3 ms.
+    /// A step of a rewrite ends at either limit, which takes about 0.3 ms, unless it spills.
     private var rewriteStepLimit: (parts: Int, bytes: UInt64) {
         (512, 2 * UInt64(store.partByteLimit))
     }

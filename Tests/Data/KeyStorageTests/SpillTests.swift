@@ -80,6 +80,34 @@ import Testing
         try finish(kept)
     }
 
+    @Test(arguments: [false, true])
+    func `a copy that stands still spills too, and its receiver gets every effect`(isDamaged: Bool)
+        throws
+    {
+        let (kept, target) = (try start(), try KeptStore(SimVolume()))
+        target.use(.databases)
+        target.lead(since: 1)
+        let keyspace = kept.store.keyspace
+        var (cursor, parts) = (SlotCursor(), [UInt8]())
+        func copyNext() {
+            _ = keyspace.copyKeys(
+                of: Self.slot, from: &cursor, byteLimit: Self.partByteLimit, spillingTo: kept,
+                into: &parts)
+        }
+        copyNext()
+        for number in 0..<80 {
+            kept.send("APPEND", "log", "\(number) " + String(repeating: "x", count: 200))
+            keyspace.spill(&cursor, to: kept)
+        }
+        #expect(keyspace.memory().snapshots < 4_000)
+        if isDamaged { try kept.disk.truncate(#require(kept.spillFiles.first), to: 5_000) }
+        for _ in 0..<1_000 where !cursor.isAtEnd && cursor.outrunByteCount == nil { copyNext() }
+        #expect(cursor.isAtEnd != isDamaged && (cursor.outrunByteCount != nil) == isDamaged)
+        var reader = EffectReader()
+        _ = try parts.withUnsafeBytes { try reader.apply($0, to: target.store.keyspace) }
+        #expect((target.send("GET", "log") == kept.send("GET", "log")) != isDamaged)
+    }
+
     @Test func `the file goes with a flush of the database, and with its process`() throws {
         let kept = try start()
         copy(parts: 80, of: kept)

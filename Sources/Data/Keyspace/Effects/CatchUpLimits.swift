@@ -7,7 +7,7 @@ struct CatchUpLimits {
     /// ``urgent`` in a store without a memory limit, and in a large one.
     static let usualByteCount = 64 << 20
     /// Effects beyond the size of so many pieces go to the disk, if there is one: 16 MiB with the
-    /// usual pieces. Those beyond ``urgent`` always do.
+    /// usual pieces, or ``urgent`` if that is less.
     static let keptPieceCount = 256
     /// So many pieces at most go to the disk before one part, so that the reader goes on soon.
     static let spillStepPieceCount = 64

@@ -151,7 +151,7 @@ package struct EffectUnit {
 /// Called by several threads. Each holds the lock of the partition whose keys have changed, so
 /// units of one slot arrive in the order of its writes. Whoever holds that lock and reads
 /// ``offset`` knows that the slot's keys contain all effects up to there, and none beyond
-/// (``EmbeddedKeyspace/copyKeys(of:from:byteLimit:withGeneration:into:)``).
+/// (``EmbeddedKeyspace/copyKeys(of:from:byteLimit:withGeneration:spillingTo:into:)``).
 package protocol EffectSink: AnyObject, Sendable {
     /// Number of bytes that the stream has had so far. Never decreases.
     var offset: UInt64 { get }

@@ -81,7 +81,7 @@ extension EmbeddedKeyspace {
         withGeneration: Bool = false, spillingTo disk: (any SpillDisk)? = nil,
         into stream: inout [UInt8]
     ) -> UInt64 {
-        exchangeSpilled(&cursor, with: disk)
+        exchangeSpilled(&cursor, with: disk, isBeforePart: true)
         return withPartition(of: slot) { partition in
             partition.copy(slot, &cursor, byteLimit, withGeneration: withGeneration, into: &stream)
             return partition.effects?.sink.offset ?? 0
@@ -104,7 +104,7 @@ extension EmbeddedKeyspace {
         of slot: HashSlot, from cursor: inout SlotCursor, byteLimit: Int,
         spillingTo disk: (any SpillDisk)? = nil, deliver: (UnsafeRawBufferPointer) -> Void
     ) {
-        exchangeSpilled(&cursor, with: disk)
+        exchangeSpilled(&cursor, with: disk, isBeforePart: true)
         withPartition(of: slot) { partition in
             var stream: [UInt8] = []
             cursor.isOfBase = true
@@ -113,12 +113,20 @@ extension EmbeddedKeyspace {
         }
     }
 
+    /// Each part of a copy moves waiting effects to the disk. This does it for a copy that stands
+    /// still.
+    package func spill(_ cursor: inout SlotCursor, to disk: (any SpillDisk)?) {
+        exchangeSpilled(&cursor, with: disk, isBeforePart: false)
+    }
+
     /// Moves the oldest waiting effects to the disk, and reads those of the next part from it.
-    /// No client waits while the disk works.
-    private func exchangeSpilled(_ cursor: inout SlotCursor, with disk: (any SpillDisk)?) {
+    /// The disk works under no lock of a partition.
+    private func exchangeSpilled(
+        _ cursor: inout SlotCursor, with disk: (any SpillDisk)?, isBeforePart: Bool
+    ) {
         guard let disk, let snapshot = cursor.snapshot else { return }
         let (surplus, room) = withPartition(of: snapshot.slot) { _ -> ([[UInt8]], Int) in
-            guard snapshot.isAtEnd else { return (snapshot.surplus, 0) }
+            guard isBeforePart, snapshot.isAtEnd else { return (snapshot.surplus, 0) }
             guard snapshot.catchUp?.spilledByteCount ?? 0 > 0 else { return ([], 0) }
             return (snapshot.surplus, snapshot.takeRoomForEffects())
         }

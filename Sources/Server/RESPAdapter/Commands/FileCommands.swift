@@ -11,7 +11,9 @@ import RESPCodec
 enum FileCommands {
     /// An empty file from a spare would pass for a backup.
     private static func requireDatabases(for request: Request) throws(CommandError) {
-        guard ServingGate(request.server.serving, at: NodeClock.now()).lacksDatabases else { return }
+        guard ServingGate(request.server.serving, at: NodeClock.now()).lacksDatabases else {
+            return
+        }
         throw .line("READONLY This node has no databases; connect to the primary or a replica.")
     }
 

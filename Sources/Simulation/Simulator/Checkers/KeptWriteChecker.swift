@@ -118,7 +118,8 @@ final class KeptWriteChecker: Checker {
         let arrival = arrivals[node.index]?.first { histories, end in
             let fork = histories.former.last { $0.history.since == origin.since }?.end ?? 0
             let common = histories.current.since == origin.since ? .max : fork
-            return histories.current.shard == origin.shard && min(common, end.offset) >= write.offset
+            return histories.current.shard == origin.shard
+                && min(common, end.offset) >= write.offset
         }
         let times = [write.time, max(write.time, arrival?.end.time ?? 0)]
         return node.keyLosses.contains { times.contains(where: $0.contains) }

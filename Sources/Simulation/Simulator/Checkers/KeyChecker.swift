@@ -365,8 +365,11 @@ final class KeyChecker: Checker {
         let isRestarted = hasRestarted(failover, in: world)
         // The manual: "With `sync`, `lost_bytes` is 0 if the new primary has every acknowledged
         // write; a primary that died may have executed more". F7 checks the acknowledged ones.
-        let mayHaveMore = isRestarted && world.storage.hasPromises && failover.account.lostBytes == 0
-        guard failover.account.fence == .released && !mayHaveMore || namesLossOfDead(failover, in: world),
+        let mayHaveMore =
+            isRestarted && world.storage.hasPromises && failover.account.lostBytes == 0
+        guard
+            failover.account.fence == .released && !mayHaveMore
+                || namesLossOfDead(failover, in: world),
             let part = parts[Origin(shard: failover.shard, since: failover.primarySince)]
         else { return }
         let fork = failover.account.candidates.first?.position
