@@ -118,6 +118,10 @@ final class KeyChecker: Checker {
         let contents = check(
             steps, on: database, of: arrival, in: origin, at: streamPosition.offset, node, in: world
         )
+        // A replica names this history also before its fork. The keys that it shows there would
+        // hide the later writes of the former history.
+        let fork = parts[origin]?.base?.end ?? 0
+        guard assignment.isPrimary || streamPosition.offset >= fork else { return }
         for (key, content) in contents {
             // A replica may be read that is behind.
             let versions = parts[origin]?.versions[key] ?? []
