@@ -45,6 +45,8 @@ EXCEPTIONS = {
         "test_address_remap test_address_remap[[]*",
     "It needs each pipeline to be atomic. A node lets other clients in when a turn is over.":
         "test_can_run_concurrent_pipelines[[]*",
+    "It connects to port 6379, where no server listens. On Redis 7.0 it is skipped.":
+        "test_client_setinfo test_client_setinfo_with_driver_info",
 }
 
 
