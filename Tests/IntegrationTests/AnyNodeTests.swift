@@ -28,10 +28,16 @@ extension RealProcesses {
                     return try await run(["curl", "-sN", url] + header).text.split(separator: "\n")
                         .filter { $0.hasPrefix("id: ") }.map { String($0.dropFirst(4)) }
                 }
-                let start = try #require(try await ids(at: primary, after: nil).first)
+                // A stream may end before a stalled node has written to it.
+                let start = try await eventually("the stream begins") { () -> String? in
+                    try await ids(at: primary, after: nil).first
+                }
                 #expect(try await primary.redis("CLUSTER", "DELSLOTS", "7") == "OK")
                 #expect(try await primary.redis("CLUSTER", "ADDSLOTS", "7") == "OK")
-                let own = try await ids(at: primary, after: start)
+                let own = try await eventually("the primary has both events") { () -> [String]? in
+                    let found = try await ids(at: primary, after: start)
+                    return found.count >= 2 ? found : nil
+                }
                 try #require(own.count == 2)
                 try await eventually(
                     "the replica has the rest",

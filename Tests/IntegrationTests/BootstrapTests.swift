@@ -7,7 +7,6 @@ extension RealProcesses {
             try await withNodes(3) { nodes in
                 let clients = nodes.map(\.client)
                 try await Cluster.bootstrap(clients)
-                var seen: [String] = []
                 for client in clients {
                     let topology = try await client.get("/v1/topology")
                     #expect(topology.status == 200)
@@ -15,9 +14,17 @@ extension RealProcesses {
                     #expect(json["slots_assigned"].int == 16_384)
                     #expect(json["nodes"].list.count == 3)
                     #expect(json["shards"].list.allSatisfy { ($0["slot_count"].int ?? 0) >= 5_461 })
-                    seen.append(topology.text)
                 }
-                #expect(Set(seen).count == 1, "\(seen)")
+                try await eventually(
+                    "all nodes have the same topology",
+                    holds: {
+                        var seen: Set<String> = []
+                        for client in clients {
+                            seen.insert(try await client.get("/v1/topology").text)
+                        }
+                        guard seen.count == 1 else { throw TestFailure("\(seen)") }
+                        return true
+                    })
                 #expect(try await clients[0].get("/v1/cluster/spec").status == 404)
                 #expect(try await clients[1].redisCluster("set", "foo", "bar") == "OK")
                 #expect(try await clients[0].redisCluster("get", "foo") == "bar")

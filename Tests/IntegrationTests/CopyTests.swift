@@ -15,7 +15,14 @@ extension RealProcesses {
                     .compactMap(\.["address"].string)
                 let copy = TestNode(port: try Ports.base(for: 1), data: original.data + "-copy")
                 defer { copy.destroy() }
-                try FileManager.default.copyItem(atPath: original.data, toPath: copy.data)
+                // The node may rename a file while it is copied.
+                try await eventually(
+                    "the directory is copied",
+                    holds: {
+                        try? FileManager.default.removeItem(atPath: copy.data)
+                        try FileManager.default.copyItem(atPath: original.data, toPath: copy.data)
+                        return true
+                    })
                 try copy.launch()
                 let ending = try await eventually("the end of the copy") {
                     // At most one of the two serves.
@@ -25,7 +32,10 @@ extension RealProcesses {
                 }
                 #expect(ending == .exited(78), "\(copy.logText)")
                 #expect(copy.logText.contains("another process runs with this node's identity"))
-                #expect(original.logText.contains("another process was started with this node's"))
+                let warning = "another process was started with this node's"
+                try await eventually(
+                    "the original warns",
+                    holds: { original.logText.contains(warning) })
                 #expect(!nodes.contains { $0.logText.contains("readmit_node") })
                 let after = try await original.client.get("/v1/nodes").json["nodes"].list
                     .compactMap(\.["address"].string)

@@ -11,6 +11,7 @@ extension RealProcesses {
             try await withNodes(3) { nodes in
                 let clients = nodes.map(\.client)
                 try await Cluster.bootstrap(clients)
+                try await waitUntilOneMayFail(clients)
                 try await release(Self.free, on: clients)
                 let changes = SlotChanges(
                     clients: clients, shards: try await shards(of: clients),
@@ -36,6 +37,7 @@ extension RealProcesses {
             try await withNodes(3) { nodes in
                 let clients = nodes.map(\.client)
                 try await Cluster.bootstrap(clients)
+                try await waitUntilOneMayFail(clients)
                 // One key for each node, in slots 0-5460, 5461-10921 and 10922-16383.
                 let keys = ["bar", "c", "foo"]
                 for (index, node) in nodes.enumerated() {

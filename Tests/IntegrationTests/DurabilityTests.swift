@@ -53,11 +53,12 @@ extension RealProcesses {
                 }
                 await writer.stop()
                 await writing.value
+                let primary = try await waitForPrimary(among: nodes).client
                 let written = await writer.acknowledged.map(String.init)
                 for start in stride(from: 0, to: written.count, by: 500) {
                     let part = written[start..<min(start + 500, written.count)]
                     let keys = part.map { "{k}\($0)" }
-                    let command = ["redis-cli", "-c", "-p", "\(clients[0].port)", "MGET"] + keys
+                    let command = ["redis-cli", "-c", "-p", "\(primary.port)", "MGET"] + keys
                     let found = try await run(command).text.split(separator: "\n").map(String.init)
                     #expect(found == Array(part))
                 }

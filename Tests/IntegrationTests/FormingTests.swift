@@ -93,8 +93,12 @@ extension RealProcesses {
                 #expect(try await redis(nodes[0], "ROLE").hasPrefix("slave"))
                 try await eventually(
                     "the key is kept", holds: { try await redis(nodes[0], "GET", key) == "v" })
-                let members = try await redis(nodes[0], "CLUSTER", "NODES")
-                #expect(members.split(separator: "\n").count == 4, "\(members)")
+                try await eventually(
+                    "the former member is removed",
+                    holds: {
+                        try await redis(nodes[0], "CLUSTER", "NODES").split(separator: "\n").count
+                            == 4
+                    })
             }
         }
     }

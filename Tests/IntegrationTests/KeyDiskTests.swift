@@ -77,7 +77,9 @@ extension RealProcesses {
                     holds: {
                         try await nodes[0].client.get("/v1/failovers").text.contains("no_candidate")
                     })
-                #expect(try await nodes[0].client.get("/readyz").text.contains("damaged"))
+                try await eventually(
+                    "the node names its damage",
+                    holds: { try await nodes[0].client.get("/readyz").text.contains("damaged") })
                 try await nodes[2].start()
                 #expect(try await waitForPrimary(among: nodes) === nodes[2])
                 for node in nodes { try await waitForKeys(100, at: node.client) }

@@ -42,6 +42,7 @@ extension RealProcesses {
                 let id = try await clients[2].id
                 #expect(try await clients[1].redis("cluster", "forget", id) == "OK")
                 try await isAlone(clients[2])
+                try await Cluster.waitUntilLed(clients[0])
                 #expect(try await Cluster.members(seenFrom: clients[0]).count == 2)
 
                 let port = "\(clients[2].port)"

@@ -48,7 +48,10 @@ extension RealProcesses {
 
         private func count(_ clients: [NodeClient]) async throws -> [Int] {
             var counts: [Int] = []
-            for client in clients { counts.append(Int(try await client.redis("dbsize")) ?? -1) }
+            for client in clients {
+                try await Cluster.waitUntilLed(client)
+                counts.append(Int(try await client.redis("dbsize")) ?? -1)
+            }
             return counts
         }
 
@@ -72,6 +75,7 @@ extension RealProcesses {
                 try await rebalance(clients[0], #"{"strategy":"memory","threshold_percent":0}"#)
                 var bytes: [Int] = []
                 for client in clients {
+                    try await Cluster.waitUntilLed(client)
                     let slots = try await client.all("slots", of: "/v1/slots/stats?node_id=self")
                     bytes.append(slots.compactMap { $0["memory_bytes"].int }.reduce(0, +))
                 }

@@ -42,7 +42,9 @@ extension RealProcesses {
                     "they serve their slots",
                     holds: { try await nodes[0].client.redisCluster("set", "foo", "bar") == "OK" })
                 #expect(try await nodes[1].client.redisCluster("get", "foo") == "bar")
-                #expect(try await nodes[1].client.redisCluster("get", "kept") == "1")
+                try await eventually(
+                    "the old key is served",
+                    holds: { try await nodes[1].client.redisCluster("get", "kept") == "1" })
                 // Entries of this version follow the old ones.
                 #expect(try await nodes[1].client.redis("cluster", "addslots", "16001") == "OK")
             }

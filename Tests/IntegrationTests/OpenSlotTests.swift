@@ -91,19 +91,14 @@ extension RealProcesses {
         ) async throws {
             try await withNodes(3, options: options) { nodes in
                 try await Cluster.bootstrap(nodes.map(\.client))
-                try await eventually(
-                    "one node may fail",
-                    holds: {
-                        try await nodes[0].client.get("/v1/cluster").json["failure_tolerance"].int
-                            == 1
-                    })
+                try await waitUntilOneMayFail(nodes.map(\.client))
                 try await body(nodes)
             }
         }
 
         @Test func `random commands get the replies of a cluster of redis-server`() async throws {
             let servers = try (0..<3).map { _ in try RedisServer() }
-            try await withThree { nodes in
+            try await withThree(options: Migration.longTimeouts) { nodes in
                 let ports = nodes.map { "\($0.client.port)" } + servers.map { "\($0.port)" }
                 let script = try await runPython(
                     "open_slots", ["1", "500"] + ports, within: .seconds(300))
@@ -327,7 +322,7 @@ extension RealProcesses {
         }
 
         @Test func `redis-py loses nothing while redis-cli reshards`() async throws {
-            try await withThree { nodes in
+            try await withThree(options: Migration.longTimeouts) { nodes in
                 let (source, target) = (nodes[0].client, nodes[1].client)
                 let ids = [try await source.id, try await target.id]
                 let script = try await run(

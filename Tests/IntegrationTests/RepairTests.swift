@@ -27,6 +27,7 @@ extension RealProcesses {
                     holds: { try await Cluster.members(seenFrom: survivor) == remaining })
                 let plan = try await spare.get("/v1/cluster/plan?wait=10s").json
                 #expect(plan["is_in_shape"].bool == true, "\(plan)")
+                try await Cluster.waitUntilLed(survivor)
                 #expect(try await survivor.redis("GET", "kept") == "1")
                 #expect(try await spare.redis("DBSIZE") == "1")
 
@@ -52,8 +53,13 @@ extension RealProcesses {
             let url =
                 "http://127.0.0.1:\(client.httpPort)/v1/events"
                 + "?types=operation_changed&tail=1000&duration=200ms"
-            let events = try await run(["curl", "-sN", url]).text.split(separator: "\n")
-            #expect(events.contains { $0.contains(subject) && $0.contains(#""new":"succeeded""#) })
+            try await eventually(
+                "the events have \(subject)",
+                holds: {
+                    try await run(["curl", "-sN", url]).text.split(separator: "\n").contains {
+                        $0.contains(subject) && $0.contains(#""new":"succeeded""#)
+                    }
+                })
 
             try await eventually(
                 "the audit has \(subject)",

@@ -104,7 +104,9 @@ extension RealProcesses {
                                 && node.logText.contains("CLUSTER DELSLOTS")
                         })
                 }
-                #expect(nodes[2].logText.contains("\(name)=yes"))
+                try await eventually(
+                    "the log has the setting",
+                    holds: { nodes[2].logText.contains("\(name)=yes") })
             }
         }
     }

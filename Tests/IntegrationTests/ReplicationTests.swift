@@ -45,7 +45,8 @@ extension RealProcesses {
         func `a burst waits for the replicas, and costs them no new copy`(
             durability: String
         ) async throws {
-            try await withShard(options: ["--replication-backlog-mb", "2"]) { nodes in
+            let options = ["--replication-backlog-mb", "2", "--lease-ms", "10000"]
+            try await withShard(options: options) { nodes in
                 let client = nodes[0].client
                 let change = #"{"durability":"\#(durability)"}"#
                 #expect(try await client.send("PATCH", "/v1/cluster/config", change).status == 200)
@@ -121,7 +122,10 @@ extension RealProcesses {
                 try await eventually(
                     "the replica is promoted",
                     holds: { try await clients[4].redis("ROLE").hasPrefix("master") })
-                #expect(try await clients[4].redis("DBSIZE") == count)
+                let kept = try await eventually("the new primary has its lease") { () -> Int? in
+                    Int(try await clients[4].redis("DBSIZE"))
+                }
+                #expect("\(kept)" == count)
                 try await load("third", through: clients[0])
                 try await nodes[1].start()
                 try await expectEqual(clients[4])

@@ -55,8 +55,12 @@ extension RealProcesses {
                 try await eventually(
                     "the named node takes writes",
                     holds: { try await last.client.redis("SET", "k", "v") == "OK" })
-                let flags = try await values("flags", of: "REPLICAS", at: last)
-                #expect(flags.contains { $0.hasPrefix("s_down") }, "\(flags)")
+                try await eventually(
+                    "the killed node is down",
+                    holds: {
+                        try await values("flags", of: "REPLICAS", at: last)
+                            .contains { $0.hasPrefix("s_down") }
+                    })
 
                 try await rest.first { $0 !== last }?.kill()
                 let alone = try sentinel(of: last)

@@ -30,11 +30,13 @@ extension RealProcesses {
                 #expect(info.contains("cluster_state:ok"), "\(info)")
 
                 #expect(try await give(5061, to: clients[1], through: clients[0]).status == 200)
+                try await Cluster.waitUntilLed(clients[1])
                 #expect(try await clients[0].redisCluster("set", "bar", "new") == "OK")
                 #expect(try await clients[0].redisCluster("del", "bar") == "1")
                 #expect(
                     try await clients[1].send("DELETE", Self.path + "&slots=5061").status == 200)
                 #expect(try await give(5061, to: clients[0], through: clients[1]).status == 200)
+                try await Cluster.waitUntilLed(clients[0])
                 #expect(try await clients[0].redis("get", "bar") == "")
                 #expect(try await clients[0].redis("cluster", "countkeysinslot", "5061") == "0")
             }

@@ -32,13 +32,13 @@ enum Cluster {
         try await waitUntilHealthy(clients)
     }
 
-    /// Until each of them sees a healthy cluster.
+    /// Until each of them has applied all earlier changes, and sees a healthy cluster.
     static func waitUntilHealthy(_ clients: [NodeClient]) async throws {
         for client in clients {
             try await eventually(
                 "node \(client.port) sees a healthy cluster",
                 holds: {
-                    let cluster = try await client.get("/v1/cluster").json
+                    let cluster = try await client.get("/v1/cluster?consistency=linearizable").json
                     guard cluster["health"].string == "healthy" else {
                         throw TestFailure("\(cluster["conditions"])")
                     }

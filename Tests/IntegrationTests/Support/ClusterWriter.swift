@@ -26,6 +26,9 @@ final class ClusterWriter: Sendable {
         thread.start { [self] in write(as: number, through: ClusterConnections(ports)) }
     }
 
+    /// The number of keys that were acknowledged so far.
+    var keyCount: Int { ledger.withLock { $0.values.count } }
+
     /// Ends the writer.
     func stop() async -> Ledger {
         await thread.stop()
@@ -123,6 +126,8 @@ extension [ClusterWriter] {
     /// - Returns: The number of their keys.
     @discardableResult
     func stopAndCheck(through ports: [Int]) async -> Int {
+        // A writer that has had little of the processor needs longer than the change under test.
+        _ = try? await eventually("all have written", holds: { allSatisfy { $0.keyCount > 100 } })
         var ledgers: [ClusterWriter.Ledger] = []
         for writer in self { ledgers.append(await writer.stop()) }
         #expect(ledgers.flatMap(\.errors) == [])

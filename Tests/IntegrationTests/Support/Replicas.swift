@@ -2,7 +2,7 @@ import Foundation
 import TestKit
 import Testing
 
-/// Three shards of two: primaries first, then the replica of each.
+/// Three shards of two: primaries first, then the replica of each, in sync.
 func withReplicas(_ body: ([TestNode]) async throws -> Void) async throws {
     try await withNodes(6) { nodes in
         let clients = nodes.map(\.client)
@@ -10,6 +10,7 @@ func withReplicas(_ body: ([TestNode]) async throws -> Void) async throws {
         for (client, primary) in zip(clients[3...], clients) {
             try await add(client, asReplicaOf: primary)
         }
+        try await Cluster.waitUntilHealthy(clients)
         try await body(nodes)
     }
 }
@@ -41,11 +42,19 @@ func withDatabases(options: [String] = [], _ body: ([TestNode]) async throws -> 
     }
 }
 
-private func waitUntilOneMayFail(_ clients: [NodeClient]) async throws {
-    for client in clients { try await waitUntilReady(client) }
-    try await eventually(
-        "one node may fail",
-        holds: { try await clients[0].get("/v1/cluster").json["failure_tolerance"].int == 1 })
+/// Until each node is ready, and knows enough voters to go on without any one of them.
+func waitUntilOneMayFail(_ clients: [NodeClient]) async throws {
+    for client in clients {
+        try await waitUntilReady(client)
+        try await eventually(
+            "node \(client.port) knows that one node may fail",
+            holds: {
+                let cluster = try await client.get("/v1/cluster?consistency=linearizable").json
+                guard (cluster["failure_tolerance"].int ?? 0) >= 1 else { return false }
+                // A joint configuration still needs the first node, which was the only voter.
+                return try await client.get("/v1/raft").json["is_joint"].bool == false
+            })
+    }
 }
 
 private func add(_ client: NodeClient, through member: NodeClient) async throws {
