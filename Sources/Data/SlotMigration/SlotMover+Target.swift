@@ -75,6 +75,11 @@ extension SlotMover {
     private func begin(_ slots: SlotSet, from index: Int) throws(LinkEnd) {
         guard let offer = receivers[index].offer else { throw .malformed("no offer") }
         try checkMemory()
+        // A former primary of the source may not know that the slots have moved. The store hears of
+        // that from the threads of clients, which can be late.
+        guard assignment?.slots.intersection(slots).isEmpty == true else {
+            throw .refused("this shard has some of these slots already")
+        }
         // Only the log knows whether these are this shard's by now.
         guard !takeovers.overlap(slots) else {
             throw .refused("the log has not decided yet about some of these slots")

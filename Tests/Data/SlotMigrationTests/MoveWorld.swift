@@ -29,6 +29,8 @@ final class MoveWorld {
     var lostAnswers = 0
     /// Whether replicas and disks take what comes.
     var isSecuring = true
+    /// The store of this node hears of no new topology, as if its I/O threads were busy.
+    var lateStore: Int?
     /// The writes that were acknowledged to clients.
     private(set) var model: [String: String] = [:]
 
@@ -88,6 +90,7 @@ final class MoveWorld {
             let shard = shard(number)
             let assignment = MigrationAssignment(of: Self.id(number), Self.boot, in: state)
             movers[number].follow(assignment, at: now)
+            guard number != lateStore else { continue }
             let expected = state.pausedSlots.filter { $0.move.target == shard }
             movers[number].store.keyspace.follow(
                 OwnedSlots(

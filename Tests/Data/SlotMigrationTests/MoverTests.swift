@@ -40,6 +40,24 @@ import Testing
         #expect(world.state.slots.slots(of: world.shard(1)) == moved)
     }
 
+    /// Seed 5 of `collections`.
+    @Test func `a former primary of the source cannot begin slots that have moved`() throws {
+        let world = MoveWorld(seed: 1)
+        for number in 0..<100 { world.set("{a}\(number)", "kept") }
+        world.lateStore = 1
+        let slots = SlotSet(keySlot("a"))
+        #expect(world.move(slots, from: 0) != nil)
+        var late: [UInt8] = []
+        late.add(.offer(try #require(world.movers[0].sender).offer))
+        late.add(.begin(slots))
+        #expect(world.finish())
+
+        let link = world.movers[1].accept(at: world.now)
+        world.movers[1].receive(late, on: link, at: world.now)
+        #expect(world.movers[1].receivers.isEmpty)
+        #expect(world.movers[1].store.keyspace.keyCount(in: keySlot("a")) == 100)
+    }
+
     @Test func `the next primary of a source drops the keys of moved slots`() {
         let world = MoveWorld(seed: 1)
         for number in 0..<100 { world.set("{a}\(number)", "old") }
