@@ -29,6 +29,7 @@ extension Plan {
             plan.faultDuration = 6_000_000_000
             if random.chance(300) { plan.addLostTail(&random) } else { plan.addFailovers(&random) }
             return random.chance(600) ? archiving(&random, in: plan) : restoring(&random, in: plan)
+        case 12, 13: plan.addSpills(&random)
         default: plan.addFailovers(&random)
         }
         return plan
@@ -53,6 +54,14 @@ extension Plan {
         plan.workload.multiKeyShare = 100
         plan.workload.scriptShare = random.pick([0, 0, 300])
         return plan
+    }
+
+    /// Large values are written during slow copies, so that their effects spill to the disk.
+    private mutating func addSpills(_ random: inout SplitMix64) {
+        (keepingShare, backlogByteLimit, faultDuration) = (1_000, 1, 4_000_000_000)
+        (workload.largeValueShare, workload.flushShare) = (500, random.pick([0, 3]))
+        clients.thinkTime = 25_000_000
+        addFailovers(&random)
     }
 
     private mutating func addFailovers(_ random: inout SplitMix64) {

@@ -113,6 +113,7 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
 
     func makeSpillFile() -> SpillFile {
         world.trace(.disk, node, 7) { "the effects of a copy spill to the disk" }
+        world.counters.spills += 1
         return writer.makeSpillFile()
     }
 

@@ -31,6 +31,8 @@ package struct RunCounters: Hashable, Sendable {
     package var maintainedNodes = 0
     /// Backups, times and points that were read from the archive and compared.
     package var restoredMoments = 0
+    /// Copies whose waiting effects were offered to the disk.
+    package var spills = 0
     /// Operations of clients.
     package var operations = 0
     /// Those of which nobody knows whether they were executed.
