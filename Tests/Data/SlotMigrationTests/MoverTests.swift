@@ -47,11 +47,15 @@ import Testing
         world.lateStore = 1
         let slots = SlotSet(keySlot("a"))
         #expect(world.move(slots, from: 0) != nil)
-        var late: [UInt8] = []
-        late.add(.offer(try #require(world.movers[0].sender).offer))
-        late.add(.begin(slots))
         #expect(world.finish())
 
+        let target = try #require(world.movers[1].assignment)
+        let offer = MoveOffer(
+            node: MoveWorld.id(2), source: world.shard(0), sourceSince: 0, target: target.shard,
+            targetSince: target.since)
+        var late: [UInt8] = []
+        late.add(.offer(offer))
+        late.add(.begin(slots))
         let link = world.movers[1].accept(at: world.now)
         world.movers[1].receive(late, on: link, at: world.now)
         #expect(world.movers[1].receivers.isEmpty)
