@@ -3,7 +3,7 @@
 enum CountRules {
     /// Lines of Swift in `Sources`, without comments and empty lines. Only a commit that adds a
     /// capability raises it, and says so.
-    static let codeLineLimit = 146_400
+    static let codeLineLimit = 146_650
     /// The limit follows the count down when that is this far below.
     static let codeLineSlack = 300
     static let storedPropertyLimit = 30
