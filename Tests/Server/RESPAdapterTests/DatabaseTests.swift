@@ -193,8 +193,8 @@ extension RESPClient {
                 try await client.expectInline(line, begins: "-READONLY This node has no databases")
             }
             try await client.expectInline("MULTI", begins: "+OK")
-            try await client.expectInline("DBSIZE", begins: "+QUEUED")
-            try await client.expectInline("EXEC", begins: "-READONLY This node is not a primary")
+            try await client.expectInline("DBSIZE", begins: "-READONLY ")
+            try await client.expectInline("EXEC", begins: "-EXECABORT ")
             try await client.expect("ROLE", shows: "slave\r\n$9\r\n127.0.0.1\r\n:7001\r\n")
             try await client.expect("HELLO", "2", shows: "role\r\n$7\r\nreplica")
             try await client.expect("SSUBSCRIBE", "a", "b", begins: "*3\r\n$10\r\nssubscribe")
