@@ -77,7 +77,7 @@ import Testing
         #expect(store.send(line: "SORT {a} STORE by STORE {b}").hasPrefix("-CROSSSLOT"))
     }
 
-    @Test(arguments: ["1e400", "5e-324"]) func `SORT refuses a number out of range`(text: String) {
+    @Test(arguments: ["1e400", "1e-400"]) func `SORT refuses a number out of range`(text: String) {
         let store = StoreHarness()
         _ = store.send("RPUSH", "k", "1", text)
         #expect(store.send("SORT", "k").hasPrefix("-ERR One or more scores"))
