@@ -56,10 +56,11 @@ extension Plan {
         return plan
     }
 
-    /// Large values are written during slow copies, so that their effects spill to the disk.
+    /// Clients write much during slow copies, so that their effects spill to the disk.
     private mutating func addSpills(_ random: inout SplitMix64) {
         (keepingShare, backlogByteLimit, faultDuration) = (1_000, 1, 4_000_000_000)
-        (workload.largeValueShare, workload.flushShare) = (500, random.pick([0, 3]))
+        (workload.largeValueShare, workload.flushShare) = (300, random.pick([0, 3]))
+        workload.partByteLimit = random.pick([1, 2])
         clients.thinkTime = 25_000_000
         addFailovers(&random)
     }

@@ -207,9 +207,9 @@ package final class SimProcess {
             UnguardedPartitions(partitionCount: 4, seed: HashSeed(low: seed, high: ~seed)))
         let keys = ReplicatedStore(
             keyspace: keyspace, log: UnguardedBacklog(byteLimit: plan.backlogByteLimit))
-        if plan.workload.largeValueShare > 0 { keys.partByteLimit = Workload.partByteLimit }
+        if plan.workload.largeValueShare > 0 { keys.partByteLimit = plan.workload.partByteLimit }
         if plan.workload.collectionShare > 0 {
-            keys.partByteLimit = Workload.partByteLimit
+            keys.partByteLimit = plan.workload.partByteLimit
             keyspace.setEncodingLimits(EncodingLimits(drawnFrom: seed))
         }
         if let room = plan.workload.memoryByteLimit {

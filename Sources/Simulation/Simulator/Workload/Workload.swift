@@ -33,9 +33,9 @@ package struct Workload: Sendable {
     /// Whether slots with few keys change hands in large batches, as in the product. Otherwise a
     /// few hundred slots take several batches.
     package var hasLargeBatches = false
-
-    /// A copy reads parts of this size, so values of more than a kilobyte go in pieces.
-    static let partByteLimit = 16
+    /// With large values or collections, a copy reads parts of so many bytes. Values of 64 parts go
+    /// in pieces, and waiting effects of 256 parts spill to the disk.
+    var partByteLimit = 16
 
     package init() {}
 
