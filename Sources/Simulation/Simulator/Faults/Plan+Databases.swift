@@ -56,13 +56,17 @@ extension Plan {
         return plan
     }
 
-    /// Clients write much during slow copies, so that their effects spill to the disk.
+    /// Clients write much while a replica takes slow copies, so their effects spill to the disk.
     private mutating func addSpills(_ random: inout SplitMix64) {
-        (keepingShare, backlogByteLimit, faultDuration) = (1_000, 1, 4_000_000_000)
-        (workload.largeValueShare, workload.flushShare) = (300, random.pick([0, 3]))
-        workload.partByteLimit = random.pick([1, 2])
-        clients.thinkTime = 25_000_000
-        addFailovers(&random)
+        (keepingShare, backlogByteLimit, connectionRoom) = (1_000, 1, 2_000)
+        (workload.largeValueShare, workload.largeUnitByteLimit) = (300, 5_000)
+        (workload.flushShare, workload.partByteLimit) = (random.pick([0, 3]), random.pick([1, 2]))
+        clients.thinkTime = 30_000_000
+        for at: Int64 in [1_000_000_000, 4_500_000_000] {
+            schedule.add(Fault(at: at, .kill(nodeCount + spareCount - 1), for: 300_000_000))
+            schedule.add(Fault(at: at, .lag(20_000), for: 1_500_000_000))
+        }
+        if random.chance(500) { addFailovers(&random) }
     }
 
     private mutating func addFailovers(_ random: inout SplitMix64) {
