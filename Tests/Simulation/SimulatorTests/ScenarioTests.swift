@@ -43,6 +43,10 @@ import Testing
         #expect(try PassedRun("restores", seed: 11).count(of: "restoredMoments") > 10)
     }
 
+    @Test func `a replica gets the effects that have spilled during its copy`() throws {
+        #expect(try PassedRun("databases", seed: 40_040).count(of: "spills") > 0)
+    }
+
     @Test func `moved keys survive a power cut of all machines`() throws {
         #expect(try PassedRun("blackouts", seed: 1).count(of: "ambushes") == 4)
     }
