@@ -4,6 +4,8 @@ that does nothing.
   resp    GET and SET at 50 connections, without and with pipelining, against redis-server
   user    the same as a user with a key pattern and categories, on both servers
   tls     the same as that user and over TLS, with one P-256 certificate
+  databases
+          as resp, with the keyspace `databases` and against a standalone server; it has no bar
   expiry  three million writes with PX 10, in one slot and in all: when the dead keys are gone, and
           how long another client waits meanwhile
   idle    the time to the first PONG of a node that starts, and memory and processor time of three
@@ -83,10 +85,11 @@ def compare(table, what, results, *bars):
 
 def measure_resp(part, options, table):
     """Over TLS the clients log in too."""
-    node = Node(persistence="none", **({} if part == "resp" else with_secret()))
-    redis = Peer(options.redis)
+    has_user, is_standalone = part in ("user", "tls"), part == "databases"
+    node = Node(persistence="none", **(with_secret() if has_user else {}))
+    redis = Peer(options.redis, cluster_enabled="no" if is_standalone else "yes")
     redis.environment = OPENSSL_DEFAULTS
-    flags = [] if part == "resp" else ["--user", USER, "-a", PASSWORD]
+    flags = ["--user", USER, "-a", PASSWORD] if has_user else []
     if part == "tls":
         flags += ["--tls", "--cacert", credentials() / "ca.crt"]
         # The plain ports stay, for the preparation.
@@ -101,18 +104,21 @@ def measure_resp(part, options, table):
             port, count, "-t", command, *flags, pipeline=pipeline, **OPENSSL_DEFAULTS), count))
 
     with node, redis:
+        if is_standalone:
+            node.take_all_databases()
         for server in (node, redis):
-            server.take_all_slots()
-            if part != "resp":
+            if not is_standalone:
+                server.take_all_slots()
+            if has_user:
                 server.ask("ACL SETUSER", USER, *RULES)
                 server.ask("ACL SETUSER", "default", "off")
             benchmark("set", 16, server)  # Warm, and all keys are there.
         for pipeline in REQUESTS:
             for command in ("get", "set"):
                 what = f"{command.upper()}, 50 connections, P={pipeline}"
-                what += {"resp": "", "user": ", user", "tls": ", user and TLS"}[part]
-                bars = ([RESP_RATIO_MIN[pipeline]] if part == "resp"
-                        else [SECURED_RATIO_MIN, SECURED_RESP_RATIO_AIM])
+                what += {"resp": "", "tls": ", user and TLS"}.get(part, f", {part}")
+                bars = {"resp": [RESP_RATIO_MIN[pipeline]], "databases": []}.get(
+                    part, [SECURED_RATIO_MIN, SECURED_RESP_RATIO_AIM])
                 measure = functools.partial(benchmark, command, pipeline)
                 compare(table, what, in_turn(what, options.rounds, (node, redis), measure), *bars)
 
@@ -212,7 +218,7 @@ def measure_idle(options, table):
 
 
 BENCHMARK = Benchmark(
-    {part: functools.partial(measure_resp, part) for part in ("resp", "user", "tls")}
+    {part: functools.partial(measure_resp, part) for part in ("resp", "user", "tls", "databases")}
     | {"expiry": measure_expiry, "idle": measure_idle,
        "http": functools.partial(measure_http, False),
        "token": functools.partial(measure_http, True)}, rounds=5)
