@@ -3,6 +3,7 @@
 import ClusterEngine
 import ClusterService
 import EmberCluster
+import KeyStorage
 import Keyspace
 import ShardReplication
 
@@ -52,8 +53,10 @@ extension World {
         expectPrimaries(
             within: limit + (plan.longestLease - plan.settings.leaseLength).wholeNanoseconds)
         // A copy that has failed several times is begun again after a minute.
-        run(for: 100_000_000_000) { [self] in
-            unshared.isEmpty && differences(of: isElsewhere).isEmpty
+        let isSettled = { [self] in unshared.isEmpty && differences(of: isElsewhere).isEmpty }
+        run(for: 100_000_000_000, until: isSettled)
+        if violation == nil, !isSettled(), enlargeFullDisks() {
+            run(for: 100_000_000_000, until: isSettled)
         }
         guard violation == nil else { return }
         if !unshared.isEmpty {
@@ -61,6 +64,17 @@ extension World {
         }
         let found = differences(of: isElsewhere) + differences(of: hasOtherKeys)
         if !found.isEmpty { fail("D12", "not like its primary: \(found.joined(separator: ", "))") }
+    }
+
+    /// The manual: "A replica whose disk is too small stops following, and keeps its files", until
+    /// "a copy of the shard's keys fits beside its files". So the operator enlarges such volumes.
+    ///
+    /// - Returns: Whether there were any.
+    private func enlargeFullDisks() -> Bool {
+        let copyByteCount = nodes.compactMap { $0.process?.keyspace.copyByteCount }.max() ?? 0
+        let full = nodes.filter { $0.process?.keyDisk?.hasRoom(for: copyByteCount) == false }
+        for node in full { node.volume.keys.capacity? *= 2 }
+        return !full.isEmpty
     }
 
     /// A slow command can outlast the faults, and a failover waits for its thread. That excuses
