@@ -53,10 +53,10 @@ extension World {
         expectPrimaries(
             within: limit + (plan.longestLease - plan.settings.leaseLength).wholeNanoseconds)
         // A copy that has failed several times is begun again after a minute.
-        let isSettled = { [self] in unshared.isEmpty && differences(of: isElsewhere).isEmpty }
-        run(for: 100_000_000_000, until: isSettled)
-        if violation == nil, !isSettled(), enlargeFullDisks() {
-            run(for: 100_000_000_000, until: isSettled)
+        let isAlike = { [self] in unshared.isEmpty && differences(of: isElsewhere).isEmpty }
+        run(for: 100_000_000_000, until: isAlike)
+        if violation == nil, !isAlike(), enlargeFullDisks() {
+            run(for: 100_000_000_000, until: isAlike)
         }
         guard violation == nil else { return }
         if !unshared.isEmpty {
