@@ -112,6 +112,7 @@ struct FailoverAttempt: Identifiable, Sendable {
         precondition((job != nil) == (cause == .requested), "the job does not fit \(cause)")
         precondition(mode == .forced || job != nil, "nobody has asked for the mode \(mode)")
         precondition(phase != .releasing || job != nil, "nobody has asked \(id) to hand over")
+        precondition(phase != .fencing || mode != .graceful, "a handover goes on without a primary")
         precondition(target == nil || mode == .graceful, "replicas catch up in the mode \(mode)")
         precondition(answers.isEmpty || !asked.isEmpty, "members of \(id) answer no question")
     }

@@ -16,7 +16,7 @@ enum FailoverStep: Equatable, Sendable {
 /// Gives shards another primary (DESIGN D5, D6).
 ///
 ///     releasing → collecting   the primary was asked to stop, and has
-///     releasing → fencing      it does not answer: wait for the end of its lease
+///     releasing → fencing      it does not answer: wait for the end of its lease, unless graceful
 ///     fencing → collecting     it certainly serves nothing any more
 ///     collecting → appended    the members have reported how far their data goes
 ///
@@ -314,18 +314,27 @@ struct FailoverController: Sendable {
         _ attempt: inout FailoverAttempt, in view: View, at now: Instant
     ) -> [FailoverStep] {
         let primary = view.shard.primary
-        if let report = attempt.answers[primary]?.report, report.isComplete {
-            attempt.target = attempt.mode == .graceful ? report.position?.offset : nil
+        let (answer, isGraceful) = (attempt.answers[primary], attempt.mode == .graceful)
+        // A later process of the primary may lack writes that clients know of.
+        let boots = [answer?.process.boot, view.state?.processes[primary]?.boot].compactMap(\.self)
+        let hasRestarted = returned[attempt.id] != nil || boots.first != boots.last
+        if let report = answer?.report, report.isComplete, !(isGraceful && hasRestarted) {
+            attempt.target = isGraceful ? report.position?.offset : nil
             if Mutant.handoverEarly.isPlanted { attempt.target = nil }
             return collect(&attempt, behind: .released, in: view, at: now)
         }
         let isLate = attempt.since.advanced(by: Self.handoverTime) <= now
-        if fence(in: view, at: now) != nil || attempt.mode != .graceful && isLate {
+        let isFenced = fence(in: view, at: now) != nil
+        if !isGraceful, isFenced || isLate {
             attempt.phase = .fencing
             return advance(&attempt, in: view, at: now)
         }
-        if isLate { return give(up: attempt, .notReady("the primary does not hand over"), at: now) }
-        return ask([primary], &attempt, at: now)
+        guard isLate || isGraceful && (view.hasEnded || hasRestarted) else {
+            return ask([primary], &attempt, at: now)
+        }
+        // Another replica than the named one may have the most. The usual failover need not wait.
+        defer { if isFenced { pauses[attempt.id] = nil } }
+        return give(up: attempt, .notReady("the primary does not hand over"), at: now)
     }
 
     /// The old primary serves nothing any more. Its replicas stop taking its effects.

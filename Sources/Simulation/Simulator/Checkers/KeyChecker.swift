@@ -379,8 +379,7 @@ final class KeyChecker: Checker {
         let fork = failover.account.candidates.first?.position
         let kept = fork?.history == failover.primarySince ? fork?.offset ?? 0 : part.base?.end ?? 0
         let lost = part.end - min(part.end, kept)
-        let isLossless = failover.account.mode == .graceful && !isRestarted
-        let limit = isLossless ? 0 : failover.account.lostBytes ?? .max
+        let limit = failover.account.mode == .graceful ? 0 : failover.account.lostBytes ?? .max
         guard lost > limit else { return }
         world.fail(
             "F3",

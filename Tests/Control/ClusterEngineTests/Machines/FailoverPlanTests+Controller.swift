@@ -1,15 +1,16 @@
 @testable import ClusterEngine
-import EmberCluster
+@testable import EmberCluster
 import Testing
 import WireCodec
 
 /// The controller that collects the reports, and carries the plan out.
 extension FailoverPlanTests {
     private func view(
-        _ shard: Shard, leaseEnd: Instant = .distantFuture, job: Job? = nil, ready: [NodeID] = []
+        _ shard: Shard, leaseEnd: Instant = .distantFuture, hasEnded: Bool = false, job: Job? = nil,
+        ready: [NodeID] = []
     ) -> FailoverController.View {
         FailoverController.View(
-            shard: shard, leaseEnd: leaseEnd, hasEnded: false, job: job, ready: ready,
+            shard: shard, leaseEnd: leaseEnd, hasEnded: hasEnded, job: job, ready: ready,
             isAppended: false, fork: nil, wallClock: 0)
     }
 
@@ -46,6 +47,52 @@ extension FailoverPlanTests {
             #expect(steps.count == 1)
             #expect(controller.isDeciding(shard.id, since: 20))
         }
+    }
+
+    /// Seed 34858 of `databases`.
+    @Test(arguments: [true, false])
+    func `a handover fails without its primary, and the replica with the most data takes over`(
+        hasEnded: Bool
+    ) {
+        let job = order(.graceful, to: Self.node(2))
+        let view = view(shard, leaseEnd: .zero, hasEnded: hasEnded, job: job, ready: [Self.node(2)])
+        let steps = self.steps(in: view, answers: [answer(2, 5), answer(3, 9), answer(4, 1)])
+        #expect(steps.contains(.end(job.id, .failed(.notReady("the primary does not hand over")))))
+        guard case .append(let failover)? = steps.last else {
+            return #expect(Bool(false), "\(steps)")
+        }
+        #expect(failover.successor.id == Self.node(3))
+        #expect(failover.account.mode == .forced)
+    }
+
+    @Test func `a primary that has restarted does not hand over`() {
+        let job = order(.graceful, to: Self.node(2))
+        var view = view(shard, job: job, ready: [Self.node(2)])
+        view.state = ClusterState(id: ClusterID(high: 1, middle: 1, low: 1))
+        view.state?.processes[Self.node(1)] = answer(1, 5).process
+        func handsOver(as boot: Boot) -> Bool {
+            let answers = [answer(1, 5, boot: boot), answer(2, 5), answer(3, 5), answer(4, 1)]
+            if case .append? = steps(in: view, answers: answers).last { return true }
+            return false
+        }
+        #expect(handsOver(as: 1))
+        #expect(!handsOver(as: 2))
+    }
+
+    /// The steps of at most 1.2 s in which these members answer, up to the entry of a failover.
+    private func steps(
+        in view: FailoverController.View, answers: [FailoverPlan.Answer]
+    ) -> [FailoverStep] {
+        var controller = FailoverController(restartWait: .seconds(10))
+        let request = QuiesceRequest(shard: shard.id, primarySince: 20, target: nil)
+        var steps: [FailoverStep] = []
+        for step in 0..<24 {
+            let now = Instant(nanoseconds: 50_000_000_000).advanced(by: .milliseconds(50 * step))
+            steps += controller.nextSteps(for: view, at: now)
+            if case .append? = steps.last { break }
+            for answer in answers { controller.quiesced(answer, of: request, at: now) }
+        }
+        return steps
     }
 
     /// Seeds 21912 of `restores` and 22172 of `archive`.
