@@ -198,9 +198,18 @@ extension ClusterService {
         try Self.check(idempotencyKey)
         var job = makeJob(kind, createdBy: createdBy, idempotencyKey: idempotencyKey)
         job.purpose = purpose
-        guard case .job(let id) = try await commit(.createJob(job).expecting(condition)) else {
-            throw .internal("a job was made without an id")
+        let (command, cluster) = (ClusterCommand.createJob(job).expecting(condition), view.state.id)
+        let outcome: ApplyOutcome
+        do {
+            outcome = try await commit(command)
+        } catch {
+            // Another node that was asked for the same has been faster, and takes this one in.
+            guard case .joining = error, kind.order.outlivesCluster, await leaves(cluster) else {
+                throw error
+            }
+            outcome = try await commit(command)
         }
+        guard case .job(let id) = outcome else { throw .internal("a job was made without an id") }
         // This node may have been taken into another cluster in the meantime.
         return view.state.jobs[id] ?? job
     }

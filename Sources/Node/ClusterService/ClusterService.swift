@@ -140,15 +140,17 @@ package struct ClusterService: Sendable {
             case .outcomeUnknown: throw .noLeader
             case .notReady, .joining:
                 // The newest state may be that this node has left its cluster, or joined another.
-                let cluster = known.state.id
-                let next = await published.view(by: deadline(.seconds(2))) {
-                    $0.state.id != cluster
-                }
-                guard next.state.id != cluster else { throw error }
+                guard await leaves(known.state.id) else { throw error }
                 return try await planningView()
             default: throw error
             }
         }
+    }
+
+    /// Whether this node shows another cluster than this one, now or in a moment.
+    func leaves(_ cluster: ClusterID) async -> Bool {
+        await published.view(by: deadline(.seconds(2))) { $0.state.id != cluster }.state.id
+            != cluster
     }
 
     /// The state of ``planningView()``.

@@ -79,6 +79,18 @@ import Testing
         }
     }
 
+    @Test func `a bootstrap goes on in the cluster that takes this node in meanwhile`()
+        async throws
+    {
+        let other = ClusterID(high: 0xD, middle: 0, low: 0)
+        control.lag { $0.state.id = other }
+        control.fails(with: .joining(target: other))
+        let job = try await service.startBootstrap(
+            BootstrapManifest(nodes: [target(1)]), createdBy: "test", idempotencyKey: nil)
+        #expect(service.view.state.id == other)
+        #expect(service.view.state.jobs[job.id] == job)
+    }
+
     @Test func `a bootstrap at the level of 0.6.0 has no spec, also when it is repeated later`()
         async throws
     {
