@@ -139,7 +139,7 @@ extension ClusterService {
     private func awaitSuccessor(among heirs: [NodeID], within limit: Duration) async {
         let end = deadline(limit)
         let hasSuccessor: @Sendable (ClusterView) -> Bool = { view in
-            view.ownShard.map(view.hasSuccessor) ?? true
+            view.ownShard.map { view.hasSuccessor(of: $0) } ?? true
         }
         while now() < end {
             // The status of the links may be a tick old.
@@ -161,7 +161,8 @@ extension ClusterService {
             order, in: self.view, isStopping: true,
             createdBy: "\(Job.shutdownPrefix)\(self.view.selfID)", idempotencyKey: nil)
         let view = await control.published.view(by: deadline) { view in
-            view.ownShard.map { !view.hasSuccessor(of: $0) } ?? true
+            // A replica that stalls for a moment is suspect, and may still take over.
+            view.ownShard.map { !view.hasSuccessor(of: $0, atWorst: .suspect) } ?? true
                 || view.state.jobs[job.id]?.status.isEnded ?? true
         }
         guard case .failed(let error) = view.state.jobs[job.id]?.status else { return nil }
@@ -178,9 +179,9 @@ extension ClusterView {
     }
 
     /// Whether a replica is there that has all data and may take over.
-    fileprivate func hasSuccessor(of shard: Shard) -> Bool {
+    fileprivate func hasSuccessor(of shard: Shard, atWorst worst: MemberHealth = .alive) -> Bool {
         shard.replicas.contains {
-            isInSync($0, in: shard) && health(of: $0) == .alive
+            isInSync($0, in: shard) && health(of: $0) <= worst
                 && state.nodes[$0]?.promotion != .mustNot
         }
     }

@@ -1,6 +1,7 @@
 import ClusterEngine
 import ClusterService
 import EmberCluster
+import GossipProtocol
 import Testing
 
 /// The handover of a primary that is about to stop.
@@ -37,5 +38,19 @@ import Testing
             await service.handOver(within: limit)
         }
         #expect(service.view.state.jobs.count == (link == .connected ? 1 : 0))
+    }
+
+    @Test func `it waits for the handover while the replica is suspect`() async throws {
+        let control = ScriptedControl(.replicated)
+        control.publish { $0.synchronize() }
+        control.lag { $0.health[3] = .suspect }
+        let (start, limit) = (control.now(), Duration.seconds(5))
+        let end = try await ticking {
+            if !control.calls.isEmpty { control.advance(by: .milliseconds(100)) }
+        } during: {
+            _ = await ClusterService(control).handOver(within: limit)
+            return control.now()
+        }
+        #expect(start.duration(to: end) >= limit)
     }
 }
