@@ -19,6 +19,8 @@ private struct ManifestWriter {
     var catalog: Catalog?
     /// Whether ``catalog`` must be written even if nothing changes.
     var isAdopted = false
+    /// The manifest that shows the objects of a failed or interrupted one to be garbage.
+    var sweepNumber: UInt64 = 0
     /// When the present trouble began.
     var troubleSince: Instant?
     /// When the catalog's time was last advanced.
@@ -134,7 +136,7 @@ extension ClusterService {
                 "the location's last manifest is not number \(known.manifest) of this cluster; "
                     + cause)
         }
-        writer.catalog = catalog
+        (writer.catalog, writer.sweepNumber) = (catalog, catalog.number + 3)
         if !writer.isAdopted { publish(catalog, in: archive, sweeping: catalog.names.folder) }
         return nil
     }
@@ -190,7 +192,7 @@ extension ClusterService {
         try await archive.location.write(next)
         try await record(next, in: archive, as: writer)
         (writer.catalog, writer.isAdopted) = (next, false)
-        if next.hasDropped(since: last) {
+        if next.hasDropped(since: last) || next.number == writer.sweepNumber {
             publish(next, in: archive, sweeping: next.names.folder)
         } else if next.number.isMultiple(of: Catalog.keptManifestCount) {
             publish(next, in: archive, sweeping: next.names.manifests)
