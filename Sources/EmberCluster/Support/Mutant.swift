@@ -103,6 +103,7 @@ public enum Mutant: String, CaseIterable, Sendable {
     case partialSlotTakesEffects = "D19-partial-slot-takes-effects"
     case moveSendsEffectsTwice = "D19-move-sends-effects-twice"
     case catchUpCut = "D19-catch-up-cut"
+    case spilledEffectsLost = "D29-spilled-effects-lost"
     case collectionLosesExpiry = "D19-collection-loses-expiry"
     case randomPopRepeated = "D12-random-pop-repeated"
     case streamIDRepeated = "D12-stream-id-drawn-again"

@@ -1,4 +1,4 @@
-import EmberCluster
+@_spi(Mutants) import EmberCluster
 import RDBFormat
 
 /// Names a file of a ``SpillDisk``. The disk removes the file when nobody else has this object.
@@ -63,7 +63,7 @@ struct SpilledEffects: Sendable {
             unread = unread.dropFirst(count)
             if unread.isEmpty { self = SpilledEffects() }
         }
-        return pieces
+        return Mutant.spilledEffectsLost.isPlanted ? [] : pieces
     }
 
     private static func checksum(of piece: [UInt8]) -> UInt64 {

@@ -98,6 +98,7 @@ enum MutantPlan {
             .catchUpCut, .collectionLosesExpiry, .randomPopRepeated, .streamIDRepeated,
             .servedPopNotRecorded, .popForGoneClient, .lastWaiterFirst, .waiterNotWoken:
             ["collections"]
+        case .spilledEffectsLost: ["databases"]
         case .scanKeepsPosition, .scanSkipsTarget: ["scans"]
         case .hotKeysNotSummed: ["surveys"]
         case .unsafeDeletionsReported, .movedSlotsSkipped: ["key-jobs"]
