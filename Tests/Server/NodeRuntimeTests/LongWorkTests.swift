@@ -93,6 +93,21 @@ import Testing
         try await group.shutdownGracefully()
     }
 
+    @Test func `the next step leaves clients the time that they have waited`() async throws {
+        let loop = MultiThreadedEventLoopGroup.singleton.next()
+        let gap = loop.makePromise(of: Duration.self)
+        loop.execute {
+            let pauses = PollPauses(on: loop) { .seconds(3_600) }
+            var end = Instant.zero
+            pauses.run {
+                end = NodeClock.now().advanced(by: .milliseconds(2))
+                while NodeClock.now() < end {}
+            }
+            pauses.run { gap.succeed(end.duration(to: NodeClock.now())) }
+        }
+        #expect(try await gap.futureResult.get() >= .milliseconds(2))
+    }
+
     @Test func `sockets are polled between two chains of steps that never rest`() async throws {
         try await withListener { loop, address in
             let work = EndlessWork(on: loop)

@@ -31,6 +31,8 @@ package final class ServingState: Sendable {
     private let lease = Atomic<Int64>(0)
     private let heldBack = Atomic<Bool>(false)
     private let readsWhenDown = Atomic<Bool>(false)
+    /// In nanoseconds.
+    private let lockWait = Atomic<Int64>(0)
     private let functionState: Mutex<FunctionIndex>
     private let functionChanges = Atomic<UInt64>(1)
     /// Which replies may leave.
@@ -184,6 +186,16 @@ package final class ServingState: Sendable {
     package var allowsReadsWhenDown: Bool {
         get { readsWhenDown.load(ordering: .relaxed) }
         set { readsWhenDown.store(newValue, ordering: .relaxed) }
+    }
+
+    /// An I/O thread has waited so long for the partition of a database.
+    package func noteLockWait(_ time: Duration) {
+        lockWait.wrappingAdd(time.wholeNanoseconds, ordering: .relaxed)
+    }
+
+    /// The sum of these waits since the last call.
+    package func takeLockWait() -> Duration {
+        .nanoseconds(lockWait.exchange(0, ordering: .relaxed))
     }
 }
 

@@ -48,7 +48,7 @@ final class DataLoop<Partitions: PartitionAccess & Sendable> {
         self.loop = loop
         self.outputs = outputs
         self.log = log
-        pauses = PollPauses(on: loop)
+        pauses = PollPauses(on: loop) { outputs.serving?.takeLockWait() ?? .zero }
         driver = DataDriver(replicator, effects: effects, ports: self)
     }
 

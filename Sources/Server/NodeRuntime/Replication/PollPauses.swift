@@ -7,6 +7,9 @@ import NIOCore
 /// The loop polls only when no task is due. Without pauses a primary would not hear its replicas
 /// until the work has ended, and a large store takes longer than they may be silent.
 ///
+/// A pause also gives clients the time back that they have waited for a step. All keys of a
+/// database are behind one lock, so its clients would otherwise hardly get a turn.
+///
 /// Confined to `loop`.
 final class PollPauses {
     /// The time of the steps between two pauses. Lower: the work takes longer. Higher: input waits
@@ -16,10 +19,15 @@ final class PollPauses {
     private static var pause: Duration { .microseconds(100) }
 
     private let loop: any EventLoop
+    private let takeLockWait: () -> Duration
     private var worked = Duration.zero
     private var pauseEnd = Instant.zero
 
-    init(on loop: any EventLoop) { self.loop = loop }
+    /// - Parameter takeLockWait: How long clients have waited for keys since the last call.
+    init(on loop: any EventLoop, takeLockWait: @escaping () -> Duration = { .zero }) {
+        self.loop = loop
+        self.takeLockWait = takeLockWait
+    }
 
     /// Runs the step now, or after the present pause. All chains of steps must share the pauses.
     func run(_ step: @escaping () -> Void) {
@@ -32,8 +40,10 @@ final class PollPauses {
         step()
         let end = NodeClock.now()
         worked += start.duration(to: end)
-        guard worked >= Self.workLimit else { return }
+        // The work keeps half of the time, so that it ends.
+        let owed = min(takeLockWait(), start.duration(to: end), Self.workLimit)
+        guard worked >= Self.workLimit || owed >= Self.pause else { return }
         worked = .zero
-        pauseEnd = end.advanced(by: Self.pause)
+        pauseEnd = end.advanced(by: max(owed, Self.pause))
     }
 }

@@ -160,6 +160,14 @@ final class IOThread: @unchecked Sendable {
         dependencies.hasWrite = false
     }
 
+    /// Runs a wait for a partition. Copies of a database leave it to clients for as long.
+    func timingLockWait(_ wait: () -> Void) {
+        guard standalone != nil else { return wait() }
+        let start = NodeClock.now()
+        wait()
+        server.serving.noteLockWait(start.duration(to: NodeClock.now()))
+    }
+
     /// Works on a copy of the gate, because the store locks its partitions to follow.
     @inline(never)
     private func loadTopology(at progress: Int) {

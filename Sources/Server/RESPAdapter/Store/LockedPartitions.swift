@@ -90,9 +90,8 @@ package final class LockedPartitions: LockablePartitions, @unchecked Sendable {
     /// A script may hold the partition for seconds. An I/O thread answers `-BUSY` meanwhile.
     @inline(never)
     private func waitForLock(_ index: Int) {
-        locks[index].lock {
-            if let thread = IOThread.current { thread.busy.poll(on: thread) }
-        }
+        guard let thread = IOThread.current else { return locks[index].lock {} }
+        thread.timingLockWait { locks[index].lock { thread.busy.poll(on: thread) } }
     }
 
     @inline(never)
