@@ -18,7 +18,7 @@ extension RealProcesses {
                 try await Cluster.bootstrap(clients)
                 var (made, answered, unanswered) = ([String](), 0, 0)
                 for round in 0..<rounds {
-                    try await waitForThreeVoters(clients)
+                    try await waitUntilOneMayFail(clients)
                     let (victim, other) = (nodes[round % 3], clients[(round + 1 + round % 2) % 3])
                     let victimID = try await victim.client.id
                     let fields = ["Idempotency-Key": "round \(round)", "X-Reason": "r\(round)"]
@@ -42,7 +42,7 @@ extension RealProcesses {
                     try await victim.start()
                 }
                 print("\(rounds) kills: \(unanswered) between commit and reply, \(answered) later")
-                try await waitForThreeVoters(clients)
+                try await waitUntilOneMayFail(clients)
                 for client in clients { try await expectOnly(made, at: client) }
             }
         }
@@ -63,23 +63,12 @@ extension RealProcesses {
                 "records"]
         }
 
-        private func waitForThreeVoters(_ clients: [NodeClient]) async throws {
-            for client in clients {
-                try await eventually(
-                    "the cluster survives a failure",
-                    holds: {
-                        let reply = try await client.get("/v1/cluster?consistency=linearizable")
-                        return try reply.json["failure_tolerance"].int == 1
-                    })
-            }
-        }
-
         @Test func `changes by both ports are in the audit and the log of every node`() async throws
         {
-            try await withNodes(3) { nodes in
+            try await withNodes(3, options: Migration.longTimeouts) { nodes in
                 let clients = nodes.map(\.client)
                 try await Cluster.bootstrap(clients)
-                try await waitForThreeVoters(clients)
+                try await waitUntilOneMayFail(clients)
                 var leaders: [String] = []
                 for client in clients {
                     let reply = try await client.send(

@@ -11,7 +11,7 @@ extension RealProcesses {
 
         @Test(arguments: ["async", "sync"])
         func `it loses no write, and clients see redirects only`(durability: String) async throws {
-            try await withReplicas { nodes in
+            try await withReplicas(options: Migration.longTimeouts) { nodes in
                 for node in nodes { try await waitUntilReady(node.client) }
                 let settings = #"{"durability":"\#(durability)","sync_without_replicas":"degrade"}"#
                 let reply = try await nodes[0].client.send("PATCH", "/v1/cluster/config", settings)

@@ -3,8 +3,8 @@ import TestKit
 import Testing
 
 /// Three shards of two: primaries first, then the replica of each, in sync.
-func withReplicas(_ body: ([TestNode]) async throws -> Void) async throws {
-    try await withNodes(6) { nodes in
+func withReplicas(options: [String] = [], _ body: ([TestNode]) async throws -> Void) async throws {
+    try await withNodes(6, options: options) { nodes in
         let clients = nodes.map(\.client)
         try await Cluster.bootstrap(Array(clients[..<3]))
         for (client, primary) in zip(clients[3...], clients) {
