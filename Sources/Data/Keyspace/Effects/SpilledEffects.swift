@@ -63,7 +63,8 @@ struct SpilledEffects: Sendable {
             unread = unread.dropFirst(count)
             if unread.isEmpty { self = SpilledEffects() }
         }
-        return Mutant.spilledEffectsLost.isPlanted ? [] : pieces
+        if Mutant.spilledEffectsLost.isPlanted { return [] }
+        return pieces
     }
 
     private static func checksum(of piece: [UInt8]) -> UInt64 {

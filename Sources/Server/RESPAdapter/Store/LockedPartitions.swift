@@ -1,3 +1,5 @@
+import EmberCluster
+import Glibc
 import HostSystem
 package import Keyspace
 import NIOPosix
@@ -8,6 +10,15 @@ import Synchronization
 /// The lock of a partition is held for one command. With one I/O thread it is never contended and
 /// costs two uncontended atomic operations; maintenance (counts, expiry) takes it in turn.
 package final class LockedPartitions: LockablePartitions, @unchecked Sendable {
+    /// The start of a hold. To read a thread's processor time is a system call, which costs more
+    /// than a command. So one reading serves for 0.1 ms, and a hold may seem that much longer.
+    private struct HoldStart {
+        var at = Instant.zero
+        var thread = pthread_t()
+        var threadNanoseconds: Int64 = 0
+        var expiry = Instant.zero
+    }
+
     /// Which partition has which slots.
     package let layout: PartitionLayout
     /// Each partition is guarded by the lock at its index. (Unchecked only because a raw pointer
@@ -17,8 +28,8 @@ package final class LockedPartitions: LockablePartitions, @unchecked Sendable {
     let measuresHolds: Bool
     /// In nanoseconds of the holding thread's processor time.
     private let longestHold = Atomic<Int64>(0)
-    /// When ``lock(_:)`` has taken each partition, in the same time. Its lock guards each entry.
-    private let holdStarts: UnsafeMutablePointer<Int64>
+    /// One for each partition, guarded by its lock.
+    private let holdStarts: UnsafeMutablePointer<HoldStart>
 
     /// - Parameters:
     ///   - partitionCount: A power of two. More: fewer collisions between I/O threads. Fewer: less
@@ -30,6 +41,7 @@ package final class LockedPartitions: LockablePartitions, @unchecked Sendable {
         partitions = .allocate(capacity: partitionCount)
         locks = .allocate(capacity: partitionCount)
         holdStarts = .allocate(capacity: partitionCount)
+        holdStarts.initialize(repeating: HoldStart(), count: partitionCount)
         for index in 0..<partitionCount {
             (locks + index).initialize(to: PartitionLock())
             (partitions + index).initialize(
@@ -61,30 +73,22 @@ package final class LockedPartitions: LockablePartitions, @unchecked Sendable {
     package func withPartition<Result: ~Copyable>(
         _ index: Int, _ body: (inout StorePartition) -> sending Result
     ) -> sending Result {
-        let partition = acquire(index)
-        let start = _slowPath(measuresHolds) ? NodeClock.threadNanoseconds() : nil
-        defer {
-            if let start { noteHold(since: start) }
-            locks[index].unlock()
-        }
+        let partition = lock(index)
+        defer { unlock(index) }
         return body(&partition.pointee)
     }
 
+    @inline(__always)
     package func lock(_ index: Int) -> UnsafeMutablePointer<StorePartition> {
-        let partition = acquire(index)
-        if measuresHolds { holdStarts[index] = NodeClock.threadNanoseconds() }
-        return partition
-    }
-
-    package func unlock(_ index: Int) {
-        if measuresHolds { noteHold(since: holdStarts[index]) }
-        locks[index].unlock()
+        if _slowPath(!locks[index].tryLock()) { waitForLock(index) }
+        if _slowPath(measuresHolds) { beginHold(index) }
+        return partitions + index
     }
 
     @inline(__always)
-    private func acquire(_ index: Int) -> UnsafeMutablePointer<StorePartition> {
-        if _slowPath(!locks[index].tryLock()) { waitForLock(index) }
-        return partitions + index
+    package func unlock(_ index: Int) {
+        if _slowPath(measuresHolds) { endHold(index) }
+        locks[index].unlock()
     }
 
     /// A script may hold the partition for seconds. An I/O thread answers `-BUSY` meanwhile.
@@ -95,8 +99,21 @@ package final class LockedPartitions: LockablePartitions, @unchecked Sendable {
     }
 
     @inline(never)
-    private func noteHold(since start: Int64) {
-        longestHold.max(NodeClock.threadNanoseconds() - start, ordering: .relaxed)
+    private func beginHold(_ index: Int) {
+        let now = NodeClock.now()
+        holdStarts[index].at = now
+        if now < holdStarts[index].expiry, holdStarts[index].thread == pthread_self() { return }
+        holdStarts[index] = HoldStart(
+            at: now, thread: pthread_self(), threadNanoseconds: NodeClock.threadNanoseconds(),
+            expiry: now.advanced(by: .microseconds(100)))
+    }
+
+    @inline(never)
+    private func endHold(_ index: Int) {
+        let elapsed = holdStarts[index].at.duration(to: NodeClock.now()).wholeNanoseconds
+        guard elapsed > longestHold.load(ordering: .relaxed) else { return }
+        let used = NodeClock.threadNanoseconds() - holdStarts[index].threadNanoseconds
+        longestHold.max(min(elapsed, used), ordering: .relaxed)
     }
 
     /// The longest time for which a thread has worked under the lock of a partition.
