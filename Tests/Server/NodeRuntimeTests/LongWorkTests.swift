@@ -93,6 +93,24 @@ import Testing
         try await group.shutdownGracefully()
     }
 
+    @Test func `steps that wait for a pause keep their order`() async throws {
+        let loop = MultiThreadedEventLoopGroup.singleton.next()
+        let done = loop.makePromise(of: [Int].self)
+        loop.execute {
+            let pauses = PollPauses(on: loop) { .seconds(3_600) }
+            var order: [Int] = []
+            for number in 0..<20 {
+                pauses.run {
+                    let end = NodeClock.now().advanced(by: .microseconds(200))
+                    while NodeClock.now() < end {}
+                    order.append(number)
+                    if order.count == 20 { done.succeed(order) }
+                }
+            }
+        }
+        #expect(try await done.futureResult.get() == Array(0..<20))
+    }
+
     @Test func `the next step leaves clients the time that they have waited`() async throws {
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let gap = loop.makePromise(of: Duration.self)

@@ -20,6 +20,8 @@ final class PollPauses {
 
     private let loop: any EventLoop
     private let takeLockWait: () -> Duration
+    /// Oldest first, so that no chain of steps starves another. The first one may be running.
+    private var waiting: [() -> Void] = []
     private var worked = Duration.zero
     private var pauseEnd = Instant.zero
 
@@ -31,19 +33,27 @@ final class PollPauses {
 
     /// Runs the step now, or after the present pause. All chains of steps must share the pauses.
     func run(_ step: @escaping () -> Void) {
-        let start = NodeClock.now()
-        guard start >= pauseEnd else {
-            let delay = TimeAmount(start.duration(to: pauseEnd))
-            loop.assumeIsolated().scheduleTask(in: delay) { self.run(step) }
-            return
+        waiting.append(step)
+        if waiting.count == 1 { runWaiting() }
+    }
+
+    private func runWaiting() {
+        while let step = waiting.first {
+            let start = NodeClock.now()
+            guard start >= pauseEnd else {
+                let delay = TimeAmount(start.duration(to: pauseEnd))
+                loop.assumeIsolated().scheduleTask(in: delay) { self.runWaiting() }
+                return
+            }
+            step()
+            waiting.removeFirst()
+            let end = NodeClock.now()
+            worked += start.duration(to: end)
+            // The work keeps half of the time, so that it ends.
+            let owed = min(takeLockWait(), start.duration(to: end), Self.workLimit)
+            guard worked >= Self.workLimit || owed >= Self.pause else { continue }
+            worked = .zero
+            pauseEnd = end.advanced(by: max(owed, Self.pause))
         }
-        step()
-        let end = NodeClock.now()
-        worked += start.duration(to: end)
-        // The work keeps half of the time, so that it ends.
-        let owed = min(takeLockWait(), start.duration(to: end), Self.workLimit)
-        guard worked >= Self.workLimit || owed >= Self.pause else { return }
-        worked = .zero
-        pauseEnd = end.advanced(by: max(owed, Self.pause))
     }
 }
