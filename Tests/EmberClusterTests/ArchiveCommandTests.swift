@@ -101,7 +101,8 @@ private let reading = ArchiveReading(JobID(high: 9, low: 9), of: seal.target, at
     }
 
     @Test mutating func `each change of owners is kept as a tenure`() {
-        let (shards, assigned) = (cluster.shards, cluster.journal.state.revision)
+        let shards = cluster.shards
+        let assigned = cluster.journal.state.revision
         cluster.open(7)
         let opening = cluster.journal.index
         let outcome = SlotClosing.Outcome.moved(sourceSince: cluster.history(of: 0).since)
@@ -170,7 +171,10 @@ private let reading = ArchiveReading(JobID(high: 9, low: 9), of: seal.target, at
         _ slots: SlotSet, _ half: BackupPart.Half = .whole, revision: Revision = 0, of id: JobID
     ) -> ClusterCommand {
         var part = BackupPart(1, in: cluster.history(of: half == .target ? 1 : 0))
-        (part.slots, part.half, part.revision, part.keyCount) = (slots, half, revision, 1)
+        part.slots = slots
+        part.half = half
+        part.revision = revision
+        part.keyCount = 1
         return .steerArchiveJob(id, .saved(part))
     }
 
@@ -192,7 +196,8 @@ private let reading = ArchiveReading(JobID(high: 9, low: 9), of: seal.target, at
     }
 
     @Test mutating func `the target's half counts only after the source's of that revision`() {
-        let (id, seven) = (cluster.start(.backup(BackupOrder())), slots(7, 7))
+        let id = cluster.start(.backup(BackupOrder()))
+        let seven = slots(7, 7)
         cluster.journal.expect(.unchanged, of: saved(seven, .target, revision: 1, of: id))
         cluster.journal.expectChange(saved(seven, .source, revision: 1, of: id))
         cluster.journal.expect(.unchanged, of: saved(seven, .target, revision: 2, of: id))

@@ -53,7 +53,9 @@ import Testing
 
     @Test func `no entry moves a slot`() throws {
         var journal = formed
-        let (one, source, spare) = (SlotSet(slot(1)), try home(1, journal), try home(3, journal))
+        let one = SlotSet(slot(1))
+        let source = try home(1, journal)
+        let spare = try home(3, journal)
         let move = job(.migration(MigrationPlan([SlotMove(one, from: source, to: spare)])))
         let entries: [ClusterCommand] = [
             .createJob(move), .openSlot(move), .unassignSlots(one, from: nil),

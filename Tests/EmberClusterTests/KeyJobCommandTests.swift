@@ -39,7 +39,8 @@ private struct Cluster {
     func report(_ slots: SlotSet, at position: UInt32 = 0) -> ClusterCommand {
         var result = KeyJobResult()
         result.position = position
-        (result.matchedCount, result.samples) = (1, [Array("a".utf8)])
+        result.matchedCount = 1
+        result.samples = [Array("a".utf8)]
         return .steerKeyJob(
             job, .report(KeyJobReport(by: shard.id, since: shard.primarySince, slots, result)))
     }

@@ -182,7 +182,8 @@ func step(_ change: MemberChange, as number: UInt64 = 1) -> ClusterCommand {
 
     @Test(arguments: [MemberChange.Action.release, .remove])
     mutating func `a member leaves only while the others are in sync`(action: MemberChange.Action) {
-        let (served, error) = (served, fewerCopies(served))
+        let served = served
+        let error = fewerCopies(served)
         func leave(_ remaining: [InSyncMember]) -> MemberChange {
             MemberChange(action, node(3), shard: served, remaining: remaining)
         }

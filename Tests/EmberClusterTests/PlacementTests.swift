@@ -10,7 +10,8 @@ struct PlacementTests {
     }
 
     @Test func `where nothing else decides, the first nodes are the primaries`() {
-        let (hosts, zones) = (Array(repeating: "h", count: 6), Array(repeating: "", count: 6))
+        let hosts = Array(repeating: "h", count: 6)
+        let zones = Array(repeating: "", count: 6)
         #expect(arrange(hosts: hosts, zones: zones, replicas: 1) == [[0, 3], [1, 4], [2, 5]])
         let mixed = ["a", "b", "a", "c", "b", "a"]
         #expect(arrange(hosts: hosts, zones: mixed, replicas: 0) == (0..<6).map { [$0] })

@@ -41,7 +41,8 @@ import Testing
 
     @Test func `an empty primary becomes a replica, and its shard is gone`() {
         var journal = Journal(members: 2)
-        let (own, target) = (shard(2, journal), record(1, journal))
+        let own = shard(2, journal)
+        let target = record(1, journal)
         journal.expectChange(.replicate(node(2), target.id, expecting: target.epoch))
         #expect(journal.state.shards[own] == nil)
         #expect(journal.state.role(of: node(2)) == .replica)

@@ -50,7 +50,8 @@ import Testing
     }
 
     @Test func `two maps are equal when every slot has the same owner`() {
-        let (left, right) = (Self.shards[0], Self.shards[1])
+        let left = Self.shards[0]
+        let right = Self.shards[1]
         var one = SlotMap()
         one.assign(slots(0, 9), to: left)
         one.assign(slots(10, 19), to: right)
@@ -67,7 +68,8 @@ import Testing
 
     /// A map names owners by their place in a list, and a former owner's place goes to the next.
     @Test func `an owner that takes a former owner's place takes nothing else`() {
-        let (kept, lost) = (Self.shards[0], Self.shards[1])
+        let kept = Self.shards[0]
+        let lost = Self.shards[1]
         var map = SlotMap()
         map.assign(slots(0, 99), to: kept)
         map.assign(slots(100, 199), to: lost)

@@ -83,7 +83,9 @@ import Testing
     private func change(
         _ set: inout SlotSet, _ model: inout [Bool], _ draw: inout Draw, _ comment: Comment
     ) {
-        let (slot, range, other) = (draw.slot(), draw.range(2_000), draw.slots())
+        let slot = draw.slot()
+        let range = draw.range(2_000)
+        let other = draw.slots()
         switch draw.int(0...6) {
         case 0:
             #expect(set.insert(slot) == !model[slot.index], comment)

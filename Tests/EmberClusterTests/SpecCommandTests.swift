@@ -48,7 +48,8 @@ import Testing
             ("/balance/window_ms", 5_000...86_400_000, { $0.loadWindow = .milliseconds($1) }),
         ]
         for (pointer, range, set) in fields {
-            var (journal, spec) = (Journal(members: 1), spec)
+            var journal = Journal(members: 1)
+            var spec = spec
             for number in [range.lowerBound, range.upperBound] {
                 set(&spec, number)
                 journal.expectChange(.automate(.specify(spec)))
@@ -64,7 +65,8 @@ import Testing
     }
 
     @Test func `preferred zones are a few different names`() {
-        var (journal, spec) = (Journal(members: 1), spec)
+        var journal = Journal(members: 1)
+        var spec = spec
         let most = (1...ClusterSpec.preferredZoneLimit).map { "\($0)" }
         let longest = String(repeating: "z", count: ClusterNode.zoneByteLimit)
         for zones in [most, [longest]] {
@@ -99,7 +101,8 @@ import Testing
     @Test func `a running plan stands for a second one of its spec`() {
         var journal = Journal(members: 1)
         journal.expectChange(.automate(.specify(spec)))
-        let (revision, first) = (journal.index, JobID(high: 1, low: 1))
+        let revision = journal.index
+        let first = JobID(high: 1, low: 1)
         #expect(journal.apply(plan(revision)) == .job(first))
         journal.expect(.job(first), of: plan(revision))
         journal.expect(.job(first), of: plan(revision, as: 2))

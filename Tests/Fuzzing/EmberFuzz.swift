@@ -4,9 +4,13 @@ import Glibc
 @main struct EmberFuzz {
     static func main() {
         var arguments = CommandLine.arguments.dropFirst()
-        var (seconds, seed, jobs): (UInt64, UInt64?, UInt64) = (60, nil, 2)
+        var seconds: UInt64 = 60
+        var seed: UInt64?
+        var jobs: UInt64 = 2
         var number: UInt64?
         var targets = allTargets
+        // This target measures time and memory, and the sanitizer distorts both.
+        if Sanitizer.isEnabled { targets.removeAll { $0.name == AmplificationTarget.name } }
         while let option = arguments.popFirst() {
             guard option != "--help", let value = arguments.popFirst() else { stop(help, 0) }
             switch (option, UInt64(value)) {

@@ -19,9 +19,11 @@ import Testing
     }
 
     @Test func `damage is drawn from the seed alone`() {
-        var (first, second) = (SplitMix64(seed: 4), SplitMix64(seed: 4))
+        var first = SplitMix64(seed: 4)
+        var second = SplitMix64(seed: 4)
         let input = [UInt8](0..<200)
-        var (one, other) = (Mutator(&first), Mutator(&second))
+        var one = Mutator(&first)
+        var other = Mutator(&second)
         let damaged = (0..<50).map { _ in one.mutate(input) }
         #expect(damaged == (0..<50).map { _ in other.mutate(input) })
         #expect(Set(damaged).count > 40)

@@ -6,7 +6,8 @@ extension RealProcesses {
     @Suite struct AnyNode {
         @Test func `a replica answers for its primary, and resumes its events`() async throws {
             try await withShard(replicaCount: 1) { nodes in
-                let (primary, replica) = (nodes[0].client, nodes[1].client)
+                let primary = nodes[0].client
+                let replica = nodes[1].client
                 #expect(try await primary.redis("SET", "bar", "1") == "OK")
                 let shard = try await Cluster.shard(of: primary.id, seenFrom: primary)
                 let link = try await replica.get("/v1/shards/\(shard)/replication").json

@@ -44,7 +44,9 @@ extension RealProcesses {
             async throws
         {
             try await withShard(replicaCount: 1) { nodes in
-                let (source, replica, target) = (nodes[0].client, nodes[1].client, nodes[2].client)
+                let source = nodes[0].client
+                let replica = nodes[1].client
+                let target = nodes[2].client
                 _ = try await run(
                     ["redis-cli", "-p", "\(source.port)"],
                     input: Self.all.map { "SET \($0) v\n" }.joined() + "WAIT 1 30000\n")

@@ -190,7 +190,9 @@ private actor SlotChanges {
     private let slots: [Int]
 
     init(clients: [NodeClient], shards: [String], slots: [Int]) {
-        (self.clients, self.shards, self.slots) = (clients, shards, slots)
+        self.clients = clients
+        self.shards = shards
+        self.slots = slots
     }
 
     func stop() {

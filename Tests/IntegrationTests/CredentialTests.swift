@@ -165,7 +165,8 @@ extension RealProcesses {
         }
 
         private func revoke(_ old: String, keeping new: String, on nodes: [TestNode]) async throws {
-            let (client, fields) = (nodes[2].client, bearer(old))
+            let client = nodes[2].client
+            let fields = bearer(old)
             async let stream = client.get("/v1/events", fields)
             try await eventually(
                 "the stream is open",

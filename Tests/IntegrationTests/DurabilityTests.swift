@@ -12,7 +12,8 @@ extension RealProcesses {
             func stop() { isDone = true }
 
             func run(_ clients: [NodeClient]) async {
-                var (number, position) = (0, 0)
+                var number = 0
+                var position = 0
                 while !isDone {
                     number += 1
                     let reply = try? await Loopback.resp(

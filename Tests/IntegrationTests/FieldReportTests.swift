@@ -57,7 +57,8 @@ extension RealProcesses {
 
         /// B14: apache/kvrocks 513.
         @Test func `links outlive their secret, and new ones use the next`() async throws {
-            let (old, new) = ("first+secret+first+secret+first", "second+secret+second+secret+2nd")
+            let old = "first+secret+first+secret+first"
+            let new = "second+secret+second+secret+2nd"
             try await withSecret(old) { options, path in
                 try await withShard(options: options + ["--lease-ms", "10000"]) { nodes in
                     for (step, ring) in ["\(old)\n\(new)", "\(new)\n\(old)", new].enumerated() {
@@ -152,7 +153,8 @@ extension RealProcesses {
         /// B20: redis/redis 4896.
         @Test func `a primary that loses its last slot stays a primary`() async throws {
             try await withNodes(2, options: Migration.longTimeouts) { nodes in
-                let (source, target) = (nodes[0].client, nodes[1].client)
+                let source = nodes[0].client
+                let target = nodes[1].client
                 try await Cluster.bootstrap([source, target])
                 let shard = try await Cluster.shard(of: target.id, seenFrom: target)
                 let body = #"{"slots":[{"start":0,"end":8191}],"target_shard_id":"\#(shard)"}"#

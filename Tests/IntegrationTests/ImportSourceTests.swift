@@ -12,7 +12,8 @@ extension RealProcesses.Import {
         let replica = try RedisServer(
             isCluster: false,
             options: ["--replicaof", "127.0.0.1", "\(primary.port)"] + Self.atOnce)
-        let (old, new) = (Int(primary.port), Int(replica.port))
+        let old = Int(primary.port)
+        let new = Int(replica.port)
         try await fill(through: [old], count: 300)
         try await eventually(
             "the replica has the keys", holds: { try await ask(new, "dbsize") == "300" })
@@ -126,7 +127,8 @@ extension RealProcesses.Import {
                 "\(port) takes \(step)",
                 holds: { try await ask(port, "cluster setslot \(slot) \(step)") == "OK" })
         }
-        let (old, new) = try await (ask(from, "cluster myid"), ask(to, "cluster myid"))
+        let old = try await ask(from, "cluster myid")
+        let new = try await ask(to, "cluster myid")
         try await set(to, "importing \(old)")
         try await set(from, "migrating \(new)")
         let keys = try await ask(from, "cluster getkeysinslot \(slot) 1000")

@@ -63,7 +63,8 @@ extension RealProcesses {
         @Test func `a file that was replaced is read anew`() async throws {
             // The node does not reach itself at the address that it announces.
             try await withNodes(1, options: ["--announce-port", "1"]) { nodes in
-                let (client, data) = (nodes[0].client, nodes[0].data)
+                let client = nodes[0].client
+                let data = nodes[0].data
                 #expect(try await client.redis("cluster", "addslotsrange", "0", "16383") == "OK")
                 try await Cluster.waitUntilHealthy([client])
                 for (value, name) in [("new", "newer.rdb"), ("old", nil)] {
@@ -185,12 +186,12 @@ extension RealProcesses {
                 let scan = try await run(["redis-cli", "-p", "\(port)", "--scan"])
                 keys += scan.text.split(separator: "\n")
             }
-            let (source, cluster) = (
-                ClusterConnections(ports), ClusterConnections(clients.map(\.port))
-            )
+            let source = ClusterConnections(ports)
+            let cluster = ClusterConnections(clients.map(\.port))
             let different = keys.map(String.init).filter { key in
                 [["GET", key], ["PTTL", key]].contains { words in
-                    let (old, new) = (source.ask(words, in: key), cluster.ask(words, in: key))
+                    let old = source.ask(words, in: key)
+                    let new = cluster.ask(words, in: key)
                     guard words[0] == "PTTL", let old = Int(old.dropFirst()), old > 0 else {
                         return old != new
                     }

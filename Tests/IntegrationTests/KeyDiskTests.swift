@@ -41,7 +41,8 @@ extension RealProcesses {
             async throws
         {
             try await withNodes(1) { nodes in
-                let (node, client) = (nodes[0], nodes[0].client)
+                let node = nodes[0]
+                let client = nodes[0].client
                 try await Cluster.bootstrap([client])
                 try await waitForPrimary(among: nodes)
                 try await fill(client, count: 100, size: 20_000)
@@ -90,7 +91,8 @@ extension RealProcesses {
             async throws
         {
             try await withShard(options: ["--restart-wait-ms", "600000"]) { nodes in
-                let (client, data) = (nodes[0].client, nodes[0].data)
+                let client = nodes[0].client
+                let data = nodes[0].data
                 let shard = try await Cluster.shard(of: client.id, seenFrom: client)
                 try await fill(client, count: 10, size: 1_000)
                 _ = try await shell("cp -a \(data)/keys \(data)/backup")
@@ -121,7 +123,8 @@ extension RealProcesses {
         {
             try await withShard { nodes in
                 // The first node comes back as a replica, on a small disk.
-                let (small, folder) = (nodes[0], nodes[0].data + "/keys")
+                let small = nodes[0]
+                let folder = nodes[0].data + "/keys"
                 _ = try await small.terminate()
                 _ = try await shell("mount -t tmpfs -o size=8m x \(folder)")
                 defer { _ = umount2(folder, Int32(MNT_DETACH)) }

@@ -6,7 +6,8 @@ extension RealProcesses {
         @Test func `a fourth node joins, gives up its slots and leaves`() async throws {
             try await withNodes(4) { nodes in
                 let clients = nodes.map(\.client)
-                let (entry, last) = (clients[0], clients[3])
+                let entry = clients[0]
+                let last = clients[3]
                 try await Cluster.bootstrap(Array(clients[..<3]))
                 try await joins(last, through: clients[1], members: clients)
 

@@ -62,7 +62,8 @@ extension RealProcesses {
                 let here = nodes[0].client.port
                 #expect(try await ask(here, "SET", "k", "0") == "OK")
                 let mover = KeyMover("k", between: here, and: there)
-                let (near, far) = (ClusterConnections([here]), ClusterConnections([there]))
+                let near = ClusterConnections([here])
+                let far = ClusterConnections([there])
                 /// The reply of the server that has the key. It may be on its way from one to the
                 /// other between two questions.
                 func reply(to words: String...) -> String? {

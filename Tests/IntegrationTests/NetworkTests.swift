@@ -48,7 +48,8 @@ extension RealProcesses {
                     let ipv6Node = TestNode(port: port, in: folder, options: ["--bind", "::1"])
                     defer { ipv6Node.destroy() }
                     try ipv6Node.launch()
-                    let (entry, other) = (nodes[0].client, nodes[1].client)
+                    let entry = nodes[0].client
+                    let other = nodes[1].client
                     for (host, port) in [("127.0.0.1", other.port), ("::1", port)] {
                         try await eventually(
                             "\(host):\(port) joins",

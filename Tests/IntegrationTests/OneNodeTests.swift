@@ -106,7 +106,8 @@ extension RealProcesses {
 
         @Test func `identity survives restarts and the boot epoch rises`() async throws {
             try await withNodes(1) { nodes in
-                let (node, client) = (nodes[0], nodes[0].client)
+                let node = nodes[0]
+                let client = nodes[0].client
                 func identity() async throws -> (node: String, cluster: String?, boot: Int) {
                     let id = try await client.redis("cluster", "myid")
                     let boot = try await client.get("/v1/nodes/\(id)").json["boot_epoch"].int

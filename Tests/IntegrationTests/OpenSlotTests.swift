@@ -111,7 +111,8 @@ extension RealProcesses {
             async throws
         {
             try await withThree { nodes in
-                let (source, target) = (nodes[0].client, nodes[1].client)
+                let source = nodes[0].client
+                let target = nodes[1].client
                 var slot = try await HalfMovedSlot(from: source, to: target)
                 #expect(try await slot.migrate(4, host: "localhost") == "OK")
                 #expect(try await source.redisCluster("SET", "{bar}new", "made there") == "OK")
@@ -164,7 +165,8 @@ extension RealProcesses {
 
         @Test func `a key that a crash leaves on both sides does not come back`() async throws {
             try await withThree { nodes in
-                let (source, target) = (nodes[0].client, nodes[1].client)
+                let source = nodes[0].client
+                let target = nodes[1].client
                 let slot = try await HalfMovedSlot(from: source, to: target)
                 try await nodes[1].suspend()
                 // The stopped node may have been the leader, which renews the source's lease.
@@ -201,7 +203,8 @@ extension RealProcesses {
                         })
                 }
                 _ = try await HalfMovedSlot(from: nodes[0].client, to: nodes[1].client)
-                let (source, target) = (nodes[3].client, nodes[4].client)
+                let source = nodes[3].client
+                let target = nodes[4].client
                 // A replica has no answer for a key that it lacks.
                 let reader = ClusterConnections([source.port])
                 try await eventually(
@@ -240,7 +243,8 @@ extension RealProcesses {
         {
             try await withThree { nodes in
                 let job = try await HalfMovedSlot(from: nodes[0].client, to: nodes[1].client).job
-                let (client, path) = (nodes[1 - gone].client, "/v1/operations/\(job)")
+                let client = nodes[1 - gone].client
+                let path = "/v1/operations/\(job)"
                 #expect(
                     try await client.send("POST", path + "/cancel?unsafe").text.contains("alive"))
                 try await nodes[gone].kill()
@@ -269,9 +273,11 @@ extension RealProcesses {
         private func expectRefusal(
             with code: String, in nodes: [TestNode], makeRoom: () async throws -> Void
         ) async throws {
-            let (source, target) = (nodes[0].client, nodes[1].client)
+            let source = nodes[0].client
+            let target = nodes[1].client
             let slot = try await HalfMovedSlot(from: source, to: target, moved: 0)
-            var (reply, moved) = ("OK", -1)
+            var reply = "OK"
+            var moved = -1
             while reply == "OK", moved < 9 {
                 moved += 1
                 let set = "head -c 2000001 /dev/zero | redis-cli -x -p \(source.port) SET {bar}"
@@ -323,7 +329,8 @@ extension RealProcesses {
 
         @Test func `redis-py loses nothing while redis-cli reshards`() async throws {
             try await withThree(options: Migration.longTimeouts) { nodes in
-                let (source, target) = (nodes[0].client, nodes[1].client)
+                let source = nodes[0].client
+                let target = nodes[1].client
                 let ids = [try await source.id, try await target.id]
                 let script = try await run(
                     [Environment.python, "-c", Self.reshard, "\(source.port)"] + ids,

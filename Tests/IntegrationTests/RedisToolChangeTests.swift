@@ -34,7 +34,8 @@ extension RealProcesses {
         @Test func `it removes a primary that has a replica and no slots`() async throws {
             try await withNodes(3, options: Migration.longTimeouts) { nodes in
                 let clients = nodes.map(\.client)
-                let (entry, empty) = (clients[0].address, try await clients[1].id)
+                let entry = clients[0].address
+                let empty = try await clients[1].id
                 try await Cluster.bootstrap([clients[0]])
                 try await tool("add-node", clients[1].address, entry)
                 try await tool(
@@ -64,7 +65,8 @@ extension RealProcesses {
         @Test(arguments: 1...3)
         func `it fixes a cluster after a script died at a step`(stepCount: Int) async throws {
             try await withNodes(2) { nodes in
-                let (source, target) = (nodes[0].client, nodes[1].client)
+                let source = nodes[0].client
+                let target = nodes[1].client
                 try await Cluster.bootstrap([source, target])
                 // Slot 3300.
                 #expect(try await source.redis("set", "b", "kept") == "OK")

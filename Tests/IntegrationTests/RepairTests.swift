@@ -6,7 +6,9 @@ extension RealProcesses {
     @Suite struct Repair {
         @Test func `a spare replaces a primary that is lost for good`() async throws {
             try await withShard(replicaCount: 1) { nodes in
-                let (lost, survivor, spare) = (nodes[0].client, nodes[1].client, nodes[2].client)
+                let lost = nodes[0].client
+                let survivor = nodes[1].client
+                let spare = nodes[2].client
                 for (client, zone) in [(lost, "a"), (survivor, "b"), (spare, "a")] {
                     let path = "/v1/nodes/\(try await client.id)"
                     let reply = try await lost.send("PATCH", path, #"{"zone":"\#(zone)"}"#)

@@ -16,10 +16,13 @@ extension RealProcesses {
             try await withNodes(3) { nodes in
                 let clients = nodes.map(\.client)
                 try await Cluster.bootstrap(clients)
-                var (made, answered, unanswered) = ([String](), 0, 0)
+                var made: [String] = []
+                var answered = 0
+                var unanswered = 0
                 for round in 0..<rounds {
                     try await waitUntilOneMayFail(clients)
-                    let (victim, other) = (nodes[round % 3], clients[(round + 1 + round % 2) % 3])
+                    let victim = nodes[round % 3]
+                    let other = clients[(round + 1 + round % 2) % 3]
                     let victimID = try await victim.client.id
                     let fields = ["Idempotency-Key": "round \(round)", "X-Reason": "r\(round)"]
                     let request = Task { [client = victim.client] in

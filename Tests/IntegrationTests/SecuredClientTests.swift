@@ -29,11 +29,8 @@ extension RealProcesses {
                 try await useLibraries(at: clients[0])
 
                 // The first node has another name here than the one that it announces.
-                let (source, target) =
-                    try await (
-                        admin(clients[1], ["cluster", "myid"]),
-                        admin(clients[0], ["cluster", "myid"])
-                    )
+                let source = try await admin(clients[1], ["cluster", "myid"])
+                let target = try await admin(clients[0], ["cluster", "myid"])
                 let before = try await admin(clients[0], ["dbsize"])
                 try await tool(
                     as: "tool", Self.password,
@@ -70,7 +67,8 @@ extension RealProcesses {
         /// B46
         @Test func `the exporter is refused nothing`() async throws {
             try await withClosedNodes(1) { nodes in
-                let (client, port) = (nodes[0].client, try Ports.base(for: 1))
+                let client = nodes[0].client
+                let port = try Ports.base(for: 1)
                 let words = ["acl", "setuser", "exporter", "on", ">\(Self.password)"]
                 let made = try await admin(client, words + Self.rules(of: "exporter"))
                 #expect(made == "OK")

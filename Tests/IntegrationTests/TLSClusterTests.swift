@@ -70,10 +70,8 @@ extension RealProcesses {
                 try await eventually(
                     "a redirected write",
                     holds: { try await redis(ports[2], "-c SET {06S}k v") == "OK" })
-                let (from, to) = (
-                    try await redis(ports[0], "CLUSTER MYID"),
-                    try await redis(ports[1], "CLUSTER MYID")
-                )
+                let from = try await redis(ports[0], "CLUSTER MYID")
+                let to = try await redis(ports[1], "CLUSTER MYID")
                 let moved = try await redis(
                     ports[0],
                     "--cluster reshard \(nodes[0].client.address) --cluster-from \(from) "
@@ -129,8 +127,10 @@ extension RealProcesses {
 
         /// Opens a slot of the second node, and asks for a key that it lacks.
         private func expectAskOfOwnKind(_ nodes: [TestNode]) async throws {
-            let (source, target) = (nodes[1].client, nodes[0].client)
-            let (from, to) = (try await source.id, try await target.id)
+            let source = nodes[1].client
+            let target = nodes[0].client
+            let from = try await source.id
+            let to = try await target.id
             try await eventually(
                 "the slot opens",
                 holds: {

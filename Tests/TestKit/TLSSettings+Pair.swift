@@ -7,8 +7,10 @@ extension TLSSettings {
         clients: ClientAuthentication = .off
     ) {
         self.init()
-        (certificateFile, keyFile) = (pair?.certificate, pair?.key)
-        (caFile, clientAuthentication) = (file, clients)
+        certificateFile = pair?.certificate
+        keyFile = pair?.key
+        caFile = file
+        clientAuthentication = clients
     }
 }
 

@@ -92,7 +92,8 @@ extension ClusterEngine {
         // A node that was removed and is back replays its former membership, which is not its own.
         let wasMember = state.nodes[local.id]?.raftID == local.raftID.rawValue
         let wasRejoining = isRejoining
-        let (paused, open) = (state.pausedSlots, state.openSlots)
+        let paused = state.pausedSlots
+        let open = state.openSlots
         var former: Shard?
         if case .setInSync(let shard, _, _) = command.action { former = state.shards[shard] }
         let outcome = stateMachine.apply(command, of: entry, time: time)

@@ -34,7 +34,8 @@ struct DiskWatch: Sendable {
     mutating func log(isFull: Bool) { self.isFull = isFull }
 
     mutating func keys(writingSince start: Instant?, isFull: Bool) {
-        (keysSince, isFullForKeys) = (start, isFull)
+        keysSince = start
+        isFullForKeys = isFull
     }
 
     /// The node begins a new log. Writes to the old log do not count any more.

@@ -47,7 +47,10 @@ struct EngineClock: Sendable {
     }
 
     /// The periodic tasks have run, so all earlier deadlines are met.
-    mutating func restart(at now: Instant) { (lastRun, deadline) = (now, .distantFuture) }
+    mutating func restart(at now: Instant) {
+        lastRun = now
+        deadline = .distantFuture
+    }
 
     /// The periodic tasks run right after the present input.
     mutating func wake(at now: Instant) { deadline = now }

@@ -127,7 +127,8 @@ package struct EngineSettings: Sendable {
 
     /// These settings with the timings for a lease of this length, except for the overrides.
     package func following(lease: Duration) -> EngineSettings {
-        let (rule, usual) = (LeaseTiming(lease: lease), RaftSettings())
+        let rule = LeaseTiming(lease: lease)
+        let usual = RaftSettings()
         var result = self
         if raft.electionTimeout != usual.electionTimeout { result.overrides.insert(.election) }
         if raft.heartbeatInterval != usual.heartbeatInterval { result.overrides.insert(.heartbeat) }

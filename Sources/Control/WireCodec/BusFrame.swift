@@ -149,7 +149,8 @@ package struct BusFrameDecoder: Sendable {
     package mutating func receive(_ bytes: [UInt8]) {
         guard failure == nil else { return }
         if consumed == buffer.count {
-            (buffer, consumed) = (bytes, 0)
+            buffer = bytes
+            consumed = 0
             return
         }
         if consumed > 0, consumed * 2 >= buffer.count {

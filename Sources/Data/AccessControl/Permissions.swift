@@ -82,7 +82,8 @@ package final class Permissions: Sendable {
             return Row(keys: start..<keySpecs.count, channels: spec.channels)
         }
         let selectors = [rules.root] + rules.selectors
-        var (patterns, bytes) = ([Pattern](), Bytes())
+        var patterns: [Pattern] = []
+        var bytes = Bytes()
         func add(_ list: [Selector.KeyPattern]) -> Range<Int> {
             for key in list {
                 let start = bytes.count
@@ -102,7 +103,9 @@ package final class Permissions: Sendable {
                 readsAllKeys: selector.readsAllKeys)
         }
         (grants, firstArguments) = Self.grants(of: selectors, in: table)
-        (self.keySpecs, self.patterns, self.bytes) = (keySpecs, patterns, bytes)
+        self.keySpecs = keySpecs
+        self.patterns = patterns
+        self.bytes = bytes
         readsAllKeys = selectors.contains(where: \.readsAllKeys)
         isUnrestricted = selectors.contains {
             $0.allowsAllKeys && $0.allowsAllChannels && $0.allowsAllCommands
@@ -120,7 +123,8 @@ package final class Permissions: Sendable {
     private static func grants(
         of selectors: [Selector], in table: CommandTable
     ) -> ([Grant], [FirstArgument]) {
-        var (grants, firstArguments) = ([Grant](), [FirstArgument]())
+        var grants: [Grant] = []
+        var firstArguments: [FirstArgument] = []
         for selector in selectors {
             let start = grants.count
             grants += table.all.map { _ in selector.allowsAllCommands ? .allowed : .denied }

@@ -37,12 +37,24 @@ package struct Selector: Hashable, Sendable {
     mutating func apply(_ rule: Bytes, checksNames: Bool) throws(RuleError.Reason) {
         guard String(validating: rule, as: UTF8.self) != nil else { throw .notText }
         switch rule.lowercased.text {
-        case "allkeys", "~*": (allowsAllKeys, keys) = (true, [])
-        case "resetkeys": (allowsAllKeys, keys) = (false, [])
-        case "allchannels", "&*": (allowsAllChannels, channels) = (true, [])
-        case "resetchannels": (allowsAllChannels, channels) = (false, [])
-        case "allcommands", "+@all": (allowsAllCommands, commands) = (true, [])
-        case "nocommands", "-@all": (allowsAllCommands, commands) = (false, [])
+        case "allkeys", "~*":
+            allowsAllKeys = true
+            keys = []
+        case "resetkeys":
+            allowsAllKeys = false
+            keys = []
+        case "allchannels", "&*":
+            allowsAllChannels = true
+            channels = []
+        case "resetchannels":
+            allowsAllChannels = false
+            channels = []
+        case "allcommands", "+@all":
+            allowsAllCommands = true
+            commands = []
+        case "nocommands", "-@all":
+            allowsAllCommands = false
+            commands = []
         // Valkey names the databases of a user. The keyspace `slots` has database 0 only; for the
         // other one see ``RuleSet/checkDatabases(of:in:)``.
         case "alldbs": break

@@ -15,18 +15,20 @@ extension User {
     package mutating func apply(
         _ words: [[UInt8]], formerPasswords: [SecretHash], sha256: ([UInt8]) -> SecretHash
     ) throws(RuleError) {
-        var (user, ruleSet) = (self, RuleSet(stored: rules))
+        var user = self
+        var ruleSet = RuleSet(stored: rules)
         let words = try RuleSet.joiningSelectors(words)
         let lastIndex = { (names: [String]) in
             words.lastIndex { names.contains($0.lowercased.text) } ?? -1
         }
-        let (allKeys, allChannels) = (
-            lastIndex(["~*", "allkeys"]), lastIndex(["&*", "allchannels"])
-        )
+        let allKeys = lastIndex(["~*", "allkeys"])
+        let allChannels = lastIndex(["&*", "allchannels"])
         for (index, word) in words.enumerated() {
             if word.lowercased.text == "reset" {
                 // Tools for Redis know no roles, so `reset` must not take one away.
-                (user.isEnabled, user.needsNoPassword, user.passwordHashes) = (false, false, [])
+                user.isEnabled = false
+                user.needsNoPassword = false
+                user.passwordHashes = []
                 ruleSet = RuleSet()
                 continue
             }
@@ -62,8 +64,12 @@ extension User {
         case ("!", _): try remove(try Self.hash(argument), formerPasswords)
         case (_, "on"): isEnabled = true
         case (_, "off"): isEnabled = false
-        case (_, "nopass"): (needsNoPassword, passwordHashes) = (true, [])
-        case (_, "resetpass"): (needsNoPassword, passwordHashes) = (false, [])
+        case (_, "nopass"):
+            needsNoPassword = true
+            passwordHashes = []
+        case (_, "resetpass"):
+            needsNoPassword = false
+            passwordHashes = []
         // `RESTORE` checks every payload.
         case (_, "sanitize-payload"), (_, "skip-sanitize-payload"): break
         case (_, let word) where word.hasPrefix("role="):

@@ -93,7 +93,10 @@ final class ScratchStore {
     // MARK: The stream
 
     /// The next bytes begin at this offset.
-    func beginRange(at offset: UInt64) { (pending, self.offset) = ([], offset) }
+    func beginRange(at offset: UInt64) {
+        pending = []
+        self.offset = offset
+    }
 
     /// Takes the next bytes of the stream, cut anywhere.
     ///

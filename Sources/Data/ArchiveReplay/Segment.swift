@@ -69,11 +69,13 @@ struct MarkScanner {
 
     /// Returns nil if the bytes are no units.
     mutating func scan(_ bytes: UnsafeRawBufferPointer) -> [Found]? {
-        var (found, position) = ([Found](), 0)
+        var found: [Found] = []
+        var position = 0
         while position < bytes.count {
             let rest = UnsafeRawBufferPointer(rebasing: bytes[position...])
             if skipped == 0, partial.isEmpty, let head = EffectHead(rest), head.kind != .mark {
-                (skipped, hasEffects) = (head.unitByteCount, true)
+                skipped = head.unitByteCount
+                hasEffects = true
                 note(head)
             }
             if skipped > 0 {
@@ -86,13 +88,16 @@ struct MarkScanner {
             guard partial.count >= EffectHead.byteCount else { continue }
             guard let head = partial.withUnsafeBytes({ EffectHead($0) }) else { return nil }
             if head.kind != .mark {
-                (skipped, hasEffects, partial) = (head.bodyByteCount, true, [])
+                skipped = head.bodyByteCount
+                hasEffects = true
+                partial = []
                 note(head)
             } else if partial.count == Int(TimeMark.byteCount) {
                 let mark = partial[EffectHead.byteCount...].withUnsafeBytes { TimeMark(body: $0) }
                 guard let mark, head.unitByteCount == partial.count else { return nil }
                 found.append((mark, offset + UInt64(position), hasEffects))
-                (hasEffects, partial) = (false, [])
+                hasEffects = false
+                partial = []
             }
         }
         offset += UInt64(bytes.count)
@@ -116,7 +121,8 @@ extension ArchiveLocation {
         _ body: (ArraySlice<UInt8>, String) async throws(ArchiveError) -> Void
     ) async throws(ArchiveError) {
         let run = range.listed.run
-        var (offset, numbers) = (range.listed.start, range.listed.segments)
+        var offset = range.listed.start
+        var numbers = range.listed.segments
         while offset < range.end {
             let batch = numbers.prefix(Self.prefetchCount).map { names.segment($0, of: run) }
             guard !batch.isEmpty else {

@@ -72,7 +72,10 @@ package final class StreamArchiver {
     package var run: StreamRun? { current.flatMap { $0.segmentCount > 0 ? $0 : nil } }
 
     /// Gives the present run up. The next step goes on with what the log lists.
-    package func stop() { (current, attemptedEnd) = (nil, nil) }
+    package func stop() {
+        current = nil
+        attemptedEnd = nil
+    }
 
     /// Writes at most one segment.
     ///
@@ -108,9 +111,13 @@ package final class StreamArchiver {
         let end = attemptedEnd ?? status.last.offset
         attemptedEnd = end
         let members = state.shards[shard]?.inSync ?? []
-        if members != inSync { (inSync, hasOtherMembers) = (members, true) }
+        if members != inSync {
+            inSync = members
+            hasOtherMembers = true
+        }
         let next = try await extend(run, upTo: end, in: ArchiveNames(of: state.id))
-        (current, attemptedEnd) = (next, nil)
+        current = next
+        attemptedEnd = nil
         if next?.end == status.last.offset { hasOtherMembers = false }
         return next.map { $0.knownEnd < status.last.offset } ?? false
     }
@@ -128,8 +135,11 @@ package final class StreamArchiver {
         for (origin, offset) in starts
         where await source.read(new.history, from: offset, byteLimit: 1) != nil {
             var run = new
-            (run.origin, run.fork) = (origin, origin == .continuation ? fork ?? 0 : 0)
-            (run.start, run.end, run.knownEnd) = (offset, offset, offset)
+            run.origin = origin
+            run.fork = origin == .continuation ? fork ?? 0 : 0
+            run.start = offset
+            run.end = offset
+            run.knownEnd = offset
             return run
         }
         return nil
@@ -152,7 +162,8 @@ package final class StreamArchiver {
             guard hasNews || hasOtherMembers || next.end - run.end >= idleByteLimit else {
                 await writer.abort()
                 var idle = run
-                (idle.knownEnd, idle.knownTime) = (next.knownEnd, next.knownTime)
+                idle.knownEnd = next.knownEnd
+                idle.knownTime = next.knownTime
                 return idle
             }
             do throws(ArchiveError) { try await writer.finish() } catch {
@@ -174,7 +185,8 @@ package final class StreamArchiver {
     private func copy(
         after run: StreamRun, upTo end: UInt64, to writer: ObjectWriter
     ) async throws(ArchiveError) -> (run: StreamRun, hasNews: Bool)? {
-        var (next, hasNews) = (run, run.segmentCount == 0)
+        var next = run
+        var hasNews = run.segmentCount == 0
         var scanner = MarkScanner(at: run.end)
         var isFull: Bool { next.end - run.end >= settings.segmentByteLimit }
         while scanner.offset < end, !isFull {
@@ -208,7 +220,10 @@ package final class StreamArchiver {
 extension StreamRun {
     fileprivate mutating func note(_ mark: TimeMark, endingAt offset: UInt64) {
         if end == start { startTime = mark.time }
-        (end, last, knownEnd, knownTime) = (offset, mark, offset, mark.time)
+        end = offset
+        last = mark
+        knownEnd = offset
+        knownTime = mark.time
         if mark.kind == .flush { flushes = flushes.suffix(Self.flushLimit - 1) + [mark.time] }
     }
 }

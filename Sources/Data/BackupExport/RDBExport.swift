@@ -104,7 +104,8 @@ package struct RDBExport: Sendable {
     /// Releases what the export holds in the store. Call this once at its end, whole or not.
     package mutating func close(_ source: any RDBSource) {
         if var reader = reader.take() { source.cancel(&reader) }
-        (phase, bytes) = (.ended(isWhole: false), [])
+        phase = .ended(isWhole: false)
+        bytes = []
     }
 
     private mutating func beginNextSlot() {
@@ -120,7 +121,8 @@ package struct RDBExport: Sendable {
             phase = .confirming(isLast: true)
             return
         }
-        let (start, hasMark) = (bytes.count, !reader.isWithinRecord)
+        let start = bytes.count
+        let hasMark = !reader.isWithinRecord
         if bytes.isEmpty { bytes.reserveCapacity(2 * pieceByteCount) }
         if hasMark { bytes += repeatElement(0, count: StreamMark.byteCount) }
         switch source.read(&reader, into: &bytes) {

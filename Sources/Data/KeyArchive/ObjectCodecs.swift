@@ -214,7 +214,8 @@ extension ListedBackup: WireCodable {
         finishedAt = try reader.time("finished at")
         let flags = try reader.number("flags", limit: 7)
         verifiedAt = flags & 1 == 0 ? nil : try reader.time("verified at")
-        (isPartial, isDamaged) = (flags & 2 != 0, flags & 4 != 0)
+        isPartial = flags & 2 != 0
+        isDamaged = flags & 4 != 0
         keyCount = try reader.number("key count", limit: ArchiveCounts.limit)
         byteCount = try reader.number("byte count", limit: ArchiveCounts.limit)
         base = try reader.optional("base")

@@ -63,7 +63,8 @@ package enum StreamMark: Hashable {
         func number(at offset: Int, count: Int) -> UInt64 {
             UInt64(littleEndianBytes: bytes.dropFirst(Self.prefix.count + offset).prefix(count))
         }
-        let (slot, last) = (Int(number(at: 1, count: 2)), number(at: 7, count: 8))
+        let slot = Int(number(at: 1, count: 2))
+        let last = number(at: 7, count: 8)
         switch number(at: 0, count: 1) {
         case 0 where slot < HashSlot.count && last <= UInt64(Int.max):
             self = .keys(slot: slot, keyCount: Int(number(at: 3, count: 4)), byteCount: Int(last))

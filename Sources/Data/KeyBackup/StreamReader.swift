@@ -110,7 +110,8 @@ package struct StreamReader {
             guard stated == checksum.value, end >= confirmedEnd else {
                 throw DamagedStream("the keys were damaged on their way")
             }
-            (confirmedEnd, lowestSlot) = (end, max(lowestSlot, end))
+            confirmedEnd = end
+            lowestSlot = max(lowestSlot, end)
             return .checkpoint(end: end)
         case nil: throw DamagedStream("the keys were damaged on their way")
         }

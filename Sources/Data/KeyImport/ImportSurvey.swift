@@ -33,7 +33,8 @@ package struct ImportSurvey: Hashable, Sendable {
     package mutating func count(_ name: [UInt8], in database: Database? = nil, valueByteCount: Int)
     {
         let slot = keySlot(name, in: database).index
-        (isInSlotOrder, lastSlot) = (isInSlotOrder && slot >= lastSlot, slot)
+        isInSlotOrder = isInSlotOrder && slot >= lastSlot
+        lastSlot = slot
         byteCounts[slot] +=
             Double(name.count + ImportedKey.storeOverhead) + Double(max(0, valueByteCount))
     }

@@ -63,7 +63,10 @@ struct KeyDiskBudget: Sendable {
     }
 
     /// Before the first measurement.
-    init() { (checkByteCount, mayRewrite) = (0, false) }
+    init() {
+        checkByteCount = 0
+        mayRewrite = false
+    }
 
     /// - Parameters:
     ///   - keyByteCount: Upper estimate of a new base.
@@ -82,7 +85,8 @@ struct KeyDiskBudget: Sendable {
         mayRewrite = isUnderWay || mayBegin && isDue
         guard let space else { return }
 
-        let (free, reserve) = (Self.freeByteCount(of: space), Self.deletionReserve(of: space))
+        let free = Self.freeByteCount(of: space)
+        let reserve = Self.deletionReserve(of: space)
         let needed = max(0, keyByteCount - (log.rewrittenByteCount ?? 0))
         let slack = Self.slack(in: space, for: log, keyByteCount: keyByteCount)
         // A base begins at the latest when half of the room for old records is used.

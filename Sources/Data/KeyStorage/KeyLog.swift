@@ -219,7 +219,11 @@ package struct KeyLog<Storage: Disk> {
         guard !dirty.isEmpty || hasObsoleteFiles || withCheckpoint && isCheckpointDirty else {
             return nil
         }
-        defer { (dirty, hasNewNames, unflushedByteCount) = ([], false, 0) }
+        defer {
+            dirty = []
+            hasNewNames = false
+            unflushedByteCount = 0
+        }
         isCheckpointDirty = !withCheckpoint
         // Recovery removes an unfinished copy, so the checkpoint ends before it.
         let end = bases.unfinished?.first.number ?? nextNumber

@@ -9,7 +9,8 @@ struct KeyLogPart {
     var byteCount: Int
 
     init(firstNumber: UInt64, byteCount: Int) {
-        (self.firstNumber, self.byteCount) = (firstNumber, byteCount)
+        self.firstNumber = firstNumber
+        self.byteCount = byteCount
         name = KeySegment.name(firstNumber)
     }
 }
@@ -58,7 +59,8 @@ struct KeyLogBases {
         case .effects, .position: break
         case .copy: if unfinished == nil { copiedByteCount += payload.count }
         case .base:
-            (begun, copiedByteCount) = (mark, 0)
+            begun = mark
+            copiedByteCount = 0
             if Mutant.unfinishedBaseCounts.isPlanted { whole = (mark, mark) }
         case .restart: unfinished = (unfinished?.first ?? mark, mark)
         case .whole:
@@ -68,7 +70,9 @@ struct KeyLogBases {
             if let number = (try? JournalPosition(payload))?.setAsideNumber {
                 setAside = (first.number, SetAsideID(.diverged, number))
             }
-            (begun, unfinished, copiedByteCount) = (nil, nil, 0)
+            begun = nil
+            unfinished = nil
+            copiedByteCount = 0
         }
     }
 

@@ -68,7 +68,8 @@ private struct ExtentReader<Storage: Disk> {
     /// Ends early at the end of the file, and before a record that is not intact.
     mutating func read(from start: UInt64, byteLimit: Int, _ cursor: inout KeyLogCursor) -> [UInt8]
     {
-        var (entry, bytes) = (extent.start, [UInt8]())
+        var entry = extent.start
+        var bytes: [UInt8] = []
         if let last = cursor.last, last.history == history, last.entry.segment == entry.segment,
             last.entry.position > entry.position, last.entry.offset <= start
         {
@@ -126,7 +127,8 @@ private struct ExtentReader<Storage: Disk> {
     private mutating func load(_ count: Int, at position: Int) -> Range<Int>? {
         guard count <= extent.byteCount - position else { return nil }
         if position < windowStart || position + count > windowStart + window.count {
-            (window, windowStart) = ([], position)
+            window = []
+            windowStart = position
             let size = min(Self.windowByteCount, extent.byteCount - position)
             for name in extent.names where window.isEmpty {
                 do throws(DiskError) {

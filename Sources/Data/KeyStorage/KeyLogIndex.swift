@@ -99,18 +99,25 @@ struct KeyLogIndex: Sendable {
             end = offset
         }
         if isRestart || offset != end { noteBreak() }
-        (history, end, knowsOffsets) = (position?.histories?.current, offset, true)
+        history = position?.histories?.current
+        end = offset
+        knowsOffsets = true
     }
 
     /// No effects up to here can be read any more.
-    mutating func noteBreak() { (entries, voidCount, hasBreak) = ([], kept.count, true) }
+    mutating func noteBreak() {
+        entries = []
+        voidCount = kept.count
+        hasBreak = true
+    }
 
     // MARK: Kept segments
 
     /// Takes the files of a former process, after all records. Those count that lead up to the log.
     mutating func adopt(_ files: [KeptSegment]) {
         kept = files.sorted { $0.first.segment < $1.first.segment }
-        (voidCount, keptByteCount) = (kept.count, kept.reduce(0) { $0 + $1.byteCount })
+        voidCount = kept.count
+        keptByteCount = kept.reduce(0) { $0 + $1.byteCount }
         if !kept.isEmpty { keptFrom = 0 }
         while !hasBreak, voidCount > 0, kept[voidCount - 1].end == entries.first?.offset ?? end {
             voidCount -= 1
@@ -130,7 +137,8 @@ struct KeyLogIndex: Sendable {
     mutating func retire(
         _ segments: ArraySlice<KeyLogPart>
     ) -> (surplus: [String], keptNames: [String?]) {
-        var (surplus, names) = ([String](), [String?]())
+        var surplus: [String] = []
+        var names: [String?] = []
         var dropped = 0
         while hasSurplus {
             let file = kept.removeFirst()
@@ -179,7 +187,8 @@ struct KeyLogIndex: Sendable {
 
     /// - Parameter isBefore: True for some first entries, and for no later one.
     private func entryCount(_ isBefore: (IndexEntry) -> Bool) -> Int {
-        var (low, high) = (0, entries.count)
+        var low = 0
+        var high = entries.count
         while low < high {
             let middle = (low + high) / 2
             if isBefore(entries[middle]) { low = middle + 1 } else { high = middle }

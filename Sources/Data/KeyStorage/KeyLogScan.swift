@@ -79,7 +79,10 @@ struct KeyLogScan {
         if damage == nil, try isFlushed(1, by: numbers[...], on: disk) {
             damage = .missing(before: surplus[0])
         }
-        (segments, nextNumber, position, bases) = ([], 1, 0, KeyLogBases())
+        segments = []
+        nextNumber = 1
+        position = 0
+        bases = KeyLogBases()
         index = KeyLogIndex()
         repair = "nothing was ever flushed"
     }
@@ -174,7 +177,8 @@ struct KeyLogScan {
         surplus = segments[(last + 1)...].map(\.name) + surplus
         segments.removeSubrange((last + 1)...)
         segments[last].byteCount = mark.offset
-        (nextNumber, position) = (mark.number, mark.position)
+        nextNumber = mark.number
+        position = mark.position
     }
 
     /// Index of the segment that has the record; 0 for an empty log.

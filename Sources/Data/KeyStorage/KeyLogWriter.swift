@@ -149,7 +149,8 @@ package struct KeyLogWriter<Storage: Disk> {
             let wasUnderWay = log.isBaseUnderWay
             try log.write(batch)
             if !wasUnderWay, log.isBaseUnderWay {
-                (estimates.largest, isBaseRequested) = (estimates.last, false)
+                estimates.largest = estimates.last
+                isBaseRequested = false
             }
             budget.freeByteCount -= batch.byteCount
             budget.checkByteCount -= batch.byteCount
@@ -285,14 +286,19 @@ package struct KeyLogWriter<Storage: Disk> {
     mutating func endFlush(_ flush: Flush) -> KeyLog<Storage>.Obsolete {
         precondition(isFlushing, "a flush ends that has not begun")
         let obsolete = log.endFlush(flush.log)
-        (state.flushed, state.flushedOffset) = (flush.end, flush.offset)
-        (isFlushing, isRemoving) = (!obsolete.isEmpty, !obsolete.isEmpty)
+        state.flushed = flush.end
+        state.flushedOffset = flush.offset
+        isFlushing = !obsolete.isEmpty
+        isRemoving = !obsolete.isEmpty
         updateState()
         return obsolete
     }
 
     /// The obsolete segments are gone.
-    mutating func endRemoval() { (isFlushing, isRemoving) = (false, false) }
+    mutating func endRemoval() {
+        isFlushing = false
+        isRemoving = false
+    }
 
     /// A reader has found damage. No effects that are written so far can be read any more.
     mutating func giveUpStream() { log.index.noteBreak() }
@@ -330,9 +336,14 @@ package struct KeyLogWriter<Storage: Disk> {
     ///   - offset: Of the stream, behind the last recovered record.
     mutating func endReload(_ log: KeyLog<Storage>, journaled: UInt64, offset: UInt64) {
         self.log = log
-        (taken, state.written, state.flushed) = (journaled, journaled, journaled)
-        (writtenOffset, state.flushedOffset) = (offset, offset)
-        (isReloading, stall, budget) = (false, nil, KeyDiskBudget())
+        taken = journaled
+        state.written = journaled
+        state.flushed = journaled
+        writtenOffset = offset
+        state.flushedOffset = offset
+        isReloading = false
+        stall = nil
+        budget = KeyDiskBudget()
         updateState()
     }
 

@@ -17,7 +17,10 @@ package struct GlobMatcher {
     private var budget: Int
 
     /// - Parameter steps: The default takes some hundredths of a second.
-    package init(steps: Int = 1 << 24) { (self.steps, budget) = (steps, steps) }
+    package init(steps: Int = 1 << 24) {
+        self.steps = steps
+        budget = steps
+    }
 
     package var stepsTaken: Int { budget - steps }
 
@@ -35,7 +38,8 @@ package struct GlobMatcher {
     ) -> Bool {
         guard !isExhausted else { return false }
         let added = Self.stepsPerText + Self.stepsPerByte * text.count
-        (steps, budget) = (steps + added, budget + added)
+        steps += added
+        budget += added
         var position = 0
         var textPosition = 0
         var star: (pattern: Int, text: Int)?

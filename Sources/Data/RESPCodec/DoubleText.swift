@@ -29,7 +29,10 @@ package func scanDouble(_ text: UnsafeRawBufferPointer) -> Double? {
 private func parseShortDecimal(_ text: UnsafeRawBufferPointer) -> Double? {
     guard text.count > 0, text.count <= 17 else { return nil }
     let isNegative = text[0] == UInt8(ascii: "-")
-    var (digits, count, scale, hasPoint) = (0, 0, 1, false)
+    var digits = 0
+    var count = 0
+    var scale = 1
+    var hasPoint = false
     for byte in text[(isNegative ? 1 : 0)...] {
         let digit = Int(byte &- UInt8(ascii: "0"))
         if digit <= 9 {
@@ -77,7 +80,9 @@ private func writeFixed(_ value: Double, to text: UnsafeMutableRawBufferPointer)
     let bits = UInt128(value.significandBitPattern | 1 << 52) & mask
     guard bits != 0 else { return point }
     let scaled = bits * 100_000_000_000_000_000
-    let (digits, rest, half) = (UInt64(scaled >> shift), scaled & mask, mask / 2 + 1)
+    let digits = UInt64(scaled >> shift)
+    let rest = scaled & mask
+    let half = mask / 2 + 1
     let roundsUp = rest > half || rest == half && digits % 2 == 1
     return point + writeFraction(roundsUp ? digits + 1 : digits, decimals: 17, to: target + point)
 }
@@ -85,7 +90,8 @@ private func writeFixed(_ value: Double, to text: UnsafeMutableRawBufferPointer)
 private func writeDouble(_ value: Double, to text: UnsafeMutableRawBufferPointer) -> Int {
     let start = value.sign == .minus && !value.isNaN ? 1 : 0
     text[0] = UInt8(ascii: "-")
-    let (target, magnitude) = (text.baseAddress! + start, value.magnitude)
+    let target = text.baseAddress! + start
+    let magnitude = value.magnitude
     if magnitude <= 0x1p62, Double(UInt64(magnitude)) == magnitude {
         return start + writeDigits(UInt64(magnitude), to: target)
     }
@@ -123,7 +129,10 @@ private struct ShortestDecimal: TextOutputStream {
             let power = text[(end + 2)...].reduce(0) { $0 * 10 + Int($1 - 0x30) }
             exponent += text[end + 1] == UInt8(ascii: "-") ? -power : power
         }
-        while digits != 0, digits % 10 == 0 { (digits, exponent) = (digits / 10, exponent + 1) }
+        while digits != 0, digits % 10 == 0 {
+            digits /= 10
+            exponent += 1
+        }
     }
 
     /// Chooses between `1200`, `0.012` and `1.2e-7` as Redis does. Writes at most 24 bytes.
@@ -157,8 +166,12 @@ private struct ShortestDecimal: TextOutputStream {
 private func writeFraction(
     _ digits: UInt64, decimals: Int, to target: UnsafeMutableRawPointer
 ) -> Int {
-    var (digits, decimals) = (digits, decimals)
-    while digits % 10 == 0 { (digits, decimals) = (digits / 10, decimals - 1) }
+    var digits = digits
+    var decimals = decimals
+    while digits % 10 == 0 {
+        digits /= 10
+        decimals -= 1
+    }
     target.storeBytes(of: UInt8(ascii: "."), as: UInt8.self)
     let zeros = decimals - digitCount(digits)
     (target + 1).initializeMemory(as: UInt8.self, repeating: 0x30, count: zeros)

@@ -67,7 +67,10 @@ public struct ReplyWriter: ~Copyable {
     @inline(never)
     package mutating func replaceOverflow(since mark: Int, isOfWrite: Bool) {
         truncate(to: mark)
-        defer { (hasOverflowed, isRefused) = (false, false) }
+        defer {
+            hasOverflowed = false
+            isRefused = false
+        }
         guard !isRefused else {
             return error(
                 """
@@ -115,7 +118,10 @@ public struct ReplyWriter: ~Copyable {
     }
 
     /// The command leaves no change, because of the size of its reply. The reply has overflowed.
-    package mutating func refuseForSize() { (hasOverflowed, isRefused) = (true, true) }
+    package mutating func refuseForSize() {
+        hasOverflowed = true
+        isRefused = true
+    }
 
     /// Whether another string may be written.
     @inline(__always)

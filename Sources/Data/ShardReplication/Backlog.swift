@@ -65,7 +65,13 @@ package struct Backlog: Sendable {
     private var isAwaited = false
     /// Whether there are replicas, or may soon be. Otherwise the bytes are only counted.
     package var isKept = true {
-        didSet { if !isKept { (pieces, used, spare) = ([], 0, nil) } }
+        didSet {
+            if !isKept {
+                pieces = []
+                used = 0
+                spare = nil
+            }
+        }
     }
     /// Bytes from this offset on are kept beyond the limit, because a link has yet to send them.
     package var retainedFrom = UInt64.max
@@ -274,7 +280,8 @@ package final class UnguardedBacklog: BacklogAccess, @unchecked Sendable {
     package func withBacklog<Result>(
         _ body: (inout Backlog) -> sending Result
     ) -> sending Result {
-        let (end, former) = (backlog.end, backlog.marks.last)
+        let end = backlog.end
+        let former = backlog.marks.last
         defer {
             if let mark = backlog.marks.last, mark != former,
                 backlog.end == end + TimeMark.byteCount

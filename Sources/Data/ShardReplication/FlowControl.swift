@@ -63,7 +63,8 @@ package struct FlowControl: Sendable {
     ) -> Limits {
         var limits = Limits()
         guard !readers.isEmpty else {
-            (clock, nextSample) = (OffsetClock(), .zero)
+            clock = OffsetClock()
+            nextSample = .zero
             return limits
         }
         if now >= nextSample {

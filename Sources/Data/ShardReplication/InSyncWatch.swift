@@ -121,7 +121,9 @@ package struct InSyncWatch: Sendable {
         if target == self.committed { target = committed.sorted() }
         self.committed = committed.sorted()
         // The log may now accept a change that it has refused.
-        (refusalCount, pauseEnd, isPaused) = (0, .zero, false)
+        refusalCount = 0
+        pauseEnd = .zero
+        isPaused = false
         listAwaited()
     }
 
@@ -142,7 +144,8 @@ package struct InSyncWatch: Sendable {
     package mutating func answered(isDecided: Bool) {
         if isDecided, let request, request != committed {
             refusalCount += 1
-            (pauseEnd, isPaused) = (nil, true)
+            pauseEnd = nil
+            isPaused = true
         }
         request = nil
         isInDoubt = !isDecided

@@ -244,7 +244,8 @@ extension LinkMessage {
                 try reader.next(), isComplete: try reader.next(UInt8.self) != 0,
                 hasRoom: reader.rest.first == 1)
         case .digest:
-            let (slot, count) = (try reader.slot(), try reader.next(UInt64.self))
+            let slot = try reader.slot()
+            let count = try reader.next(UInt64.self)
             return .digest(
                 slot,
                 SlotDigest(keyCount: Int(truncatingIfNeeded: count), sum: try reader.next()))
@@ -301,7 +302,8 @@ package struct BodyReader {
     mutating func request() throws(LinkEnd) -> ReplicaRequest {
         let node = NodeID(high: try next(), middle: try next(), low: try next())
         let boot = Boot(rawValue: try next())
-        let (shard, since) = (try shard(), try next(Revision.self))
+        let shard = try shard()
+        let since = try next(Revision.self)
         let hasPosition = try next(UInt8.self) != 0
         let position =
             hasPosition ? HistoryPosition(history: try history(), offset: try next()) : nil

@@ -66,7 +66,8 @@ struct LinkOutput: Sendable {
     mutating func finish(_ output: inout [UInt8], end: UInt64, wantsAnswer: Bool) {
         guard isAsking || wantsAnswer || isHeartbeatDue else { return }
         output.add(.alive(end: end, wantsAnswer: isAsking || wantsAnswer))
-        (isAsking, isHeartbeatDue) = (false, false)
+        isAsking = false
+        isHeartbeatDue = false
     }
 
     /// Writes the first insert, or a part of it when it is long.

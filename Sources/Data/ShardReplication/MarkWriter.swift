@@ -68,7 +68,10 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
     /// - Parameter assignment: Nil unless the cluster archives its streams.
     package func follow(_ assignment: StreamAssignment?) {
         self.assignment = assignment
-        if !isOn { (progress, pauses) = (nil, []) }
+        if !isOn {
+            progress = nil
+            pauses = []
+        }
         publish()
     }
 
@@ -135,7 +138,8 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
             let written = store.keyspace.withMarkLock(
                 following: owned, checksEmptiness: progress == nil, at: now
             ) { isEmpty in
-                let (kind, time) = (isEmpty ? .empty : kind, max(floor, wallClock()))
+                let kind = isEmpty ? .empty : kind
+                let time = max(floor, wallClock())
                 return store.log.withBacklog { [revision = owned.revision] backlog in
                     let mark = backlog.mark(kind, at: time, revision: revision)
                     let cut = StreamCut(at: mark, offset: backlog.end, in: history)

@@ -74,7 +74,8 @@ package struct PrimaryLink: Identifiable, Sendable {
         _ bytes: ArraySlice<UInt8>, for store: ReplicatedStore<Partitions, Log>,
         at now: Instant
     ) throws(LinkEnd) {
-        (heard, endWhenHeard) = (now, store.offset)
+        heard = now
+        endWhenHeard = store.offset
         var input = input
         self.input = LinkInput()
         input.receive(bytes)
@@ -84,7 +85,8 @@ package struct PrimaryLink: Identifiable, Sendable {
 
     /// Does not count the time of a stall of this primary as silence of the replica.
     mutating func excuse(_ stall: Duration, end: UInt64, at now: Instant) {
-        (heard, endWhenHeard) = (min(now, heard.advanced(by: stall)), end)
+        heard = min(now, heard.advanced(by: stall))
+        endWhenHeard = end
     }
 
     private mutating func receive<Partitions, Log>(
@@ -99,11 +101,13 @@ package struct PrimaryLink: Identifiable, Sendable {
                 throw .malformed("\(offset) acknowledged of \(sent) bytes")
             }
             acknowledged = offset
-            (self.isComplete, self.hasRoom) = (isComplete, hasRoom)
+            self.isComplete = isComplete
+            self.hasRoom = hasRoom
         case .digest(let slot, let digest): digests.append((slot, digest))
         case .flushed(let offset) where awaitsFlush:
             guard offset <= sent else { throw .malformed("\(offset) flushed of \(sent) bytes") }
-            (flushed, awaitsFlush) = (offset, false)
+            flushed = offset
+            awaitsFlush = false
         default: throw .malformed("a message that a replica does not send")
         }
     }
@@ -146,14 +150,18 @@ package struct PrimaryLink: Identifiable, Sendable {
             }
             if Mutant.forkIgnored.isPlanted, common != nil { common = .max }
             if let common, position.offset <= common, (start...end).contains(position.offset) {
-                (output.sent, acknowledged, isComplete) = (position.offset, position.offset, true)
+                output.sent = position.offset
+                acknowledged = position.offset
+                isComplete = true
                 if Mutant.backlogSentAgain.isPlanted { output.sent = start }
                 if Mutant.effectsSkipped.isPlanted { output.sent = end }
-                (phase, output.isAsking) = (.following, true)
+                phase = .following
+                output.isAsking = true
                 return output.insert(.proceed(histories), at: sent)
             }
         }
-        (output.sent, isFull) = (end, true)
+        output.sent = end
+        isFull = true
         phase = .copying(slot: 0)
         var first = end
         if Mutant.copyOffByOne.isPlanted { first += 1 }
@@ -211,7 +219,8 @@ package struct PrimaryLink: Identifiable, Sendable {
             // A slot that was empty when it was read may have had keys before that. So the copy is
             // whole at the offset of the last read, and not earlier.
             output.insert(.complete, at: copied)
-            (phase, output.isAsking) = (.following, true)
+            phase = .following
+            output.isAsking = true
             return
         }
         var part: [UInt8] = []

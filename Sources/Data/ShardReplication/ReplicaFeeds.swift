@@ -49,7 +49,8 @@ package struct ReplicaFeeds: Sendable {
             if send(index, upTo: end, from: log) {
                 least = min(least, feeds[index].output.sent)
             } else {
-                (feeds[index].isStopped, hasWork) = (true, true)
+                feeds[index].isStopped = true
+                hasWork = true
             }
         }
         onProgress(least)
@@ -59,7 +60,8 @@ package struct ReplicaFeeds: Sendable {
     /// - Returns: Whether the replica still keeps up.
     private mutating func send(_ index: Int, upTo end: UInt64, from log: some BacklogAccess) -> Bool
     {
-        var (hasMore, isOutrun) = (true, false)
+        var hasMore = true
+        var isOutrun = false
         while hasMore {
             chunk.removeAll(keepingCapacity: true)
             do {
@@ -69,7 +71,8 @@ package struct ReplicaFeeds: Sendable {
                 }
             } catch {
                 // The data thread finds the same, and ends the link.
-                (hasMore, isOutrun) = (false, true)
+                hasMore = false
+                isOutrun = true
             }
             feeds[index].output.finish(&chunk, end: end, wantsAnswer: wantsAnswer && !chunk.isEmpty)
             guard chunk.isEmpty || feeds[index].outlet.send(chunk) else { return false }

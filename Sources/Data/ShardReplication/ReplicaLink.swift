@@ -160,7 +160,8 @@ package struct ReplicaLink: Identifiable, Sendable {
 
     private mutating func checkGoal<Partitions, Log>(_ store: ReplicatedStore<Partitions, Log>) {
         guard phase == .following, let goal, store.offset >= goal.end else { return }
-        (current, self.goal) = (goal.heard, nil)
+        current = goal.heard
+        self.goal = nil
         store.noteCaughtUp()
     }
 
@@ -237,7 +238,9 @@ private struct KeptProgress: Sendable {
     var isAllKept: Bool { steps.isEmpty }
 
     mutating func begin(at offset: UInt64, isComplete: Bool) {
-        (self.offset, self.isComplete, steps) = (offset, isComplete, [])
+        self.offset = offset
+        self.isComplete = isComplete
+        steps = []
     }
 
     mutating func note(_ offset: UInt64, isComplete: Bool, needs needed: UInt64) {
@@ -252,7 +255,8 @@ private struct KeptProgress: Sendable {
     mutating func keep(through kept: UInt64) -> Bool {
         let count = steps.firstIndex { $0.needed > kept } ?? steps.count
         guard count > 0 else { return steps.isEmpty }
-        (offset, isComplete) = (steps[count - 1].offset, steps[count - 1].isComplete)
+        offset = steps[count - 1].offset
+        isComplete = steps[count - 1].isComplete
         steps.removeFirst(count)
         return true
     }

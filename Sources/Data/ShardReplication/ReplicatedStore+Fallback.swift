@@ -25,9 +25,11 @@ struct Fallback {
 
     init(_ store: ReplicatedStore<some PartitionAccess, some BacklogAccess>) {
         histories = store.disk == nil ? nil : store.histories
-        (offset, effectsEnd) = (store.offset, store.log.effectsEnd)
+        offset = store.offset
+        effectsEnd = store.log.effectsEnd
         keyCount = store.disk == nil ? 0 : store.keyspace.storedKeyCount()
-        (isRecovered, keptBoot) = (store.isRecovered, store.keptBoot)
+        isRecovered = store.isRecovered
+        keptBoot = store.keptBoot
         // The shard that the store leaves may lack these keys.
         if keyCount > 0, !store.isConfirmed { setAsideNumber = number }
     }
@@ -109,7 +111,8 @@ extension ReplicatedStore {
         guard completeData(of: shard) == nil else { return }
         if settingAside { isConfirmed = false }
         forget()
-        (isDamaged, cutBefore) = (false, 0)
+        isDamaged = false
+        cutBefore = 0
     }
 
     // MARK: Before a copy
@@ -202,6 +205,7 @@ extension ReplicatedStore {
             keptBoot = .none
             return
         }
-        (isRecovered, keptBoot) = (before.isRecovered, before.keptBoot)
+        isRecovered = before.isRecovered
+        keptBoot = before.keptBoot
     }
 }

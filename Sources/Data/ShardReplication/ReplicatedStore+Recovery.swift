@@ -43,7 +43,10 @@ extension ReplicatedStore {
             backlog.journal = nil
             backlog.restart(at: 0)
         }
-        (fallback, isCopying, incompleteSlot, cluster) = (nil, false, nil, nil)
+        fallback = nil
+        isCopying = false
+        incompleteSlot = nil
+        cluster = nil
     }
 
     /// Executes a record of the journal that is on the disk. The store was empty before the first
@@ -80,7 +83,8 @@ extension ReplicatedStore {
             if recovery?.position == nil, kind == .base || kind == .restart { incompleteSlot = 0 }
             if kind == .whole { incompleteSlot = nil }
             recovery?.position = position
-            (histories, cluster) = (position.histories, position.cluster)
+            histories = position.histories
+            cluster = position.cluster
             if position.offset != offset { log.withBacklog { $0.restart(at: position.offset) } }
         }
     }
@@ -96,7 +100,8 @@ extension ReplicatedStore {
         acceptsLoss: Bool = false
     ) {
         guard let found = recovery.take() else { preconditionFailure("no recovery has begun") }
-        (self.writer, incompleteSlot) = (writer, nil)
+        self.writer = writer
+        incompleteSlot = nil
         judge(found.position, lacking: loss)
         let isAccepted = isDamaged && acceptsLoss
         if isAccepted { isDamaged = false }
@@ -107,7 +112,8 @@ extension ReplicatedStore {
             if found.journaled == 0, backlog.marks.last != nil { backlog.marks.keptFrom = 0 }
         }
         hasUnloggedChanges = false
-        (isRecovered, hasFoundNothing) = (histories != nil, histories == nil && !acceptsLoss)
+        isRecovered = histories != nil
+        hasFoundNothing = histories == nil && !acceptsLoss
         if found.skipsCopies, histories != nil { nextCopy = (found.copiedSlot, SlotCursor()) }
         let isNew = histories == nil && cluster == nil && !isDamaged
         if !isNew { keyspace.takeRecovered(in: cluster) }
@@ -126,8 +132,12 @@ extension ReplicatedStore {
 
     /// Finds out what the store may lack.
     private func judge(_ last: JournalPosition?, lacking loss: JournalLoss) {
-        (isDamaged, cutBefore) = (last?.isDamaged ?? false, last?.cutBefore ?? 0)
-        if loss == .flushed || loss == .slots { (isDamaged, cutBefore) = (true, .max) }
+        isDamaged = last?.isDamaged ?? false
+        cutBefore = last?.cutBefore ?? 0
+        if loss == .flushed || loss == .slots {
+            isDamaged = true
+            cutBefore = .max
+        }
         if loss == .unknown {
             cutBefore = .max
             return

@@ -121,7 +121,8 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         if offset == 0 { log.withBacklog { $0.restart(at: 1) } }
         let cut = min(cutBefore, history.since)
         markComplete()
-        (cutBefore, self.isFollowed) = (cut, isFollowed)
+        cutBefore = cut
+        self.isFollowed = isFollowed
         log.withBacklog { $0.journal?.hasPeers = isFollowed }
         if isEmptied { noteEndOfCopy() } else { note(.position) }
         hasUnloggedChanges = !attachLog()
@@ -149,7 +150,8 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// The store follows a primary from now on. What it has of the same shard stays until the
     /// primary has judged it.
     package func follow(primaryOf shard: ShardID) {
-        (isFollowed, refusedByteCount) = (nil, nil)
+        isFollowed = nil
+        refusedByteCount = nil
         defer { isConfirmed = false }
         log.withBacklog { $0.journal?.hasPeers = true }
         // At offset 0 the store has what damage has left of a base, and clients must not read that.
@@ -194,21 +196,28 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         var position = JournalPosition(
             cluster: cluster, histories: histories, offset: offset, writer: writer)
         position.writer?.boot = keptBoot
-        (position.isDamaged, position.cutBefore) = (isDamaged, cutBefore)
+        position.isDamaged = isDamaged
+        position.cutBefore = cutBefore
         return position
     }
 
     /// Records that the store has everything that this process has acknowledged so far.
     private func markComplete() {
-        (isRecovered, keptBoot, isConfirmed) = (false, boot, true)
-        (isDamaged, cutBefore, needsCopy) = (false, 0, false)
+        isRecovered = false
+        keptBoot = boot
+        isConfirmed = true
+        isDamaged = false
+        cutBefore = 0
+        needsCopy = false
     }
 
     // MARK: What the primary says
 
     /// The primary has what this store has, and goes on from there.
     func proceed(_ histories: HistoryChain) {
-        (self.histories, isDamaged, refusedByteCount) = (histories, false, nil)
+        self.histories = histories
+        isDamaged = false
+        refusedByteCount = nil
         note(.position)
     }
 
@@ -229,14 +238,16 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// Empties the store. Clients read nothing until ``endCopy(_:)``.
     func beginCopy(at offset: UInt64) {
         forget()
-        (isCopying, incompleteSlot) = (true, 0)
+        isCopying = true
+        incompleteSlot = 0
         copyCount += 1
         log.withBacklog { $0.restart(at: offset) }
         note(.restart)
     }
 
     func endCopy(_ histories: HistoryChain) {
-        (self.histories, refusedByteCount) = (histories, nil)
+        self.histories = histories
+        refusedByteCount = nil
         markComplete()
         keyspace.take(.replica)
         noteEndOfCopy()
@@ -245,7 +256,9 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// The former files are given up with this record.
     private func noteEndOfCopy() {
         note(.whole, settingAside: fallback?.setAsideNumber)
-        (fallback, isCopying, incompleteSlot) = (nil, false, nil)
+        fallback = nil
+        isCopying = false
+        incompleteSlot = nil
     }
 
     /// Executes the whole units of a part of the stream.
@@ -368,7 +381,10 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         ) { units in
             log.withBacklog { $0.journal?.append(.copy, units) }
         }
-        if cursor.isAtEnd { (number, cursor) = (number + 1, SlotCursor()) }
+        if cursor.isAtEnd {
+            number += 1
+            cursor = SlotCursor()
+        }
         nextCopy = (number, cursor)
         return true
     }

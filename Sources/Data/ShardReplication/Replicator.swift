@@ -119,10 +119,13 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     package func follow(_ assignment: ReplicationAssignment, at now: Instant) {
         guard assignment != self.assignment else { return }
         self.assignment = assignment
-        (store.boot, store.keyspaceKind) = (assignment.boot, assignment.keyspace)
+        store.boot = assignment.boot
+        store.keyspaceKind = assignment.keyspace
         // The links end before the new history begins, so that they carry nothing of it.
         endAll(.roleChanged, at: now)
-        (failures, nextAttempt, pause) = (0, now, nil)
+        failures = 0
+        nextAttempt = now
+        pause = nil
         switch assignment.role {
         case .primary(let isFollowed):
             let history = History(shard: assignment.shard, since: assignment.since, boot: boot)
@@ -194,7 +197,8 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     package func noteUnreadInput(at now: Instant) {
         guard var moved = pause else { return }
         moved.drainEndMax = moved.drainEndMax.advanced(by: moved.drainEnd.duration(to: now))
-        (moved.drainEnd, moved.hasProgress) = (now, true)
+        moved.drainEnd = now
+        moved.hasProgress = true
         pause = moved
     }
 
@@ -228,7 +232,8 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     /// Ends a pause: a primary takes writes again, and a replica reconnects at once.
     package func resume(at now: Instant) {
         guard pause != nil else { return }
-        (pause, nextAttempt) = (nil, now)
+        pause = nil
+        nextAttempt = now
         if case .primary? = assignment?.role { store.keyspace.take(.primary) }
         connect(at: now)
     }

@@ -138,7 +138,8 @@ package struct StoreJournal: Sendable {
     package mutating func take(_ other: inout Batch, end: UInt64) {
         precondition(other.isEmpty, "a batch of \(other.byteCount) bytes would be lost")
         swap(&batch, &other)
-        (other.end, other.hasPeers) = (end, hasPeers)
+        other.end = end
+        other.hasPeers = hasPeers
     }
 
     // MARK: Records
@@ -160,7 +161,8 @@ package struct StoreJournal: Sendable {
         self.position = position
         self.position.cluster = cluster
         if let entered, entered.number > clusterNumber {
-            (self.position.cluster, clusterNumber) = (entered.id, entered.number)
+            self.position.cluster = entered.id
+            clusterNumber = entered.number
         }
         add(kind, offset: position.offset)
         self.position.setAsideNumber = nil
@@ -170,7 +172,8 @@ package struct StoreJournal: Sendable {
     mutating func enter(_ entered: EnteredCluster, offset: UInt64) {
         guard entered.number > clusterNumber else { return }
         let isOther = position.cluster != entered.id
-        (position.cluster, clusterNumber) = (entered.id, entered.number)
+        position.cluster = entered.id
+        clusterNumber = entered.number
         if isOther { add(.position, offset: offset) }
     }
 

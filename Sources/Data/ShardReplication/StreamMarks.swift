@@ -34,7 +34,10 @@ package struct StreamMarks: Sendable {
     }
 
     /// Another stream begins.
-    mutating func restart() { (last, run) = (nil, (0, 0)) }
+    mutating func restart() {
+        last = nil
+        run = (0, 0)
+    }
 
     /// The time for the next mark, if the clock shows this one.
     func time(notBefore time: Int64) -> Int64 {

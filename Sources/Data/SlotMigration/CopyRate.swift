@@ -15,6 +15,7 @@ struct CopyRate: Sendable {
         guard time >= .seconds(1) else { return }
         let rate = Double(count - byteCount) * 1e9 / Double(time.wholeNanoseconds)
         bytesPerSecond = rate < 1 ? nil : UInt64(rate)
-        (byteCount, since) = (count, now)
+        byteCount = count
+        since = now
     }
 }

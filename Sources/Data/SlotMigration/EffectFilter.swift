@@ -26,7 +26,8 @@ struct EffectFilter: Sendable {
 
     /// Effects on these slots are not wanted any more.
     mutating func forget(_ slots: SlotSet) {
-        (self.slots, copied) = (self.slots.subtracting(slots), copied.subtracting(slots))
+        self.slots = self.slots.subtracting(slots)
+        copied = copied.subtracting(slots)
     }
 
     /// The last part of the slot's copy stands at this position of the stream.

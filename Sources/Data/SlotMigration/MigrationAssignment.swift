@@ -47,7 +47,8 @@ package struct MigrationAssignment: Hashable, Sendable {
                 Move($0, of: job, state.options(of: job, plan), from: shard.id, in: state)
             }
         }
-        (self.shard, since) = (shard.id, shard.primarySince)
+        self.shard = shard.id
+        since = shard.primarySince
         slots = state.slots.slots(of: shard.id)
         pauses = state.pausedSlots.filter { $0.move.source == shard.id }
         abandoned = state.migratedSlots(of: shard.id).subtracting(slots)

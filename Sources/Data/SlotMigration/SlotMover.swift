@@ -131,7 +131,9 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         if let sender { end(sender.id, .roleChanged, at: now) }
         for receiver in receivers { end(receiver.id, .roleChanged, at: now) }
         if let pause { totals.note(pause: pause.since.duration(to: now)) }
-        (leftBehind, pause, delays) = (LeftBehindSlots(), nil, [:])
+        leftBehind = LeftBehindSlots()
+        pause = nil
+        delays = [:]
         takeovers.removeAll()
         actions += takeovers.updateClaim(at: now)
     }
@@ -140,7 +142,8 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         let open = assignment?.pauses.first
         guard open?.id != pause?.entry.id else { return }
         if let pause {
-            let (entry, duration) = (pause.entry, pause.since.duration(to: now))
+            let entry = pause.entry
+            let duration = pause.since.duration(to: now)
             totals.note(pause: duration)
             records.note(pause: duration, for: entry.job, to: entry.move.target)
             leftBehind.add(entry.move.slots, at: now)
@@ -194,7 +197,10 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         lastFailure = nil
         totals.slotCount += portion.count
         totals.keyCount += sender?.keyCount ?? 0
-        if let target = sender?.move.target { (delays[target], fullSince[target]) = (nil, nil) }
+        if let target = sender?.move.target {
+            delays[target] = nil
+            fullSince[target] = nil
+        }
         if let job = sender?.move.job { actions += obstacles.end(of: job) }
         guard let move, move.node == sender?.move.node,
             move.targetSince == sender?.move.targetSince
@@ -218,7 +224,8 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         // A slow copy still shows its progress ten times a second.
         let byteLimit = min(
             settings.lightByteLimit, options.rateLimit > 0 ? options.rateLimit / 10 : .max)
-        var (count, byteCount) = (0, UInt64(0))
+        var count = 0
+        var byteCount = UInt64(0)
         for slot in slots.slots.prefix(settings.lightSlotLimit) {
             byteCount += UInt64(store.keyspace.load(of: slot).memoryBytes)
             guard byteCount <= byteLimit else { break }
@@ -237,7 +244,9 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
             return
         }
         // Keys and fields may still expire. Repeat until count, sample and offset belong together.
-        var (count, end, sample) = (0, store.offset, SlotSample?.none)
+        var count = 0
+        var end = store.offset
+        var sample: SlotSample?
         repeat {
             count = keyCount(in: sender.portion)
             sample = store.keyspace.sample(of: sender.portion, from: pause)
@@ -430,7 +439,8 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         // Keys that have not fitted for some time will hardly fit later. An operator has
         // to decide, also about the other slots of the job.
         if let since = fullSince[move.target], since.duration(to: now) >= settings.memoryTimeout {
-            (delays[move.target], fullSince[move.target]) = (nil, nil)
+            delays[move.target] = nil
+            fullSince[move.target] = nil
             let advice = "the slots that have not moved stay where they are"
             actions.append(.fail(move.job, .notReady("\(reason); \(advice)")))
         } else {

@@ -121,7 +121,8 @@ package struct SlotSender: Identifiable, Sendable {
         filter = EffectFilter(for: batch)
         sent = end
         part = nil
-        (cursor, slotByteCount) = (SlotCursor(), 0)
+        cursor = SlotCursor()
+        slotByteCount = 0
         phase = .copying(slot: 0)
         output.add(.begin(batch))
         output.add(.size(byteCount))
@@ -317,6 +318,7 @@ package struct SlotSender: Identifiable, Sendable {
         }
         guard cursor.isAtEnd else { return }
         phase = .copying(slot: position + 1)
-        (cursor, slotByteCount) = (SlotCursor(), 0)
+        cursor = SlotCursor()
+        slotByteCount = 0
     }
 }

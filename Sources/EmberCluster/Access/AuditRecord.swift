@@ -96,7 +96,8 @@ public struct AuditLog: Hashable, Sendable {
     {
         guard var last = batch.last else { return .unchanged }
         for known in last.kind == .change ? changes : refusals {
-            (last.id, last.revision) = (known.id, known.revision)
+            last.id = known.id
+            last.revision = known.revision
             if known == last { return .unchanged }
         }
         append(batch, index, level: level)

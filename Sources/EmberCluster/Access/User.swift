@@ -56,7 +56,9 @@ public struct User: Identifiable, Hashable, Sendable {
     /// An admin with all rules and no password.
     package static func unrestricted(_ name: String, isEnabled: Bool) -> User {
         var user = User(name: name)
-        (user.role, user.isEnabled, user.rules) = (.admin, isEnabled, allRules)
+        user.role = .admin
+        user.isEnabled = isEnabled
+        user.rules = allRules
         return user
     }
 

@@ -121,13 +121,15 @@ package struct CronLine: Hashable, Sendable {
     /// - Parameter day: Since 1970, which began on a Thursday.
     private func includes(day: Int) -> Bool {
         let date = Self.date(ofDay: day)
-        let (isDay, isWeekday) = (has(date.day, in: 2), has((day + 4) % 7, in: 4))
+        let isDay = has(date.day, in: 2)
+        let isWeekday = has((day + 4) % 7, in: 4)
         return has(date.month, in: 3) && (takesEitherDay ? isDay || isWeekday : isDay && isWeekday)
     }
 
     private static func date(ofDay day: Int) -> (month: Int, day: Int) {
         // The Gregorian calendar repeats after 400 years.
-        var (year, rest) = (1_970, day % 146_097)
+        var year = 1_970
+        var rest = day % 146_097
         var leapDays: Int { year % 4 == 0 && (year % 100 != 0 || year % 400 == 0) ? 1 : 0 }
         while rest >= 365 + leapDays {
             rest -= 365 + leapDays

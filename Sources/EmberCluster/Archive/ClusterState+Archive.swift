@@ -14,7 +14,9 @@ extension ClusterState {
         switch change.step {
         case .claim(let writer): claim(by: writer, index)
         case .record(let summary, let through, let writer):
-            (archive.summary, archive.writers, archive.adoptsLocation) = (summary, [writer], false)
+            archive.summary = summary
+            archive.writers = [writer]
+            archive.adoptsLocation = false
             archive.pending.removeAll { $0.index <= through }
         case .report(let trouble): archive.trouble = archive.isOn ? trouble : nil
         case .request(let request): archive.pending.append(PendingRequest(request, at: index))
@@ -25,8 +27,11 @@ extension ClusterState {
             archive.schedules[schedule.id] = schedule
         case .removeSchedule(let name): archive.schedules[name] = nil
         case .reset:
-            (archive.writers, archive.adoptsLocation, archive.trouble) = ([], true, nil)
-            (archive.pending, archive.summary.positions) = ([], OrderedTable())
+            archive.writers = []
+            archive.adoptsLocation = true
+            archive.trouble = nil
+            archive.pending = []
+            archive.summary.positions = OrderedTable()
         }
         // `If-Match` names this revision for a schedule.
         if archive.schedules != before.schedules { revision = index }

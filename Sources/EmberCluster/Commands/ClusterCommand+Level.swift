@@ -50,16 +50,18 @@ extension ClusterState {
     package var portable: ClusterState {
         let members = nodes.map { node in
             var node = node
-            (node.hostLabel, node.isLeaving, node.sentinelPorts) = ("", false, .closed)
+            node.hostLabel = ""
+            node.isLeaving = false
+            node.sentinelPorts = .closed
             return node
         }
         var state = ClusterState(
             id: id, revision: revision, nodes: members, shards: Array(shards), slots: slots,
             quarantine: [], tombstones: [], jobs: [], seal: nil, generations: generations)
-        (state.access, state.functions) = (access, functions)
-        (state.settings.parameters, state.settings.revision) = (
-            settings.parameters, settings.revision
-        )
+        state.access = access
+        state.functions = functions
+        state.settings.parameters = settings.parameters
+        state.settings.revision = settings.revision
         for setting in ClusterSetting.all where setting.level == .oldest {
             if let value = settings[setting] { state.settings.set(setting, to: value) }
         }

@@ -77,7 +77,10 @@ public struct FunctionTable: Hashable, Sendable {
         _ new: [FunctionLibrary], _ policy: FunctionChange.Policy, _ index: Revision
     ) throws(ClusterError) {
         let former = libraries
-        if policy == .flush { (libraries, deletions) = (OrderedTable(), OrderedTable()) }
+        if policy == .flush {
+            libraries = OrderedTable()
+            deletions = OrderedTable()
+        }
         var loaded: Set<String> = []
         for var library in new {
             if let refusal = library.refusal { throw refusal }

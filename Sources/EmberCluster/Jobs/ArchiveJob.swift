@@ -318,7 +318,9 @@ extension ArchiveJobStep: JobUpdate {
             record.counts.add(counts)
         case .beginWriting where job.order.restore != nil && !record.isWriting:
             guard record.pending.isEmpty else { return .unchanged }
-            (record.isWriting, record.pending, record.counts) = (true, .all, ArchiveCounts())
+            record.isWriting = true
+            record.pending = .all
+            record.counts = ArchiveCounts()
             _ = state.set(\.phase, of: id, to: "writing", index)
         case .written(let slots, let counts, let history) where record.isWriting && leads(history):
             // A slot that has moved since is written again: its new shard may have lost keys.

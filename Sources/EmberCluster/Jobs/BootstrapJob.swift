@@ -6,9 +6,6 @@ public struct BootstrapManifest: Hashable, Sendable {
     /// How many replicas each primary gets. ``placement(zones:hosts:)`` chooses them.
     public let replicasPerShard: Int
 
-    /// The slots for each node, in the order of the nodes; empty for an even split.
-    public let layout: [SlotSet]
-
     /// Whether a cluster that has never had a spec gets one with its slots: the defaults, and
     /// ``replicasPerShard``. It needs feature level 7.
     public let writesSpec: Bool
@@ -21,27 +18,17 @@ public struct BootstrapManifest: Hashable, Sendable {
     /// Cluster by its specification.
     public static let nodeLimit = 1_000
 
-    /// `layout` must have one set for each node and no slot twice, or be empty for an even split.
-    /// With replicas or a spec it must be empty, and the nodes must make whole shards. With
-    /// databases they must be enough for one shard, and a layout gives all slots to a single node.
+    /// The nodes must make whole shards. With databases, they must be enough for one shard.
     public init(
-        nodes: [JoinTarget], layout: [SlotSet] = [], replicasPerShard: Int = 0,
-        writesSpec: Bool = false, keyspace: KeyspaceKind = .slots
+        nodes: [JoinTarget], replicasPerShard: Int = 0, writesSpec: Bool = false,
+        keyspace: KeyspaceKind = .slots
     ) {
-        precondition(!writesSpec || layout.isEmpty, "a spec with a layout of \(layout.count) sets")
-        precondition(
-            keyspace == .slots || layout.isEmpty || layout == [.all], "databases in \(layout)")
         let areEnough =
             keyspace == .databases
             ? nodes.count > replicasPerShard : nodes.count.isMultiple(of: replicasPerShard + 1)
         precondition(
-            areEnough && (replicasPerShard == 0 || layout.isEmpty),
-            "\(nodes.count) nodes with \(replicasPerShard) replicas for each shard")
-        precondition(
-            layout.isEmpty || layout.count == nodes.count,
-            "a layout of \(layout.count) sets for \(nodes.count) nodes")
+            areEnough, "\(nodes.count) nodes with \(replicasPerShard) replicas for each shard")
         self.nodes = nodes
-        self.layout = layout
         self.replicasPerShard = replicasPerShard
         self.writesSpec = writesSpec
         self.keyspace = keyspace
@@ -52,7 +39,7 @@ public struct BootstrapManifest: Hashable, Sendable {
 
     /// The slots for the shards, one set for each.
     public var slots: [SlotSet] {
-        layout.isEmpty ? Self.evenSplit(over: shardCount).map { SlotSet([$0]) } : layout
+        Self.evenSplit(over: shardCount).map { SlotSet([$0]) }
     }
 
     /// Divides all slots into `count` consecutive ranges, whose sizes differ by at most one.
@@ -142,7 +129,8 @@ extension BootstrapManifest {
     /// The first node, and then each time the one that shares least with those before it.
     private func onlyShard(among sites: [Site]) -> [Int] {
         guard sites.count > replicasPerShard + 1 else { return Array(sites.indices) }
-        var (members, others) = ([0], Array(sites.indices.dropFirst()))
+        var members = [0]
+        var others = Array(sites.indices.dropFirst())
         while members.count <= replicasPerShard {
             let chosen = members.map { sites[$0] }
             let overlaps = others.map { sites[$0].overlap(with: chosen) }

@@ -137,7 +137,8 @@ extension MaintenanceOrder: JobOrder {
 
     /// The first field that is out of its range, as the API names it; nil if there is none.
     package var flaw: ClusterError? {
-        let (range, limit) = (Self.timeToLiveRange, Self.ownerByteLimit)
+        let range = Self.timeToLiveRange
+        let limit = Self.ownerByteLimit
         guard timeToLive >= .milliseconds(range.lowerBound),
             timeToLive <= .milliseconds(range.upperBound)
         else {

@@ -105,7 +105,10 @@ extension ClusterState {
             let preferences = nodes[change.node].map(NodePreferences.init(of:))
             let outcome = remove(change.node, index)
             guard outcome == .changed, let preferences else { return outcome }
-            tombstones.update(change.node) { ($0.mayReturn, $0.preferences) = (true, preferences) }
+            tombstones.update(change.node) {
+                $0.mayReturn = true
+                $0.preferences = preferences
+            }
             return outcome
         }
     }

@@ -41,7 +41,8 @@ package struct HeavyHitters<Counts: Tally>: Hashable, Sendable {
 
     /// Nil if a name stands twice.
     package init?(items: [Item], floor: UInt64) {
-        (self.items, self.floor) = (items, floor)
+        self.items = items
+        self.floor = floor
         index()
         guard indices.count == items.count else { return nil }
     }
@@ -86,7 +87,8 @@ package struct HeavyHitters<Counts: Tally>: Hashable, Sendable {
 
     private func sorted(by weight: (Item) -> UInt64) -> [Item] {
         items.sorted {
-            let (left, right) = (weight($0), weight($1))
+            let left = weight($0)
+            let right = weight($1)
             return left == right ? $0.name.lexicographicallyPrecedes($1.name) : left > right
         }
     }

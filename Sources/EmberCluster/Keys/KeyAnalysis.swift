@@ -38,7 +38,9 @@ package struct AnalysisOptions: Hashable, Sendable {
     /// ``KeyAnalysis/prefixByteLimit`` bytes have no delimiter.
     func prefix(of name: UnsafeRawBufferPointer) -> [UInt8] {
         let head = name.prefix(KeyAnalysis.prefixByteLimit)
-        var (end, position, parts) = (0, 0, 0)
+        var end = 0
+        var position = 0
+        var parts = 0
         while position < head.count, parts < depth {
             if head[position] == delimiter.first, head[position...].starts(with: delimiter) {
                 end = position + delimiter.count
@@ -62,8 +64,12 @@ package struct KeyUsage: Tally {
 
     /// The usage of one key.
     package init(memoryBytes: UInt64, expires: Bool) {
-        (keyCount, self.memoryBytes) = (1, memoryBytes)
-        if expires { (expiringKeyCount, expiringMemoryBytes) = (1, memoryBytes) }
+        keyCount = 1
+        self.memoryBytes = memoryBytes
+        if expires {
+            expiringKeyCount = 1
+            expiringMemoryBytes = memoryBytes
+        }
     }
 
     package var weight: UInt64 { memoryBytes }

@@ -66,14 +66,18 @@ extension HashSlot {
     private static let hashTags: [UInt32] = {
         let alphabet = Array("0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz".utf8)
         var tags = [UInt32](repeating: 0, count: HashSlot.count)
-        var (missing, number) = (HashSlot.count, 0)
+        var missing = HashSlot.count
+        var number = 0
         while missing > 0 {
             number += 1
             // Counting without a digit for zero yields the shorter words first.
-            var (word, length, rest) = (UInt32(0), 0, number)
+            var word = UInt32(0)
+            var length = 0
+            var rest = number
             while rest > 0 {
                 word = word << 8 | UInt32(alphabet[(rest - 1) % alphabet.count])
-                (length, rest) = (length + 1, (rest - 1) / alphabet.count)
+                length += 1
+                rest = (rest - 1) / alphabet.count
             }
             let slot = withUnsafeBytes(of: word.littleEndian) {
                 keySlot(UnsafeRawBufferPointer(start: $0.baseAddress, count: length))

@@ -52,7 +52,8 @@ extension ClusterState {
     func futureHoldings(
         leaving untouched: Set<ShardID>, _ isStaying: (ShardID) -> Bool
     ) -> [SlotHolding] {
-        var (future, moving) = (slots, SlotSet())
+        var future = slots
+        var moving = SlotSet()
         // A shard that has to give everything away cannot leave that to jobs that may be cancelled.
         for move in movesUnderWay where isStaying(move.source) {
             future.assign(move.slots, to: move.target)
@@ -96,7 +97,8 @@ extension ClusterState {
         let sum = weights.reduce(0, +)
         var shares = weights.map { count * $0 / sum }
         let order = weights.indices.sorted {
-            let (left, right) = (count * weights[$0] % sum, count * weights[$1] % sum)
+            let left = count * weights[$0] % sum
+            let right = count * weights[$1] % sum
             return (right, $0) < (left, $1)
         }
         for position in order.prefix(count - shares.reduce(0, +)) { shares[position] += 1 }

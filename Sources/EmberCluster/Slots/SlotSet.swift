@@ -51,7 +51,8 @@ public struct SlotSet: Hashable, Sendable {
 
     /// Adds the range, 64 slots at a step.
     public mutating func insert(_ range: SlotRange) {
-        let (first, last) = (range.start.index, range.end.index)
+        let first = range.start.index
+        let last = range.end.index
         for index in (first >> 6)...(last >> 6) {
             var mask = UInt64.max
             if index == first >> 6 { mask &= .max << UInt64(first & 63) }

@@ -267,7 +267,8 @@ private struct WeightSpread {
         var heavy = shards[giver].slots.slots.filter { load[$0] >= limit && !placed.contains($0) }
         while mustGive(giver), let least = heavy.map(rules.byteCount).min() {
             chooseTaker(withRoomFor: least)
-            let (surplus, lack) = (shards[giver].surplus, -shards[taker].surplus)
+            let surplus = shards[giver].surplus
+            let lack = -shards[taker].surplus
             let most = min(
                 surplus + max(slack(of: giver), surplus * 0.9),
                 lack + max(slack(of: taker), surplus * 0.9), (surplus + lack) * 0.95)
@@ -311,7 +312,8 @@ private struct WeightSpread {
         var least = Double.infinity
         for index in shards.indices
         where shards[index].surplus < least && shards[index].room >= byteCount {
-            (taker, least) = (index, shards[index].surplus)
+            taker = index
+            least = shards[index].surplus
         }
     }
 

@@ -122,7 +122,8 @@ public struct ClusterSpec: Hashable, Sendable {
     }
 
     private var refusalOfZones: ClusterError? {
-        let (countLimit, byteLimit) = (Self.preferredZoneLimit, ClusterNode.zoneByteLimit)
+        let countLimit = Self.preferredZoneLimit
+        let byteLimit = ClusterNode.zoneByteLimit
         guard
             preferredZones.count > min(countLimit, Set(preferredZones).count)
                 || preferredZones.contains(where: { !(1...byteLimit).contains($0.utf8.count) })

@@ -42,7 +42,8 @@ package struct SiteTable: Sendable {
 
     /// A node without a zone counts by its host.
     package mutating func site(zone: String, host: String) -> Site {
-        let (zoneNumber, hostNumber) = (number(of: zone), number(of: host))
+        let zoneNumber = number(of: zone)
+        let hostNumber = number(of: host)
         let isByZone = failureDomain == .zone && !zone.isEmpty
         return Site(zone: zoneNumber, host: hostNumber, domain: isByZone ? zoneNumber : hostNumber)
     }

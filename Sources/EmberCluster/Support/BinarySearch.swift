@@ -4,7 +4,8 @@ extension RandomAccessCollection where Index == Int {
     /// - Parameter holds: It must hold for all elements behind one for which it holds.
     @inlinable @inline(__always)
     package func partitioningIndex(where holds: (Element) -> Bool) -> Int {
-        var (low, high) = (startIndex, endIndex)
+        var low = startIndex
+        var high = endIndex
         while low < high {
             let middle = (low &+ high) &>> 1
             if holds(self[middle]) { high = middle } else { low = middle &+ 1 }

@@ -92,14 +92,19 @@ package struct NodePreferences: Hashable, Sendable {
     package init() {}
 
     init(of node: ClusterNode) {
-        (isLeaving, promotion, voting) = (node.isLeaving, node.promotion, node.voting)
+        isLeaving = node.isLeaving
+        promotion = node.promotion
+        voting = node.voting
         fixedZone = node.hasFixedZone ? node.zone : ""
     }
 
     /// Gives them to the new record of a node.
     func restore(to node: inout ClusterNode) {
-        (node.isLeaving, node.promotion, node.voting) = (isLeaving, promotion, voting)
-        (node.zone, node.hasFixedZone) = (fixedZone, !fixedZone.isEmpty)
+        node.isLeaving = isLeaving
+        node.promotion = promotion
+        node.voting = voting
+        node.zone = fixedZone
+        node.hasFixedZone = !fixedZone.isEmpty
     }
 }
 

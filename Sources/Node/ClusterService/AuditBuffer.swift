@@ -8,11 +8,16 @@ import Synchronization
 package final class AuditBuffer: Sendable {
     /// Lets ``reportLimit`` records a second through to the observer.
     private struct ReportQuota {
-        /// The second of the latest record, and how many came in that second.
-        private var (second, count) = (Int64(0), 0)
+        /// The second of the latest record.
+        private var second: Int64 = 0
+        /// How many records came in that second.
+        private var count = 0
 
         mutating func admits(_ record: AuditRecord) -> Bool {
-            if record.time / 1_000 != second { (second, count) = (record.time / 1_000, 0) }
+            if record.time / 1_000 != second {
+                second = record.time / 1_000
+                count = 0
+            }
             count += 1
             return count <= AuditBuffer.reportLimit
         }

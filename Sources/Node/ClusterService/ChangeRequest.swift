@@ -67,7 +67,8 @@ extension ClusterService {
     package func replaceSettings(
         with given: SettingsChange
     ) async throws(ClusterError) -> PlannedChange<Void> {
-        let (present, defaults) = (try await viewToPlanOn().state.settings, ClusterSettings())
+        let present = try await viewToPlanOn().state.settings
+        let defaults = ClusterSettings()
         var wanted = try published.normalized(given)
         for setting in ClusterSetting.all where present[setting] != defaults[setting] {
             guard setting.isResettable else { continue }

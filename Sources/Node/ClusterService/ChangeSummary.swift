@@ -19,7 +19,8 @@ package struct ChangeSummary: Hashable, Sendable {
 extension ChangeSummary {
     /// A command without a case here is shown by its name, as a change of the cluster.
     init(_ command: ClusterCommand, in cluster: ClusterID) {
-        let (name, whole) = (command.name, "cluster:\(cluster)")
+        let name = command.name
+        let whole = "cluster:\(cluster)"
         switch command.action {
         case .createJob(let job), .openSlot(let job):
             self.init(

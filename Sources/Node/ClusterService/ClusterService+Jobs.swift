@@ -101,27 +101,6 @@ extension ClusterService {
         return zones
     }
 
-    /// The manifest that gives a new cluster the keyspace and the layout of an old one: each shard
-    /// that served slots has one of the nodes as its primary. It writes no spec, which would refuse
-    /// the replicas that an operator adds next.
-    ///
-    /// - Throws: That the backup takes another number of nodes.
-    package static func manifest(
-        restoring backup: ClusterState, on nodes: [JoinTarget]
-    ) throws(ClusterError) -> BootstrapManifest {
-        let layout = backup.layout
-        guard layout.count == nodes.count else {
-            throw .invalidArgument(
-                pointer: "/nodes",
-                message: "the snapshot has \(layout.count) shards with slots; name as many nodes")
-        }
-        guard !backup.hasDatabases || layout == [.all] else {
-            throw .invalidArgument(
-                pointer: "/snapshot", message: "has databases, and no shard with all slots")
-        }
-        return BootstrapManifest(nodes: nodes, layout: layout, keyspace: backup.settings.keyspace)
-    }
-
     /// - Throws: ``ClusterError/unknownJob(_:)``, also for a text that is no UUID.
     package func job(_ text: String) throws(ClusterError) -> Job {
         guard let job = JobID(text).flatMap(view.state.operation) else { throw .unknownJob(text) }
@@ -198,7 +177,8 @@ extension ClusterService {
         try Self.check(idempotencyKey)
         var job = makeJob(kind, createdBy: createdBy, idempotencyKey: idempotencyKey)
         job.purpose = purpose
-        let (command, cluster) = (ClusterCommand.createJob(job).expecting(condition), view.state.id)
+        let command = ClusterCommand.createJob(job).expecting(condition)
+        let cluster = view.state.id
         let outcome: ApplyOutcome
         do {
             outcome = try await commit(command)
@@ -241,7 +221,7 @@ extension ClusterState {
     /// nodes without one. So a script can repeat its bootstrap after an upgrade.
     func effective(_ manifest: BootstrapManifest) -> BootstrapManifest {
         let plain = BootstrapManifest(
-            nodes: manifest.nodes, layout: manifest.layout,
+            nodes: manifest.nodes,
             replicasPerShard: manifest.replicasPerShard, keyspace: manifest.keyspace)
         let isRepeated = jobs.contains { $0.formsCluster && $0.kind == .bootstrap(plain) }
         return permitsSpec && !isRepeated ? manifest : plain

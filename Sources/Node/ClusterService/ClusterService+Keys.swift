@@ -117,7 +117,8 @@ extension ClusterService {
             let answer = try await ask(.keys(filter, from: cursor, page.budget), of: node)
             if case .keys(let part) = answer, part.cursor != cursor {
                 page.keys += part.keys
-                (page.cursor, page.budget) = (part.cursor, part.budget)
+                page.cursor = part.cursor
+                page.budget = part.budget
                 guard now() < end else { break }
             } else if !page.keys.isEmpty {
                 // The next page meets the obstacle.

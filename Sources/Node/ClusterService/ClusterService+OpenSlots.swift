@@ -35,7 +35,8 @@ extension ClusterService {
             view = try await linearizableView()
         }
         guard let own = view.selfNode?.shard else { throw .notReady("the node is no member") }
-        let (state, owner) = (view.state, view.state.slots.owner(of: slot))
+        let state = view.state
+        let owner = view.state.slots.owner(of: slot)
         switch action {
         case .importing(let name):
             guard owner != own else { throw .refusal("I'm already the owner of hash slot \(slot)") }

@@ -44,7 +44,8 @@ package struct ClusterSummary: Hashable, Sendable {
 
     package init(_ view: ClusterView) {
         var slots = [Int](repeating: 0, count: MemberHealth.allCases.count)
-        var (owning, serving) = (0, 0)
+        var owning = 0
+        var serving = 0
         var readOnly: [ShardID] = []
         for shard in view.state.shards {
             let count = view.state.slots.slots(of: shard.id).count

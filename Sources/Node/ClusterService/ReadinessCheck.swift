@@ -96,7 +96,8 @@ package struct ReadinessCheck: Sendable {
     }
 
     private static func caughtUp(_ view: ClusterView) -> ReadinessCheck {
-        let (commit, applied) = (view.raft.commit.rawValue, view.raft.applied.rawValue)
+        let commit = view.raft.commit.rawValue
+        let applied = view.raft.applied.rawValue
         let lag = commit - min(commit, applied)
         // The role on this node's disk may be outdated.
         guard view.remembered == nil else {

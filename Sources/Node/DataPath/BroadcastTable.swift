@@ -53,7 +53,8 @@ struct BroadcastTable: Sendable {
 
     /// Each byte of the key narrows the range of prefixes. One that ends there is the first of it.
     mutating func noteChange(of key: UnsafeRawBufferPointer, by author: UInt64) {
-        var (candidates, change) = (prefixes[...], Change?.none)
+        var candidates = prefixes[...]
+        var change: Change?
         for length in 0...key.count {
             guard let first = candidates.first, !hasOverflowed else { return }
             if first.bytes.count == length {
@@ -74,7 +75,10 @@ struct BroadcastTable: Sendable {
     mutating func moveChanges(to output: inout InvalidationList, skipsOwnChanges: (UInt64) -> Bool)
     {
         guard cost > 0 else { return }
-        defer { (changes, cost) = ([:], 0) }
+        defer {
+            changes = [:]
+            cost = 0
+        }
         guard !hasOverflowed else {
             for client in prefixes.lazy.flatMap(\.clients) { output.flush(client) }
             return

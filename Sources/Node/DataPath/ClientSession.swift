@@ -230,7 +230,8 @@ package final class ClientSession {
         _ frame: CommandFrame, byteLimit: Int = watchByteLimit, _ thread: some CommandThread,
         into reply: inout ReplyWriter
     ) {
-        let (database, keys) = (thread.database, 1..<frame.count)
+        let database = thread.database
+        let keys = 1..<frame.count
         let slot = keySlot(frame[1], in: database)
         let hasOneSlot = keys.dropFirst().allSatisfy { keySlot(frame[$0], in: database) == slot }
         let route: KeyRouting = hasOneSlot ? .slot(slot) : .crossSlot

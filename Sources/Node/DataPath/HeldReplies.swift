@@ -81,7 +81,10 @@ package struct HeldReplies<Reply> {
 
     /// Gives up all replies, in order: the process ends.
     package mutating func removeAll() -> [Reply] {
-        defer { (entries, first) = ([], 0) }
+        defer {
+            entries = []
+            first = 0
+        }
         return entries[first...].compactMap { $0?.reply }
     }
 

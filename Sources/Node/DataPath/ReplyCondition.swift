@@ -52,7 +52,9 @@ package struct ReleaseMarks: Sendable {
         safe: UInt64, abandonedAfter: UInt64 = .max, handedOver: UInt64 = 0,
         stalledRead: UInt64? = nil
     ) {
-        (self.safe, self.abandonedAfter) = (safe, abandonedAfter)
-        (self.handedOver, self.stalledRead) = (handedOver, stalledRead)
+        self.safe = safe
+        self.abandonedAfter = abandonedAfter
+        self.handedOver = handedOver
+        self.stalledRead = stalledRead
     }
 }

@@ -149,7 +149,8 @@ package struct TrackingTable: Sendable {
         slotCounts[entry.id.slot] = rest > 0 ? rest : nil
         byteCount -= entry.byteCount
         readerCount -= entry.readers.count
-        let (keys, cost) = ([entry.key], InvalidationList.cost(ofKey: entry.key.count))
+        let keys = [entry.key]
+        let cost = InvalidationList.cost(ofKey: entry.key.count)
         for reader in entry.readers {
             guard let client = clients[reader], client.prefixes.isEmpty,
                 reader != author || !client.skipsOwnChanges
@@ -175,7 +176,10 @@ package struct TrackingTable: Sendable {
     }
 
     private mutating func removeAllEntries() {
-        (entries, positions, slotCounts) = ([], [:], [:])
-        (byteCount, readerCount) = (0, 0)
+        entries = []
+        positions = [:]
+        slotCounts = [:]
+        byteCount = 0
+        readerCount = 0
     }
 }

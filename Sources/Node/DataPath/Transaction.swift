@@ -83,7 +83,8 @@ package struct Transaction {
     /// What `EXEC` asks of the node.
     package func request(readsCopies: Bool) -> ServingGate.Request {
         var request = ServingGate.Request(routing, isWrite: hasWrites, readsCopies: readsCopies)
-        (request.touchesAllKeys, request.spansDatabase) = (touchesAllKeys, spansDatabase)
+        request.touchesAllKeys = touchesAllKeys
+        request.spansDatabase = spansDatabase
         request.writesAllKeys = writesAllKeys
         request.hasScripts = hasScripts
         guard hasWrites, !isAborted else { return request }
@@ -165,7 +166,9 @@ package struct Transaction {
     /// Frees the commands. As in Redis, their slots still count at `EXEC`.
     package mutating func abort() {
         isAborted = true
-        (commands, ranges, bytes) = ([], [], [])
+        commands = []
+        ranges = []
+        bytes = []
     }
 
     package func contains(_ isWanted: (CommandID) -> Bool) -> Bool {

@@ -58,9 +58,11 @@ struct TransactionRun {
         }
         runner?.beginTransaction(
             in: unit, savepoint: savepoint, of: transaction, lacksMemory: scriptsLackMemory)
-        let (start, transaction) = (reply.count, transaction)
+        let start = reply.count
+        let transaction = transaction
         now = thread.wallMilliseconds
-        let (gate, database) = (thread.gate, thread.database)
+        let gate = thread.gate
+        let database = thread.database
         var failure: [UInt8]?
         reply.array(transaction.count)
         transaction.forEach { id, frame in

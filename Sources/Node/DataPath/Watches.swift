@@ -44,7 +44,8 @@ struct Watches {
 
     /// The unit must have been made with ``keys``.
     func areUnchanged(in unit: borrowing KeyspaceUnit, _ thread: some CommandThread) -> Bool {
-        let (gate, now) = (thread.gate, thread.wallMilliseconds)
+        let gate = thread.gate
+        let now = thread.wallMilliseconds
         return zip(keys, tenures).allSatisfy { key, tenure in
             tenure == Tenure(of: key.slot, gate.routing) && unit.isUnchanged(key, now: now)
                 && Self.isServed(key, by: gate, in: unit, now: now)

@@ -290,7 +290,8 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     /// - Returns: Whether the machines had any actions.
     private func carryOutActions() -> Bool {
-        let (replication, migration) = (replicator.takeActions(), mover.takeActions())
+        let replication = replicator.takeActions()
+        let migration = mover.takeActions()
         for action in replication {
             switch action {
             case .connect(let id, let node): ports.connect(DataLink(.replication, id), to: node)

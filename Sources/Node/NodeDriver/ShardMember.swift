@@ -40,7 +40,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     /// - Returns: Whether the role, the shard, its primary or this node's boot has changed.
     @discardableResult
     package func follow(_ asked: MemberAssignment, at now: Instant) -> Bool {
-        let (assignment, settings) = (asked.replication, asked.settings)
+        let assignment = asked.replication
+        let settings = asked.settings
         let last = replicator.assignment
         let isOther = assignment != last
         if assignment.shard != last?.shard || assignment.since != last?.since {
@@ -64,7 +65,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
 
     /// A replica gives up the keys of another shard by itself. A primary would keep them.
     private func leaveFormerShard(for asked: MemberAssignment) {
-        let (store, shard) = (replicator.store, asked.replication.shard)
+        let store = replicator.store
+        let shard = asked.replication.shard
         if let departure = asked.departure, departure.shard != shard,
             store.completeData(of: departure.shard) != nil
         {

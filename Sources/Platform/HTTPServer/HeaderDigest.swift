@@ -85,7 +85,8 @@ struct HeaderDigest {
         guard bearerToken == nil, let value, size >= 6, strncasecmp(value, "Bearer", 6) == 0,
             size == 6 || value[6] == 0x20
         else { return }
-        var (start, end) = (6, size)
+        var start = 6
+        var end = size
         while start < end, value[start] == 0x20 { start += 1 }
         while start < end, value[end - 1] == 0x20 { end -= 1 }
         bearerToken = UnsafeRawBufferPointer(start: value + start, count: end - start)

@@ -9,7 +9,8 @@ package enum FreeMemory {
         for line in lines(of: root + "/proc/self/cgroup") {
             let fields = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
             guard fields.count == 3, fields[1].isEmpty || fields[1] == "memory" else { continue }
-            let (names, isUnified) = (fields[2].split(separator: "/"), fields[1].isEmpty)
+            let names = fields[2].split(separator: "/")
+            let isUnified = fields[1].isEmpty
             // A container sees its own group at the top, and the limit of each parent holds too.
             for depth in 0...names.count {
                 let top = root + (isUnified ? "/sys/fs/cgroup" : "/sys/fs/cgroup/memory")

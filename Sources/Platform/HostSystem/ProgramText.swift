@@ -8,7 +8,8 @@ package enum ProgramText {
     /// kernel can use that memory for something else as soon as no process maps it.
     package static func release() {
         guard let file = fopen("/proc/self/maps", "re") else { return }
-        var (line, capacity) = (UnsafeMutablePointer<CChar>?.none, 0)
+        var line: UnsafeMutablePointer<CChar>?
+        var capacity = 0
         defer {
             free(line)
             fclose(file)

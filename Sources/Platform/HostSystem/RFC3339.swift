@@ -24,8 +24,12 @@ package enum RFC3339 {
             let minute = number(bytes[14..<16]), let second = number(bytes[17..<19])
         else { return nil }
         var time = tm()
-        (time.tm_year, time.tm_mon, time.tm_mday) = (year - 1_900, month - 1, day)
-        (time.tm_hour, time.tm_min, time.tm_sec) = (hour, minute, second)
+        time.tm_year = year - 1_900
+        time.tm_mon = month - 1
+        time.tm_mday = day
+        time.tm_hour = hour
+        time.tm_min = minute
+        time.tm_sec = second
         let whole = Int64(timegm(&time)) * 1_000
         // `timegm` turns 30 February into a day of March. A valid time is written as it was read.
         guard string(milliseconds: whole).utf8.starts(with: bytes[..<19]) else { return nil }

@@ -101,7 +101,8 @@ final class Identity: @unchecked Sendable {
     ) throws(TLSError) {
         try self.init()
         let chain = try Certificates(files.certificate)
-        let (validity, path) = (chain.validity(as: use), files.certificate.path)
+        let validity = chain.validity(as: use)
+        let path = files.certificate.path
         guard now < validity.validUntil else { throw TLSError("\(path) has expired") }
         guard now >= validity.validFrom else { throw TLSError("\(path) is not valid yet") }
         let code = files.certificate.withDatum { certificate in

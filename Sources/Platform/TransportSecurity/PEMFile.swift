@@ -58,7 +58,8 @@ final class PEMFile {
 
     private func occurrences(of mark: String) -> Int {
         let mark = Array(mark.utf8)
-        var (found, offset) = (0, 0)
+        var found = 0
+        var offset = 0
         while offset + mark.count <= count {
             let isMatch = memcmp(bytes.baseAddress! + offset, mark, mark.count) == 0
             if isMatch { found += 1 }

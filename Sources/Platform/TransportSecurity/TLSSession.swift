@@ -59,11 +59,14 @@ package final class TLSSession {
         _ handle: gnutls_session_t, with peer: Peer, _ context: TLSContext,
         admitsAnonymous: Bool = false
     ) throws(TLSError) {
-        (self.handle, self.context, self.peer) = (handle, context, peer)
+        self.handle = handle
+        self.context = context
+        self.peer = peer
         switch peer {
         case .client:
             guard let server = context.credentials.server else { throw TLSError("no certificate") }
-            (identity, inputLimit) = (server, Self.clientHandshakeLimit)
+            identity = server
+            inputLimit = Self.clientHandshakeLimit
             let request =
                 switch context.settings.clientAuthentication {
                 case .required: admitsAnonymous ? GNUTLS_CERT_REQUEST : GNUTLS_CERT_REQUIRE
@@ -72,7 +75,8 @@ package final class TLSSession {
                 }
             gnutls_certificate_server_set_request(handle, request)
         case .server(let hosts):
-            (identity, inputLimit) = (context.credentials.client, Self.serverInputLimit)
+            identity = context.credentials.client
+            inputLimit = Self.serverInputLimit
             // RFC 6066, section 3: addresses are not sent.
             if let name = hosts.first(where: Self.isName) {
                 gnutls_server_name_set(handle, GNUTLS_NAME_DNS, name, name.utf8.count)

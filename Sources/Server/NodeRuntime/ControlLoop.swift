@@ -312,7 +312,8 @@ final class ControlLoop: BusReceiver {
         precondition(isTurnScheduled, "nobody has asked for this turn")
         isTurnScheduled = false
         guard isRunning else { return }
-        let (version, offset) = (topologyInUse, streamOffset)
+        let version = topologyInUse
+        let offset = streamOffset
         engine.keysAreWritten(
             since: data.writingSince, isFull: published.effects.refusesWrites)
         engine.memory(isFull: published.isMemoryFull)
@@ -364,7 +365,8 @@ extension ControlLoop: NodePorts {
     }
 
     func serve(_ request: ForwardedRequest, for origin: QueryOrigin) {
-        let (bound, published) = (NIOLoopBound(self, eventLoop: loop), published)
+        let bound = NIOLoopBound(self, eventLoop: loop)
+        let published = published
         Task {
             let reply = await published.answer(request)
             // A stopped node may have no loop any more.

@@ -60,7 +60,8 @@ struct EventLog {
         case .audited(let record): log.audit(record)
         case .applied(let command, let outcome, let index):
             var fields: Logger.Metadata = ["index": .number(index.rawValue)]
-            (fields["command"], fields["outcome"]) = (.string(command.name), .string(outcome.name))
+            fields["command"] = .string(command.name)
+            fields["outcome"] = .string(outcome.name)
             log.log(level: command.isPeriodic ? .debug : .info, "applied", metadata: fields)
         case .configurationChange(let voters, let learners, let leaving):
             var fields: Logger.Metadata = ["voters": members(voters)]

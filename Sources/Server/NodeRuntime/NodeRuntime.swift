@@ -136,9 +136,14 @@ package final class NodeRuntime: ControlPlane {
         protection: BusProtection? = nil, data: any DataSide, witness: Witness? = nil,
         mustEnd: @escaping @Sendable () -> Void = { _exit(EX_CONFIG) }
     ) async throws -> NodeAddress {
-        let (loop, published, log, counters) = (loop, published, log, busCounters)
+        let loop = loop
+        let published = published
+        let log = log
+        let counters = busCounters
         published.access.setImportPasswords(protection?.ring.importPasswords ?? [])
-        let (stored, recovered, place) = (stored, recovered, directory.place)
+        let stored = stored
+        let recovered = recovered
+        let place = directory.place
         let messages = messages
         let started = try await loop.submit { () -> EventLoopFuture<Started> in
             let bus = NIOLoopBound(
@@ -203,7 +208,10 @@ package final class NodeRuntime: ControlPlane {
     }
 
     private func run(_ control: NIOLoopBound<ControlLoop>) {
-        let (loop, log, published, path) = (loop, log, published, directory.path)
+        let loop = loop
+        let log = log
+        let published = published
+        let path = directory.path
         published.report(LogWriter.Room.enough.condition(nil, at: path))
         let writer = LogWriter(
             directory: directory, log: nodeLog, generation: stored.identity.generation,
@@ -283,7 +291,8 @@ package final class NodeRuntime: ControlPlane {
     /// Notifies the other nodes, finishes what is queued for the disk, and closes everything.
     package func stop() async {
         guard let running = running.withLock({ $0.take() }) else { return }
-        let (control, loop) = (running.control, loop)
+        let control = running.control
+        let loop = loop
         await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
             loop.execute {
                 var waiting: CheckedContinuation<Void, Never>? = continuation

@@ -209,7 +209,8 @@ private final class KeyFileCopy<Storage: Disk & Sendable>: KeyFile {
     deinit { try? disk.remove(name) }
 
     func read(from offset: Int, count: Int) async throws(KeyFilesError) -> [UInt8] {
-        let (name, disk) = (name, disk)
+        let name = name
+        let disk = disk
         return try await onThread { () throws(KeyFilesError) in
             try onDisk { () throws(DiskError) in
                 try disk.read(name, from: offset, count: count)

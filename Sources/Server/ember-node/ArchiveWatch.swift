@@ -22,7 +22,10 @@ final class ArchiveWatch: Sendable {
     private let log: Logger
     private let logged = Mutex(State())
 
-    init(keys: ArchiveKeys?, log: Logger) { (self.keys, self.log) = (keys, log) }
+    init(keys: ArchiveKeys?, log: Logger) {
+        self.keys = keys
+        self.log = log
+    }
 
     /// Runs until the task is cancelled.
     func run(following service: ClusterService) async throws {

@@ -59,7 +59,8 @@ struct BootstrapTokens {
     /// A file that cannot be used gives no token, and still keeps the user `default` off.
     private mutating func refresh() {
         let present = files.filter { access($0, F_OK) == 0 }
-        var (found, failures) = ([SecretHash](), [String]())
+        var found: [SecretHash] = []
+        var failures: [String] = []
         for file in present {
             do { found += try Self.read(file) } catch { failures.append(error.description) }
         }

@@ -15,7 +15,8 @@ enum BuildCommit {
         let file = open(program + ".commit", O_RDONLY | O_CLOEXEC)
         guard file >= 0 else { return nil }
         defer { close(file) }
-        var (built, written) = (stat(), stat())
+        var built = stat()
+        var written = stat()
         guard stat(program, &built) == 0, fstat(file, &written) == 0,
             (built.st_mtim.tv_sec, built.st_mtim.tv_nsec)
                 <= (written.st_mtim.tv_sec, written.st_mtim.tv_nsec)

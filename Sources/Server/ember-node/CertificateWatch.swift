@@ -18,7 +18,9 @@ final class CertificateWatch: Sendable {
     private let trouble = Mutex<String?>(nil)
 
     init(_ context: TLSContext, reportingTo published: PublishedState, log: Logger) {
-        (self.context, self.published, self.log) = (context, published, log)
+        self.context = context
+        self.published = published
+        self.log = log
         context.onHandshakeFailure { client, error, count in
             log.warning(
                 "TLS handshake failed",

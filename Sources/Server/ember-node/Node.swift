@@ -188,7 +188,8 @@ struct Node {
     private func waitForShutdown(
         of service: ClusterService, reloading runtime: NodeRuntime, _ certificates: CertificateWatch
     ) async {
-        let (file, log) = (settings.secretFile, log)
+        let file = settings.secretFile
+        let log = log
         let hasCertificates = !tls.status.certificates.isEmpty
         let interval = Duration.seconds(settings.tlsReloadSeconds)
         let archive = ArchiveWatch(keys: settings.archive.keys, log: log)
@@ -244,7 +245,8 @@ struct Node {
     /// must always have some.
     private func divideDescriptors() -> DescriptorBudget {
         let limit = DescriptorBudget.raiseLimit()
-        let (clients, http) = (settings.resp.connectionLimit, settings.http.connectionLimit)
+        let clients = settings.resp.connectionLimit
+        let http = settings.http.connectionLimit
         let archive = settings.archive.location == nil ? 0 : S3Store.descriptorLimit
         let budget = DescriptorBudget(limit: limit, clients: clients, http: http, archive: archive)
         if budget.clients < clients || budget.http < http {

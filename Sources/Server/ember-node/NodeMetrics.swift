@@ -23,7 +23,8 @@ extension Node {
                 usage.memory.diskRoom = max(0, free / 2)
             }
             let totals = resp.totals
-            (usage.commandCount, usage.clientCount) = (totals.commands, resp.connections)
+            usage.commandCount = totals.commands
+            usage.clientCount = resp.connections
             usage.errorCount = totals.errors.totalWithoutRedirects
             var durations = LatencyHistogram()
             for command in resp.commands { durations.add(command.histogram) }

@@ -133,7 +133,8 @@ enum RESPMetrics {
             "ember_resp_command_duration_seconds", .histogram,
             "Time of the executions of commands, by kind: read, write or other.")
         for kind in CommandStatistics.Kind.allCases {
-            var (histogram, nanoseconds) = (LatencyHistogram(), UInt64(0))
+            var histogram = LatencyHistogram()
+            var nanoseconds = UInt64(0)
             for command in commands where command.kind == kind {
                 histogram.add(command.histogram)
                 nanoseconds &+= command.nanoseconds

@@ -210,7 +210,9 @@ package struct Scenario: Sendable {
         Scenario("last-effects", "primaries die while effects are on their way") { random in
             var plan = Plan(nodeCount: 3)
             plan.drawReplicas(&random)
-            (plan.hasWitness, plan.promisingShare, plan.killsAfterWrites) = (true, 0, true)
+            plan.hasWitness = true
+            plan.promisingShare = 0
+            plan.killsAfterWrites = true
             plan.network.latencyMin = 2_000_000
             return plan
         },

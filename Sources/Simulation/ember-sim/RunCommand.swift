@@ -39,7 +39,8 @@ struct RunCommand: ParsableCommand {
             Mutant.planted = plant.flatMap { Mutant(rawValue: $0) }
             if let plant, Mutant.planted == nil { throw UsageError("there is no bug \(plant)") }
         #endif
-        let (scenario, seed) = (options.scenario, options.seed)
+        let scenario = options.scenario
+        let seed = options.seed
         var sink: (@Sendable (String) -> Void)?
         if trace { sink = { print($0) } }
         let schedule = options.schedule ?? scenario.plan(seed: seed).schedule

@@ -69,7 +69,9 @@ struct Sweep: ParsableArguments {
     /// - Returns: How many failed.
     func run(_ requests: some Sequence<RunRequest>, of scenario: Scenario?) throws -> Int {
         let start = monotonicSeconds()
-        var (runs, events, simulated) = (0, 0, Int64(0))
+        var runs = 0
+        var events = 0
+        var simulated = Int64(0)
         var failures: [Failure] = []
         try WorkerPool(count: Int(jobs)).run(requests) { request, result in
             runs += 1

@@ -61,7 +61,9 @@ final class Member: Sendable {
             guard streams[index].receive() else { return }
             switch index {
             case 0:
-                (answers, isFlushed, isOpen) = (0, false, true)
+                answers = 0
+                isFlushed = false
+                isOpen = true
                 for follower in followers { follower.send(Self.messageByteCount) }
                 requests.writer.send(1)
             case 1: isFlushed = true

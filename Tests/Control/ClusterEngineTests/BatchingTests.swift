@@ -17,7 +17,9 @@ import WireCodec
                     CallID(rawValue: 10_000 + UInt64(number)), .propose(.bumpEpoch(shard)), at: now)
             }
         }
-        var (writes, appends, entries) = (0, 0, 0)
+        var writes = 0
+        var appends = 0
+        var entries = 0
         for action in actions {
             switch action {
             case .persist(let write):

@@ -109,7 +109,8 @@ import WireCodec
         let cluster = VirtualCluster.bootstrapped(3, seed: seed)
         #expect(cluster.convergeVoters(3, standbys: 0))
         let leader = cluster.leaders[0]
-        let (victim, witness) = ((leader + 1) % 3, (leader + 2) % 3)
+        let victim = (leader + 1) % 3
+        let witness = (leader + 2) % 3
         cluster.kill(victim)
         let copy = cluster.nodes[victim].disk
         cluster.start(victim)

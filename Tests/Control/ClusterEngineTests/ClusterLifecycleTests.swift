@@ -7,10 +7,9 @@ import Testing
 @Suite struct ClusterLifecycleTests {
     /// A cluster bootstrapped by its job.
     private func bootstrapped(
-        _ count: Int, seed: UInt64, settings: EngineSettings = EngineSettings(),
-        layout: [SlotSet] = []
+        _ count: Int, seed: UInt64, settings: EngineSettings = EngineSettings()
     ) -> VirtualCluster {
-        .bootstrapped(count, seed: seed, settings: settings, layout: layout)
+        .bootstrapped(count, seed: seed, settings: settings)
     }
 
     @Test(arguments: [1, 3, 5])
@@ -28,20 +27,6 @@ import Testing
             cluster.run(for: .seconds(10)) {
                 cluster.view(0)!.raft.members.count(where: \.isVoter) == (count == 1 ? 1 : count)
             })
-    }
-
-    @Test func `a bootstrap with a layout gives each node what it says`() {
-        let layout = [
-            SlotSet([SlotRange(start: 0, end: 99)!, SlotRange(start: 300, end: 399)!]), SlotSet(),
-            SlotSet([SlotRange(start: 100, end: 299)!]),
-        ]
-        let cluster = bootstrapped(3, seed: 12, layout: layout)
-        let state = cluster.state(0)!
-        for (index, slots) in layout.enumerated() {
-            let node = state.nodes[cluster.nodes[index].disk.identity.node]!
-            #expect(state.slots.slots(of: node.shard) == slots, "node \(index)")
-        }
-        #expect(state.layout.count == 2)
     }
 
     @Test(arguments: [21, 22, 23, 24] as [UInt64])
@@ -145,7 +130,8 @@ import Testing
         let cluster = bootstrapped(3, seed: 61)
         cluster.run(for: .seconds(5))
         let state = cluster.state(0)!
-        let (from, to) = (state.shards[0], state.shards[1])
+        let from = state.shards[0]
+        let to = state.shards[1]
         let slots = SlotSet([state.slots.slots(of: from.id).ranges[0]])
         _ = cluster.answer(0, .propose(.unassignSlots(slots, from: from.id)))
         #expect(cluster.state(0)?.quarantine.isEmpty == false)

@@ -109,7 +109,8 @@ import Testing
 
     @Test func `a node outside the Raft group reports a spec as the leader does`() throws {
         let watched = Watched(seed: 1)
-        let (leader, observer) = (watched.cluster.leaders[0], watched.cluster.observers[0])
+        let leader = watched.cluster.leaders[0]
+        let observer = watched.cluster.observers[0]
         let position = try #require(watched.journal(leader).end.position)
         let spec = ClusterSpec(replicasPerShard: 0)
         _ = watched.cluster.answer(leader, .propose(.automate(.specify(spec))))
@@ -138,7 +139,8 @@ import Testing
 
     @Test func `a node that gets a whole state has a gap, and goes on with the others`() throws {
         let watched = Watched(seed: 2, snapshotThreshold: 10)
-        let (leader, observer) = (watched.cluster.leaders[0], watched.cluster.observers[0])
+        let leader = watched.cluster.leaders[0]
+        let observer = watched.cluster.observers[0]
         let before = watched.journal(observer).end
         let position = try #require(before.position)
         watched.isolate(observer)

@@ -66,7 +66,8 @@ import Testing
     @Test(arguments: [FeatureLevel.unnamed, FeatureLevel(number: 5, release: "0.5.0")])
     func `a node whose log is below the oldest level ends, and records none`(level: FeatureLevel) {
         let cluster = VirtualCluster(nodes: 1, seed: 6)
-        let (founder, address) = (cluster.id(0), cluster.nodes[0].address)
+        let founder = cluster.id(0)
+        let address = cluster.nodes[0].address
         let first: ClusterCommand =
             level == .unnamed
             ? .form(founder: founder, address: address)

@@ -113,7 +113,8 @@ import Testing
     @Test(arguments: [false, true])
     func `a wiped node goes back to its shard unless that is repaired`(isRepaired: Bool) throws {
         var cluster = PlannedCluster("ab ba", spares: "b", ClusterSpec(replicasPerShard: 1))
-        let (former, shard) = (PlannedCluster.id(1), cluster.shard(of: 1).id)
+        let former = PlannedCluster.id(1)
+        let shard = cluster.shard(of: 1).id
         let address = try #require(cluster.state.nodes[former]).address
         cluster.kill(1)
         if isRepaired { cluster.apply(.replicate(PlannedCluster.id(4), shard, expecting: nil)) }

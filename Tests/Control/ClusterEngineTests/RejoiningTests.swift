@@ -37,7 +37,10 @@ import Testing
     func `a removed node comes back with another Raft id, and with the users`(moves: Bool) throws {
         var settings = EngineSettings.brisk
         // It then learns of its removal from a snapshot.
-        if moves { (settings.snapshotThreshold, settings.snapshotTail) = (8, 2) }
+        if moves {
+            settings.snapshotThreshold = 8
+            settings.snapshotTail = 2
+        }
         let cluster = try withRemoved(settings)
         let before = cluster.nodes[3].disk.identity
         _ = cluster.answer(0, .propose(.changeAccess(.putUsers([User(name: "ann")]))))

@@ -320,7 +320,8 @@ final class VirtualCluster {
     func carryOut(_ index: Int) {
         let ports = Ports(cluster: self, index: index)
         guard nodes[index].engine != nil else { return }
-        let (version, offset) = (ports.topologyInUse, ports.streamOffset)
+        let version = ports.topologyInUse
+        let offset = ports.streamOffset
         nodes[index].engine?.takeTurn(whileThreadsUse: version, offset: offset, at: now)
             .carryOut(through: ports)
         turnCount += 1

@@ -82,7 +82,8 @@ import Testing
     }
 
     @Test func `a node under maintenance gets no vote, and one that waits only if voters lack`() {
-        var (three, four) = (nodes(3), nodes(4))
+        var three = nodes(3)
+        var four = nodes(4)
         three[2].maintenance = .waiting
         #expect(converged(configuration([1]), three) == configuration([1, 2, 3]))
         three[2].maintenance = .granted
@@ -246,7 +247,8 @@ import Testing
     @Test func `a failover in three shards of two moves no vote`() {
         for shard in 0..<3 {
             var six = nodes(shards: 3, of: 2)
-            (six[shard].isReplica, six[shard + 3].isReplica) = (true, false)
+            six[shard].isReplica = true
+            six[shard + 3].isReplica = false
             #expect(plan(configuration([1, 2, 3, 4, 5], [6]), six).step == nil)
         }
     }

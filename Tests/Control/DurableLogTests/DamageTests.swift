@@ -110,7 +110,8 @@ struct DamageTests {
         let after = disk[segment]
         #expect(before.count == after.count)
         let changed = after.indices.filter { before[$0] != after[$0] }
-        let (first, last) = try (#require(changed.first), #require(changed.last))
+        let first = try #require(changed.first)
+        let last = try #require(changed.last)
         for missing in first...last where after[missing] != 0 {
             let torn = disk.copy()
             torn[segment][missing] = 0

@@ -28,9 +28,9 @@ import Testing
     }
 
     @Test func `the profiles differ in their timeouts`() {
-        let (wan, lan, local) = (
-            GossipProfile.wan.settings, GossipProfile.lan.settings, GossipProfile.local.settings
-        )
+        let wan = GossipProfile.wan.settings
+        let lan = GossipProfile.lan.settings
+        let local = GossipProfile.local.settings
         #expect(wan.probeTimeout > lan.probeTimeout)
         #expect(lan.probeTimeout > local.probeTimeout)
         #expect(wan.syncInterval > lan.syncInterval)

@@ -290,7 +290,8 @@ import Testing
         let group = Group(voters: [1, 2, 3])
         let leader = group.elect()
         group.run(for: .milliseconds(1_050))
-        var (heartbeats, answers) = (0, 0)
+        var heartbeats = 0
+        var answers = 0
         group.filter = { sender, _ in
             if sender == leader { heartbeats += 1 } else { answers += 1 }
             return true

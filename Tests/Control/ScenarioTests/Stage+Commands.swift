@@ -177,7 +177,8 @@ extension Stage {
     }
 
     private func configure(_ command: StageCommand) throws {
-        let (voters, learners) = (try command.ids("voters"), try command.ids("learners"))
+        let voters = try command.ids("voters")
+        let learners = try command.ids("learners")
         try input(command.id()) { core in
             let position = try core.proposeConfiguration(voters: voters, learners: learners)
             if position == nil { write("already so") }
@@ -204,7 +205,8 @@ extension Stage {
     // MARK: Messages
 
     private func moveMessages(_ command: StageCommand) throws {
-        let (from, to) = (try command.ids("from"), try command.ids("to"))
+        let from = try command.ids("from")
+        let to = try command.ids("to")
         let kinds = command["kind"]?.split(separator: ",").map(String.init)
         var count = try command.number("count") ?? .max
         var moved: [Packet] = []

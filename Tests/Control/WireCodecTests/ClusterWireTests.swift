@@ -110,7 +110,8 @@ import WireSpecimens
             httpPort: 2, busPort: 3)
         let shards = (1...2).map { ShardID(high: $0, middle: 0, low: 0) }
         var slots = SlotMap()
-        let (even, odd) = (everySlot(by: 4, from: 0), everySlot(by: 4, from: 1))
+        let even = everySlot(by: 4, from: 0)
+        let odd = everySlot(by: 4, from: 1)
         slots.assign(even, to: shards[0])
         slots.assign(odd, to: shards[1])
         let former = everySlot(by: 4, from: 2).slots.map {
@@ -240,9 +241,8 @@ import WireSpecimens
         var draw = Draw(seed: 3)
         let states = (0..<20).map { _ in draw.state() }
         #expect(Set(states.map(\.hash64)).count == Set(states).count)
-        let (one, other) = (
-            ShardID(high: 1, middle: 0, low: 0), ShardID(high: 2, middle: 0, low: 0)
-        )
+        let one = ShardID(high: 1, middle: 0, low: 0)
+        let other = ShardID(high: 2, middle: 0, low: 0)
         func hash(_ assign: (inout SlotMap) -> Void) -> UInt64 {
             var slots = SlotMap()
             assign(&slots)

@@ -11,7 +11,7 @@ import WireSpecimens
         let jobs = [
             BootstrapManifest(nodes: nodes, replicasPerShard: 1, keyspace: .databases),
             BootstrapManifest(nodes: nodes, writesSpec: true, keyspace: .databases),
-            BootstrapManifest(nodes: [nodes[0]], layout: [.all], keyspace: .databases),
+            BootstrapManifest(nodes: [nodes[0]], keyspace: .databases),
         ].map { Job(id: JobID(high: 1, low: 1), kind: .bootstrap($0), createdAt: 0, createdBy: "") }
         let layout = ClusterCommand.formation(.layOutDatabases([draw.node(), draw.node()]))
         for entry in [layout] + jobs.map(ClusterCommand.createJob) {
@@ -23,9 +23,12 @@ import WireSpecimens
     @Test(arguments: KeyspaceKind.allCases)
     func `nodes that meet say their keyspace`(keyspace: KeyspaceKind) throws {
         var draw = Draw(seed: 1)
-        var (introduction, status) = (draw.introduction(), FormationStatus(.blank))
-        (introduction.hasAllTypes, introduction.functions) = (true, 0)
-        (introduction.keyspace, status.keyspace) = (keyspace, keyspace)
+        var introduction = draw.introduction()
+        var status = FormationStatus(.blank)
+        introduction.hasAllTypes = true
+        introduction.functions = 0
+        introduction.keyspace = keyspace
+        status.keyspace = keyspace
         let messages: [BusMessage] = [
             .request(id: 1, .introduce(introduction)),
             .request(id: 1, .formation(status, joining: nil)),

@@ -28,13 +28,16 @@ import WireSpecimens
     /// Each has one thing that came with the planner.
     private func plannerStates(at level: FeatureLevel) -> [ClusterState] {
         let plain = state(at: level)
-        var (specified, removed, paused) = (plain, plain, plain)
+        var specified = plain
+        var removed = plain
+        var paused = plain
         specified.automation.spec = spec
         removed.automation.specRevision = 1
         paused.automation.pauses[.autopilot] = AutomationPause(
             .autopilot, reason: "r", createdBy: "test", createdAt: 1, expiresAt: 2)
         let member = ClusterNode(id: node, address: .none, shard: shard)
-        var (labelled, leaving) = (member, member)
+        var labelled = member
+        var leaving = member
         labelled.hostLabel = "a"
         leaving.isLeaving = true
         var tombstone = Tombstone(id: node, revision: 1)

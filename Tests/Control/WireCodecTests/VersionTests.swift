@@ -97,7 +97,8 @@ import WireSpecimens
         #expect(order.level == .seventh)
         var access = ImportAccess(
             of: JobID(high: 1, low: 2), username: nil, password: nil, nodes: [])
-        (access.sentinelUsername, access.sentinelPassword) = ("user", "secret")
+        access.sentinelUsername = "user"
+        access.sentinelPassword = "secret"
         #expect(try ImportAccess(wireBytes: access.wireBytes) == access)
     }
 
@@ -115,12 +116,15 @@ import WireSpecimens
         state.settings = ClusterSettings()
         state.automation = ClusterState(id: cluster).automation
         state.skippedFailovers = OrderedTable()
-        (state.pausedSlots, state.openSlots) = (OrderedTable(), OrderedTable())
+        state.pausedSlots = OrderedTable()
+        state.openSlots = OrderedTable()
         state.jobRecords = ClusterState(id: cluster).jobRecords
-        (state.outages, state.failoverEstimates) = (OrderedTable(), OrderedTable())
+        state.outages = OrderedTable()
+        state.failoverEstimates = OrderedTable()
         state.access = AccessState()
         state.audit = AuditLog()
-        (state.receipts, state.formation) = (OrderedTable(), Formation())
+        state.receipts = OrderedTable()
+        state.formation = Formation()
         state.functions = FunctionTable()
         var writer = WireWriter(appendingTo: state.wireBytes.dropLast())
         writer.varint(2)

@@ -29,8 +29,11 @@ extension Draw {
         state.archive.pending = [PendingRequest(archiveRequests()[int(0...4)], at: counter())]
         state.archive.schedules = OrderedTable(list(0...1) { $0.schedule() })
         var record = ArchiveJobRecord(of: jobID())
-        (record.manifest, record.pending, record.isWriting) = (counter(), fewSlots(), bool())
-        (record.parts, record.counts) = (list(0...1) { $0.part() }, counts())
+        record.manifest = counter()
+        record.pending = fewSlots()
+        record.isWriting = bool()
+        record.parts = list(0...1) { $0.part() }
+        record.counts = counts()
         if bool() { state.jobRecords.archiveJobs = OrderedTable([record]) }
     }
 
@@ -48,14 +51,16 @@ extension Draw {
         var restore = RestoreOrder(reading())
         restore.pattern = optional { $0.bytes(0...9) }
         restore.onConflict = RestoreOrder.Conflict.allCases[int(0...2)]
-        (restore.takesUsers, restore.takesFunctions) = (bool(), bool())
+        restore.takesUsers = bool()
+        restore.takesFunctions = bool()
         restore.takesSettings = bool()
         return [.backup(backup), .verify(reading()), .restore(restore)]
     }
 
     private mutating func archiveSummary() -> ArchiveSummary {
         var summary = ArchiveSummary()
-        (summary.manifest, summary.writer) = (counter(), generator.next())
+        summary.manifest = counter()
+        summary.writer = generator.next()
         summary.closingManifest = counter()
         summary.positions = OrderedTable(
             list(0...2) {
@@ -64,7 +69,8 @@ extension Draw {
             })
         summary.window = optional { $0.time()...Int64.max }
         summary.lastBackupAt = optional { $0.time() }
-        (summary.backupCount, summary.byteCount) = (count(), count())
+        summary.backupCount = count()
+        summary.byteCount = count()
         return summary
     }
 
@@ -101,16 +107,24 @@ extension Draw {
 
     private mutating func part() -> BackupPart {
         var part = BackupPart(generator.next(), in: history())
-        (part.slots, part.half) = (fewSlots(), BackupPart.Half.allCases[int(0...2)])
-        (part.revision, part.offset) = (counter(), counter())
-        (part.keyCount, part.byteCount, part.indexPosition) = (count(), count(), count())
+        part.slots = fewSlots()
+        part.half = BackupPart.Half.allCases[int(0...2)]
+        part.revision = counter()
+        part.offset = counter()
+        part.keyCount = count()
+        part.byteCount = count()
+        part.indexPosition = count()
         return part
     }
 
     private mutating func counts() -> ArchiveCounts {
         var counts = ArchiveCounts()
-        (counts.keyCount, counts.byteCount, counts.createdCount) = (count(), count(), count())
-        (counts.replacedCount, counts.keptCount, counts.expiredCount) = (count(), count(), count())
+        counts.keyCount = count()
+        counts.byteCount = count()
+        counts.createdCount = count()
+        counts.replacedCount = count()
+        counts.keptCount = count()
+        counts.expiredCount = count()
         return counts
     }
 

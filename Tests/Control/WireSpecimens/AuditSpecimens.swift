@@ -5,7 +5,9 @@ extension Draw {
         var record = AuditRecord(
             bool() ? .change : .refusal, at: time(), on: node(), user: text(), address: "h:1",
             action: "", reason: "r", subject: "", detail: "d")
-        (record.id, record.revision, record.count) = (counter(), counter(), counter())
+        record.id = counter()
+        record.revision = counter()
+        record.count = counter()
         return record
     }
 

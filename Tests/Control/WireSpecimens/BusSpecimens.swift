@@ -17,7 +17,10 @@ extension Draw {
             sealedFor: optional { $0.clusterID() }, canAdmit: bool(), isInviting: bool(),
             others: list(0...Introduction.otherLimit) { $0.address() })
         introduction.credentials = bool() ? generator.next() : 0
-        if bool() { (introduction.hasAllTypes, introduction.functions) = (true, generator.next()) }
+        if bool() {
+            introduction.hasAllTypes = true
+            introduction.functions = generator.next()
+        }
         if introduction.functions % 2 == 1 { introduction.keyspace = .databases }
         return introduction
     }
@@ -64,7 +67,8 @@ extension Draw {
 
     private mutating func nodeReport() -> NodeReport {
         var report = NodeReport()
-        (report.release, report.zone) = ("0.4.0", "zone-\(int(0...9))")
+        report.release = "0.4.0"
+        report.zone = "zone-\(int(0...9))"
         report.wallTime = Int64(counter())
         report.failures = list(0...2) {
             NodeReport.Failure(check: "memory", message: "full", since: Int64($0.counter()))

@@ -327,7 +327,8 @@ extension Draw {
             reason: SkippedFailover.Reason.allCases.randomElement(using: &generator)!,
             cause: FailoverAccount.Cause.allCases.randomElement(using: &generator)!,
             candidates: list(0...2) { $0.candidate() }, at: time())
-        (skipped.id, skipped.isAcknowledged) = (counter(), bool())
+        skipped.id = counter()
+        skipped.isAcknowledged = bool()
         return skipped
     }
 

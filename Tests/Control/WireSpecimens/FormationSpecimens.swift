@@ -25,8 +25,11 @@ extension Draw {
         let stages = FormationStatus.Stage.allCases
         var status = FormationStatus(stages[int(0...stages.count - 1)])
         status.digest = generator.next()
-        (status.founderCount, status.replicasPerShard) = (int(0...128), int(0...3))
-        (status.isFounder, status.isClosedByFile, status.hasLeader) = (bool(), bool(), bool())
+        status.founderCount = int(0...128)
+        status.replicasPerShard = int(0...3)
+        status.isFounder = bool()
+        status.isClosedByFile = bool()
+        status.hasLeader = bool()
         if status.digest % 2 == 1 { status.keyspace = .databases }
         status.promise = optional { $0.attempt() }
         return status

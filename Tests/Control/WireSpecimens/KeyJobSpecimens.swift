@@ -13,8 +13,10 @@ extension Draw {
 
     mutating func keyJobPreview() -> KeyJobPreview {
         var result = KeyJobResult()
-        (result.visitedCount, result.matchedCount) = (counter() >> 2, counter() >> 2)
-        (result.changedCount, result.memoryBytes) = (counter() >> 2, counter() >> 2)
+        result.visitedCount = counter() >> 2
+        result.matchedCount = counter() >> 2
+        result.changedCount = counter() >> 2
+        result.memoryBytes = counter() >> 2
         result.samples = list(0...2) { $0.bytes(0...9) }
         if bool() { result.analysis = KeyAnalysis(AnalysisOptions()) }
         return KeyJobPreview(SlotSet(slot()), result)
@@ -33,8 +35,10 @@ extension Draw {
     mutating func keyJobRecord() -> KeyJobRecord {
         var record = KeyJobRecord(of: jobID(), rateLimit: UInt64(int(0...1_000_000)))
         let found = keyJobPreview()
-        (record.pending, record.result) = (found.slots, found.result)
-        (record.isPaused, record.keepsNames) = (bool(), bool())
+        record.pending = found.slots
+        record.result = found.result
+        record.isPaused = bool()
+        record.keepsNames = bool()
         return record
     }
 }

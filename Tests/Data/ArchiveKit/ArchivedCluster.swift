@@ -19,7 +19,9 @@ package final class ArchivedCluster {
     package init(_ formed: TopologyLog = .formed) {
         log = formed
         var sizes = ObjectSizes()
-        (sizes.frameByteCount, sizes.partByteCount, sizes.readByteCount) = (2_048, 8_192, 3_000)
+        sizes.frameByteCount = 2_048
+        sizes.partByteCount = 8_192
+        sizes.readByteCount = 3_000
         location = objects.location(sizes: sizes)
         catalog = Catalog(of: formed.state.id)
         primaries = (0..<3).map { makePrimary(RecordedStream(log.history(of: $0))) }
@@ -97,7 +99,8 @@ package final class ArchivedCluster {
     package func archive() async throws {
         for shard in primaries.indices { try await writeSegments(of: shard) }
         catalog.advance(to: log.state, with: primaries.compactMap(\.archiver.run))
-        (catalog.writer, catalog.time) = (TopologyLog.writer, time)
+        catalog.writer = TopologyLog.writer
+        catalog.time = time
         catalog.prune(for: log.state, at: time)
         try await location.write(catalog)
         log.apply(
@@ -144,7 +147,8 @@ package final class ArchivedCluster {
                 try await save(SlotSet(open.slot), .target, of: open.target, to: folder))
         }
         for part in index.parts { log.apply(.steerArchiveJob(id, .saved(part))) }
-        (index.startedAt, index.finishedAt) = (time, time)
+        index.startedAt = time
+        index.finishedAt = time
         catalog.add(try await location.write(index, to: folder), of: job)
         log.apply(.endJob(id, .succeeded, at: time))
         tick()
@@ -155,10 +159,12 @@ package final class ArchivedCluster {
     private func save(
         _ slots: SlotSet, _ half: BackupPart.Half, of shard: ShardID, to folder: BackupFolder
     ) async throws -> BackupPart {
-        let (primary, state) = (primaries[log.shards.firstIndex(of: shard)!], log.state)
+        let primary = primaries[log.shards.firstIndex(of: shard)!]
+        let state = log.state
         let openRevision = half == .whole ? nil : state.revision(ofOpen: slots.ranges[0].start)
         var part = BackupPart(nextID(), in: primary.stream.history)
-        (part.half, part.revision) = (half, openRevision ?? state.revision)
+        part.half = half
+        part.revision = openRevision ?? state.revision
         part.keyspace = state.settings.keyspace
         primary.follow(state)
         var export = RDBExport(

@@ -16,7 +16,8 @@ package final class ArchivedPrimary {
     init(_ stream: RecordedStream, at location: ArchiveLocation) {
         self.stream = stream
         var settings = StreamArchiver.Settings()
-        (settings.segmentByteLimit, settings.idleByteLimit) = (4_096, 10 * TimeMark.byteCount)
+        settings.segmentByteLimit = 4_096
+        settings.idleByteLimit = 10 * TimeMark.byteCount
         archiver = StreamArchiver(of: stream, to: location, settings)
         var reader = EffectReader()
         var rest = stream.bytes[...]

@@ -108,7 +108,8 @@ import Testing
     /// Seed 22325 of `archive`.
     @Test func `a position that the log has passed meanwhile makes no gap`() async throws {
         let cluster = try await ArchivedCluster.withBase("SET b 1")
-        let (stale, primary) = (cluster.log.state, cluster.primaries[0])
+        let stale = cluster.log.state
+        let primary = cluster.primaries[0]
         cluster.run("SET b 2")
         cluster.tick()
         try await cluster.archive()

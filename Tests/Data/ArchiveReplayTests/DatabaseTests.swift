@@ -24,7 +24,8 @@ import Testing
     ) async throws -> ArchiveReader {
         cluster.tick()
         try await cluster.archive()
-        let (location, catalog) = (cluster.location, cluster.catalog)
+        let location = cluster.location
+        let catalog = cluster.catalog
         let reading = try #require(await location.reading(at: time ?? cluster.time, in: catalog))
         return try await ArchiveReader(
             reading, in: catalog, at: location, settings, seed: 5, into: target,
@@ -99,7 +100,8 @@ import Testing
 
     @Test func `a file has SELECTDB, and is converted for another keyspace`() async throws {
         let cluster = try await makeCluster()
-        let (location, catalog) = (cluster.location, cluster.catalog)
+        let location = cluster.location
+        let catalog = cluster.catalog
         let index = try await location.index(of: catalog.backups[0], in: catalog)
         let generator = RDBGenerator(
             index.parts, of: catalog.folder(of: catalog.backups[0]), in: location, at: 0)
@@ -109,7 +111,8 @@ import Testing
             return try bytes.flatMap { try converted.convert([$0]) }
         }
         func keys(in bytes: [UInt8]) throws -> [String] {
-            var (parser, input) = (RDBStream(of: .databases), InputBytes(bytes))
+            var parser = RDBStream(of: .databases)
+            var input = InputBytes(bytes)
             var keys: [ImportedKey] = []
             while case .key(let key) = try #require(try parser.next(from: &input)) {
                 keys.append(key)

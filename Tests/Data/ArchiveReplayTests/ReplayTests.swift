@@ -101,7 +101,8 @@ import Testing
         #expect(cluster.catalog.reading(of: point) == nil)
         cluster.tick()
         try await cluster.archive()
-        let (catalog, location) = (cluster.catalog, cluster.location)
+        let catalog = cluster.catalog
+        let location = cluster.location
         let backup = ArchiveReading(catalog.backups[0].id, of: catalog.cluster, at: 0)
         for (reading, value) in [(try #require(catalog.reading(of: point)), "2"), (backup, "1")] {
             let reader = try await ArchiveReader(
@@ -121,7 +122,8 @@ import Testing
 
     @Test func `a scratch store far smaller than the keys takes several passes`() async throws {
         let cluster = ArchivedCluster()
-        let (names, value) = ((0..<40).map { "k\($0)" }, String(repeating: "v", count: 2_000))
+        let names = (0..<40).map { "k\($0)" }
+        let value = String(repeating: "v", count: 2_000)
         for name in names.prefix(20) { cluster.run("SET \(name) \(value)") }
         try await cluster.backUp()
         for name in names { cluster.run("APPEND \(name) \(value)") }
@@ -129,7 +131,8 @@ import Testing
         try await cluster.archive()
         let slots = SlotSet(names.map { SlotRange(keySlot($0)) })
         var settings = ArchiveReader.Settings()
-        (settings.scratchByteLimit, settings.batchByteCount) = (20_000, 100)
+        settings.scratchByteLimit = 20_000
+        settings.batchByteCount = 100
         let keys = try await cluster.keys(at: cluster.time, of: slots, settings)
         let lengths = cluster.strings(in: keys).mapValues(\.count)
         #expect(names.map { lengths[$0] } == names.indices.map { $0 < 20 ? 4_000 : 2_000 })
@@ -176,7 +179,8 @@ import Testing
     @Test func `each time of the window is restored after retention and sweeps`() async throws {
         let cluster = try await ArchivedCluster.withBase("SET a 0")
         cluster.log.apply(.configure(SettingsChange(\.archiveWindow, .seconds(1))))
-        var (times, removed) = ([Int64](), [String]())
+        var times: [Int64] = []
+        var removed: [String] = []
         for step in 1...9 {
             cluster.run("APPEND a \(step)")
             times.append(cluster.tick(by: 400))

@@ -9,7 +9,8 @@ import Testing
 typealias Store = EmbeddedKeyspace<UnguardedPartitions>
 
 // At first shard 0 has the keys b and c, and shard 1 has a and d.
-let (slotA, slotB) = (keySlot("a"), keySlot("b"))
+let slotA = keySlot("a")
+let slotB = keySlot("b")
 let usedSlots = SlotSet(["a", "b", "c", "d"].map { SlotRange(keySlot($0)) })
 
 extension ArchivedCluster {
@@ -78,7 +79,8 @@ extension ArchivedCluster {
 extension ArchiveReader {
     /// Also checks that each slot is finished once, and gets no key after that.
     func keys(of slots: SlotSet, matching pattern: String? = nil) async throws -> [ImportedKey] {
-        var (keys, finished) = ([ImportedKey](), SlotSet())
+        var keys: [ImportedKey] = []
+        var finished = SlotSet()
         try await read(slots, matching: pattern.map { Array($0.utf8) }) { batch in
             #expect(!batch.keys.contains { finished.contains($0.slot) })
             #expect(finished.intersection(batch.finished).isEmpty)

@@ -122,7 +122,8 @@ package struct CommandGenerator {
     private mutating func mutate(_ request: inout Request) {
         let odd = Self.oddWords[below(Self.oddWords.count)]
         guard request.count > 1 else { return request.append(odd) }
-        let (position, other) = (1 + below(request.count - 1), 1 + below(request.count - 1))
+        let position = 1 + below(request.count - 1)
+        let other = 1 + below(request.count - 1)
         switch below(8) {
         case 0: request.remove(at: position)
         case 1: request.removeSubrange(position...)

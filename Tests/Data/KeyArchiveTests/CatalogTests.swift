@@ -73,7 +73,8 @@ import Testing
     }
 
     @Test mutating func `a backup that began before a gap does not end that gap`() {
-        let (window, id) = (leader.window, leader.beginBackup())
+        let window = leader.window
+        let id = leader.beginBackup()
         leader.step(silent: [0])
         leader.failOver(0, .gap, at: 5_000)
         leader.step()
@@ -176,7 +177,8 @@ import Testing
 
     @Test mutating func `a manifest with numbers that would overflow is damaged`() async throws {
         leader.catalog.time = .min
-        let (catalog, location) = (leader.catalog, MemoryStore().location())
+        let catalog = leader.catalog
+        let location = MemoryStore().location()
         try await location.write(catalog)
         let error = await #expect(throws: ArchiveError.self) {
             try await location.catalog(of: catalog.cluster)

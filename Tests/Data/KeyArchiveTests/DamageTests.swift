@@ -26,7 +26,8 @@ import WireCodec
     }
 
     @Test mutating func `moments go over the backup before a damaged one`() throws {
-        let (first, second) = (leader.catalog.backups[0], leader.backUp())
+        let first = leader.catalog.backups[0]
+        let second = leader.backUp()
         let window = leader.window
         try damage(second)
         #expect(leader.catalog.base(at: leader.time)?.id == first.id)

@@ -31,8 +31,12 @@ struct Leader {
         let basis = log.state.archive.summary.positions[log.shards[shard]]?.run ?? 0
         var run = StreamRun(
             basis + 1, in: log.history(of: shard), after: catalog.number, basis: basis)
-        (run.origin, run.fork, run.startTime) = (origin, origin == .continuation ? offset : 0, time)
-        (run.start, run.end, run.knownEnd) = (offset, offset, offset)
+        run.origin = origin
+        run.fork = origin == .continuation ? offset : 0
+        run.startTime = time
+        run.start = offset
+        run.end = offset
+        run.knownEnd = offset
         return run
     }
 
@@ -55,7 +59,8 @@ struct Leader {
             runs[shard].byteCount += 10
         }
         catalog.advance(to: log.state, with: runs.filter { $0.segmentCount > 0 })
-        (catalog.writer, catalog.time) = (TopologyLog.writer, time)
+        catalog.writer = TopologyLog.writer
+        catalog.time = time
         catalog.prune(for: log.state, at: time)
         log.apply(
             .archive(.record(catalog.summary, through: catalog.appliedIndex, by: catalog.writer)))
@@ -70,10 +75,12 @@ struct Leader {
         let job = log.state.archiveJob(id)!
         var index = BackupIndex(
             id, of: log.state.id, state: SavedState(bytes: [], wasClosed: false))
-        (index.startedAt, index.finishedAt) = (job.job.createdAt, time)
+        index.startedAt = job.job.createdAt
+        index.finishedAt = time
         for (shard, run) in zip(log.shards, runs) {
             var part = BackupPart(1, in: run.history)
-            (part.slots, part.offset) = (log.state.slots.slots(of: shard), run.knownEnd)
+            part.slots = log.state.slots.slots(of: shard)
+            part.offset = run.knownEnd
             guard !part.slots.isEmpty else { continue }
             index.parts.append(part)
             log.apply(.steerArchiveJob(id, .saved(part)))

@@ -6,7 +6,9 @@ import Testing
 /// Frames of 16 plain bytes, so that a few bytes make several frames, parts and reads.
 let tinySizes = {
     var sizes = ObjectSizes()
-    (sizes.frameByteCount, sizes.partByteCount, sizes.readByteCount) = (16, 100, 30)
+    sizes.frameByteCount = 16
+    sizes.partByteCount = 100
+    sizes.readByteCount = 30
     return sizes
 }()
 
@@ -77,7 +79,8 @@ let tinySizes = {
 
     @Test func `an object may change its folder, but not its name`() async throws {
         let bytes = try await write(3)
-        (store["copy/object"], store["folder/other"]) = (bytes, bytes)
+        store["copy/object"] = bytes
+        store["folder/other"] = bytes
         #expect(try await read("copy/object") == [0, 1, 2])
         await #expect(
             throws: ArchiveError.damaged("folder/other", "has changed since it was written")

@@ -85,7 +85,8 @@ import WireCodec
     }
 
     @Test mutating func `the parts of a backup are garbage only when its job has failed`() {
-        let (earlier, id) = (leader.catalog, leader.beginBackup())
+        let earlier = leader.catalog
+        let id = leader.beginBackup()
         let part = names.backup(id, after: earlier.number).part(1)
         #expect(!earlier.isGarbage(part))
         for _ in 0..<3 { leader.step() }
@@ -98,7 +99,8 @@ import WireCodec
     }
 
     @Test mutating func `things age at most twice as fast as real time`() throws {
-        let (now, year): (Int64, Int64) = (1_800_000_000_000, 365 * 86_400_000)
+        let now: Int64 = 1_800_000_000_000
+        let year: Int64 = 365 * 86_400_000
         #expect(leader.catalog.passTime(.zero, to: now) == now)
         #expect(leader.catalog.passTime(.seconds(1), to: now + year) == now + 2_000)
         // The next leader goes on from there.

@@ -55,9 +55,8 @@ struct ExportTests {
         var plan = BackupPlan(slots: both)
         let node = NodeID(high: 1, middle: 0, low: 0)
         let shard = BackupPlan.Shard(log.shards[0], slots: both, primary: node, replicas: [])
-        let (fetch, location) = (
-            plan.start(in: [shard], openings: [], limit: 1)[0], ArchiveLocation.tiny()
-        )
+        let fetch = plan.start(in: [shard], openings: [], limit: 1)[0]
+        let location = ArchiveLocation.tiny()
         let writer = FetchWriter(fetch, id: 1, to: BackupFolder(), in: location)
         try? stream.withUnsafeBytes { bytes in
             for start in stride(from: 0, to: bytes.count, by: cut) {
@@ -126,7 +125,8 @@ struct ExportTests {
         #expect(pieces.allSatisfy { $0.count < 15_000 })
         let (slots, bytes) = try await self.file(of: Array(pieces.joined()), cut: cut)
         #expect(slots == both)
-        var (check, found) = (FileCheck(slots: both, keyCount: 3), [ImportedKey]())
+        var check = FileCheck(slots: both, keyCount: 3)
+        var found: [ImportedKey] = []
         try check.read(bytes) { found.append($0) }
         try check.finish()
         #expect(
@@ -204,9 +204,8 @@ struct ExportTests {
         }
         var plan = BackupPlan(slots: SlotSet(low))
         let opening = BackupPlan.Opening(of: low, to: log.shards[1], revision: revision)
-        let (fetch, location) = (
-            plan.start(in: shards, openings: [opening], limit: 1)[0], ArchiveLocation.tiny()
-        )
+        let fetch = plan.start(in: shards, openings: [opening], limit: 1)[0]
+        let location = ArchiveLocation.tiny()
         let writer = FetchWriter(fetch, id: 1, to: BackupFolder(), in: location)
         for (source, store) in zip(fetch.sources, [store, target]) {
             let claim = try SlotClaim(
@@ -218,7 +217,8 @@ struct ExportTests {
             #expect(try await writer.endStream() == (source.shard == fetch.shard))
         }
         let file = try await location.file(of: writer.parts)
-        var (check, found) = (FileCheck(slots: SlotSet(low), keyCount: 3), Set<ImportedKey>())
+        var check = FileCheck(slots: SlotSet(low), keyCount: 3)
+        var found = Set<ImportedKey>()
         try check.read(file.bytes) { found.insert($0) }
         try check.finish()
         let expected = [(store, "{b}small"), (target, "{b}list"), (target, "{b}moved")].map {

@@ -63,7 +63,8 @@ private final class ModelCluster {
 
     /// One step of the cluster.
     func step() {
-        let (index, shard) = (draw(Self.slots.count), log.shards[draw(3)])
+        let index = draw(Self.slots.count)
+        let shard = log.shards[draw(3)]
         switch draw(200) {
         case 0..<50: change("\(Self.tags[index])busy\(draw(3))")
         case 50..<110: members[shard]?[1].catchUp(by: 1 + draw(12))

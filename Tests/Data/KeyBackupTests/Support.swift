@@ -54,7 +54,9 @@ extension ArchiveLocation {
     /// A location in memory. Its frames and parts are so small that a few keys need several.
     static func tiny(_ store: MemoryStore = MemoryStore()) -> ArchiveLocation {
         var sizes = ObjectSizes()
-        (sizes.frameByteCount, sizes.partByteCount, sizes.readByteCount) = (200, 500, 700)
+        sizes.frameByteCount = 200
+        sizes.partByteCount = 500
+        sizes.readByteCount = 700
         return store.location(sizes: sizes)
     }
 
@@ -73,7 +75,8 @@ extension [BackupPart] {
 
 /// The keys of a whole RDB file, in their order.
 func keys(inFile bytes: [UInt8]) throws -> [(name: String, value: String, expiry: Int64)] {
-    var (parser, input) = (RDBStream(), InputBytes(bytes))
+    var parser = RDBStream()
+    var input = InputBytes(bytes)
     var keys: [(name: String, value: String, expiry: Int64)] = []
     while case .key(let key) = try #require(try parser.next(from: &input), "the file has no end") {
         let value = try (key.payload ?? []).withUnsafeBytes { try ValuePayload.value(in: $0).bytes }

@@ -53,7 +53,8 @@ import Testing
             }
             let keys = store.dump([Self.name], in: keySlot(Self.name), byteLimit: .max, now: 0).keys
             let sizes = sizes(of: try #require(keys.first).payload)
-            let (estimated, stored) = (try #require(sizes.estimated), try #require(sizes.stored))
+            let estimated = try #require(sizes.estimated)
+            let stored = try #require(sizes.stored)
             #expect(abs(estimated - stored) <= stored / 4, "\(command): \(estimated), \(stored)")
         }
     }

@@ -40,7 +40,8 @@ import Testing
     @Test(arguments: [0, 400])
     func `a slow snapshot does not bring old values of a moved slot back`(delay: Int) throws {
         let world = ImportWorld(seed: 1, shards: 2)
-        (world.faults, world.stalledPort) = (0, world.model.shards[0].port)
+        world.faults = 0
+        world.stalledPort = world.model.shards[0].port
         world.run(steps: 400)
         world.model.move("{0}", to: world.model.shards[1])
         for key in 0..<8 { world.model.set("{0}\(key)", to: key < 4 ? "new" : nil) }

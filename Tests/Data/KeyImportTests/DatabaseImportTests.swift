@@ -30,7 +30,8 @@ import Testing
         for database in 1..<4 { world.model.execute("SET {0}0 \(database)", in: database) }
         world.faults = Int(seed % 2)
         for round in 0..<80 {
-            let (key, other) = ("{0}\(random.next() % 12)", random.next() % 4)
+            let key = "{0}\(random.next() % 12)"
+            let other = random.next() % 4
             let commands = [
                 "SET \(key) \(round)", "SET \(key) \(round)", "SET \(key) \(round)", "DEL \(key)",
                 "MOVE \(key) \(other)", "COPY \(key) {1}\(other) DB \(other) REPLACE",
@@ -168,9 +169,8 @@ import Testing
     }
 
     @Test func `the newest configuration of the sentinels counts`() throws {
-        let (old, new) = try (
-            SentinelReport(naming: 1, epoch: 3), SentinelReport(naming: 2, epoch: 4)
-        )
+        let old = try SentinelReport(naming: 1, epoch: 3)
+        let new = try SentinelReport(naming: 2, epoch: 4)
         var watch = SentinelWatch(sentinelCount: 3)
         watch.update([old, new])
         #expect(watch.primary?.port == 2 && watch.obstacle == nil)

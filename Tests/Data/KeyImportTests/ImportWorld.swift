@@ -84,7 +84,8 @@ final class ImportWorld {
         let all = SlotAssignment(shard: Self.shards[0], slots: SlotSet([.all]))
         _ = state.apply(.assignSlots([all]), at: 3)
         if let databaseCount {
-            (state.settings.keyspace, state.settings.databaseCount) = (.databases, databaseCount)
+            state.settings.keyspace = .databases
+            state.settings.databaseCount = databaseCount
         }
         if merges { cluster["{0}other"] = "kept" }
         beginSession()
@@ -267,7 +268,10 @@ final class ImportWorld {
                 peers[link] = nil
                 links.removeAll { $0 == link }
             case .end(.anew) where !merges:
-                (peers, cluster, links, round) = ([:], [:], [], nil)
+                peers = [:]
+                cluster = [:]
+                links = []
+                round = nil
                 restarts += 1
                 beginSession()
             case .end(let end): self.end = end

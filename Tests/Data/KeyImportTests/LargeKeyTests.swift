@@ -169,7 +169,8 @@ import Testing
         let clients = try Clients(seed: 6, fills: ["HSET {t}hash @ 1"])
         let world = clients.world
         world.run()
-        (world.evictsBefore, world.refusals) = ("HSET", ("RESTORE", .max))
+        world.evictsBefore = "HSET"
+        world.refusals = ("RESTORE", .max)
         clients.write("HSET {t}hash new 1")
         world.run(steps: 100)
         #expect(world.evictsBefore == nil && world.target.storedKeyCount() == 0)

@@ -88,7 +88,8 @@ final class LargeKeyWorld {
             return carryOut(session.opened(link, at: now))
         }
         if let sent = peer.sent {
-            (peer.output, peer.sent) = (peer.output + log[sent...], log.count)
+            peer.output += log[sent...]
+            peer.sent = log.count
         }
         let limit = random.next() % 2 == 0 ? 100 : 100_000
         let bytes = Array(peer.output.prefix(.random(in: 1...limit, using: &random)))

@@ -57,7 +57,8 @@ final class ModelSource {
     // MARK: Changes
 
     func set(_ key: String, to value: String?) {
-        let (owner, importer) = (owners[String(key.prefix(3))]!, importers[String(key.prefix(3))])
+        let owner = owners[String(key.prefix(3))]!
+        let importer = importers[String(key.prefix(3))]
         let shard = owner.keys[key] == nil ? importer ?? owner : owner
         if let value { shard.log("SET", key, value) } else { shard.log("DEL", key) }
         shard.keys[key] = value
@@ -77,7 +78,8 @@ final class ModelSource {
 
     /// A client of a stand-alone source sends a command.
     func execute(_ command: String, in database: Int) {
-        let (shard, words) = (shards[0], command.split(separator: " ").map(String.init))
+        let shard = shards[0]
+        let words = command.split(separator: " ").map(String.init)
         var all = (0..<Self.databaseCount).map { Self.keys(of: $0, in: shard.keys) }
         switch words[0] {
         case "SET": all[database][words[1]] = words[2]
@@ -127,7 +129,8 @@ final class ModelSource {
             return
         }
         guard let key = owner.keys.keys.sorted().first(where: { $0.hasPrefix(tag) }) else {
-            (owners[tag], importers[tag]) = (importer, nil)
+            owners[tag] = importer
+            importers[tag] = nil
             return
         }
         importer.keys[key] = owner.keys.removeValue(forKey: key)
@@ -150,7 +153,8 @@ final class ModelSource {
             shard.commands.removeLast(shard.commands.count - byteCount)
         }
         shard.port += 1
-        (shard.formerHistory, shard.history) = (shard.history, "history-\(shard.port)")
+        shard.formerHistory = shard.history
+        shard.history = "history-\(shard.port)"
     }
 
     // MARK: Replies

@@ -26,7 +26,9 @@ struct RDBSample {
 
 /// Reads a whole file that arrives in pieces of these sizes.
 func items(in file: [UInt8], pieces: [Int]) throws -> [RDBStream.Item] {
-    var (stream, input, items) = (RDBStream(), InputBytes(), [RDBStream.Item]())
+    var stream = RDBStream()
+    var input = InputBytes()
+    var items: [RDBStream.Item] = []
     var start = 0
     for size in pieces + [file.count] {
         let end = min(file.count, start + size)

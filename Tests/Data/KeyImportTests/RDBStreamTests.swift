@@ -137,7 +137,8 @@ import Testing
         throws
     {
         var sample = RDBSample("REDIS0014")
-        let (eight, id) = ([UInt8](repeating: 9, count: 8), [UInt8](repeating: 7, count: 16))
+        let eight = [UInt8](repeating: 9, count: 8)
+        let id = [UInt8](repeating: 7, count: 16)
         let text = sample.string("text")
         func join(_ parts: [UInt8]...) -> [UInt8] { parts.flatMap { $0 } }
         sample.addKey(

@@ -32,7 +32,8 @@ import Testing
         own.store.beginCopy(at: 1_000_000)
         let other = try KeptStore(SimVolume())
         other.send("SET", "{t1}new", "1")
-        var (copy, cursor) = ([UInt8](), SlotCursor())
+        var copy: [UInt8] = []
+        var cursor = SlotCursor()
         _ = other.store.keyspace.copyKeys(
             of: keySlot("t1"), from: &cursor, byteLimit: .max, withGeneration: true, into: &copy)
         _ = try copy.withUnsafeBytes { bytes throws(LinkEnd) in try own.store.apply(copy: bytes) }
@@ -47,7 +48,8 @@ import Testing
 
     @Test(arguments: [false, true])
     func `a replica stands for its files during a copy, and goes back to them`(leads: Bool) throws {
-        let (digest, position) = (own.digest, own.store.position)
+        let digest = own.digest
+        let position = own.store.position
         try beginCopy(from: successor(at: own.store.offset))
         #expect(own.store.completeData(of: KeptStore.shard)?.position == position)
         if leads { own.lead(since: 8) } else { own.store.abandonCopy(in: KeptStore.shard) }
@@ -110,9 +112,9 @@ import Testing
             "HPEXPIRE {t1}hash 9000 FIELDS 1 a", "XREADGROUP GROUP g c STREAMS {t1}stream >",
             "PEXPIRE {t1}list 9000", "DEL {t2}session",
         ]
-        let (former, newer, blank) = (
-            try KeptStore(SimVolume()), try KeptStore(SimVolume()), try KeptStore(SimVolume())
-        )
+        let former = try KeptStore(SimVolume())
+        let newer = try KeptStore(SimVolume())
+        let blank = try KeptStore(SimVolume())
         own.run(common)
         former.run(common + lost)
         newer.run(common + ["RPUSH {t1}list new", "SET {t1}moved new", "SET {t2}session new"])

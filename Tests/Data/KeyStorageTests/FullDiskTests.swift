@@ -94,7 +94,8 @@ import Testing
     @Test func `a base replaces a batch that can never fit`() throws {
         let kept = try primary()
         try #require(try set(0, in: kept))
-        let (before, offset) = (kept.kept, kept.store.offset)
+        let before = kept.kept
+        let offset = kept.store.offset
         for number in 0..<400 { kept.send("SET", "{t0}large", "\(number)" + value) }
         #expect(!kept.writeJournal())
         try kept.flush()

@@ -80,7 +80,8 @@ final class KeptStore: KeyLogHost {
 
     /// The node's cluster has this keyspace. Call it before ``lead(since:isFollowed:)``.
     func use(_ keyspace: KeyspaceKind) {
-        (store.keyspaceKind, database) = (keyspace, keyspace.firstDatabase)
+        store.keyspaceKind = keyspace
+        database = keyspace.firstDatabase
         if keyspace == .databases { store.keyspace.follow(.everySlot(in: keyspace), at: .zero) }
     }
 

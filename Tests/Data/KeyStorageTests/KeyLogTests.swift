@@ -99,7 +99,8 @@ import Testing
         let own = try KeptStore(volume)
         own.lead(since: 1)
         try own.fill(20)
-        let (digest, position) = (own.digest, own.store.position)
+        let digest = own.digest
+        let position = own.store.position
         let other = try KeptStore(SimVolume())
         other.lead(since: 2, isFollowed: true)
         for number in 0..<30 { other.send("SET", "{t1}\(number)", "1") }
@@ -153,7 +154,9 @@ import Testing
             let kept = try KeptStore(volume)
             kept.lead(since: 1)
             try kept.fill(20)
-            let (digest, position, size) = (kept.digest, kept.store.position, kept.log.byteCount)
+            let digest = kept.digest
+            let position = kept.store.position
+            let size = kept.log.byteCount
             volume.operationsUntilCrash = operations == 0 ? nil : operations
             for _ in 0..<10 { try? beginCopy(into: kept) }
             if operations == 0 { #expect(kept.log.byteCount < size + 10_000) }
@@ -170,7 +173,8 @@ import Testing
         let kept = try KeptStore(volume)
         kept.lead(since: 1)
         try kept.fill(20)
-        let (digest, position) = (kept.digest, kept.store.position)
+        let digest = kept.digest
+        let position = kept.store.position
         try beginCopy(into: kept)
         // The end of the first copy and the begin of the second are written together.
         let other = try KeptStore(SimVolume())
@@ -188,7 +192,8 @@ import Testing
 
     /// DESIGN D6: whether a member that comes back has all that it had acknowledged.
     @Test func `a store knows whether its disk may have lost something`() throws {
-        let (here, elsewhere) = (BootPlace(rawValue: 1), BootPlace(rawValue: 2))
+        let here = BootPlace(rawValue: 1)
+        let elsewhere = BootPlace(rawValue: 2)
         func boot(after flushesFirst: Bool, stops: Bool, at place: BootPlace) throws -> Boot {
             let volume = SimVolume()
             let kept = try KeptStore(volume, at: here, flushesFirst: flushesFirst)

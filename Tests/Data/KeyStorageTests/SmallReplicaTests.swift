@@ -53,7 +53,8 @@ import Testing
             if case .connect(let id, _) = effect { link = (id, primary.accept(at: now)) }
         }
         guard let link else { return }
-        var (up, down) = ([UInt8](), [UInt8]())
+        var up: [UInt8] = []
+        var down: [UInt8] = []
         replica.write(link.replica, into: &up, limit: 100_000, at: now)
         primary.receive(up[...], on: link.primary, at: now)
         primary.write(link.primary, into: &down, limit: 100_000, at: now)

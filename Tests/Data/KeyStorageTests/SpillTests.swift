@@ -84,11 +84,13 @@ import Testing
     func `a copy that stands still spills too, and its receiver gets every effect`(isDamaged: Bool)
         throws
     {
-        let (kept, target) = (try start(), try KeptStore(SimVolume()))
+        let kept = try start()
+        let target = try KeptStore(SimVolume())
         target.use(.databases)
         target.lead(since: 1)
         let keyspace = kept.store.keyspace
-        var (cursor, parts) = (SlotCursor(), [UInt8]())
+        var cursor = SlotCursor()
+        var parts: [UInt8] = []
         func copyNext() {
             _ = keyspace.copyKeys(
                 of: Self.slot, from: &cursor, byteLimit: Self.partByteLimit, spillingTo: kept,

@@ -43,7 +43,8 @@ import Testing
 
     /// Up to the first read that gives nothing.
     private func read(_ kept: KeptStore, from start: UInt64 = 1, step: Int = 777) -> [UInt8] {
-        var (bytes, cursor) = ([UInt8](), KeyLogCursor())
+        var bytes: [UInt8] = []
+        var cursor = KeyLogCursor()
         while let history = kept.store.histories?.current,
             let piece = kept.readStream(
                 of: history, from: start + UInt64(bytes.count), byteLimit: step, &cursor)
@@ -134,7 +135,8 @@ import Testing
     func `a copy voids the stream before it, unless it breaks off`(isWhole: Bool) throws {
         let kept = try primary()
         try kept.fill(30)
-        let (stream, histories) = (backlog(of: kept), try #require(kept.store.histories))
+        let stream = backlog(of: kept)
+        let histories = try #require(kept.store.histories)
         kept.store.follow(primaryOf: KeptStore.shard)
         // Another store may have other effects up to the same offset.
         kept.store.beginCopy(at: kept.store.offset)

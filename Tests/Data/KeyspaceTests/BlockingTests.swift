@@ -15,7 +15,9 @@ final class BlockedClient: @unchecked Sendable {
     private(set) var reply = ""
 
     init(_ store: borrowing StoreHarness, _ line: String, byteLimit: Int = .max) {
-        (keyspace, now, replyByteLimit) = (store.keyspace, store.now, store.replyByteLimit)
+        keyspace = store.keyspace
+        now = store.now
+        replyByteLimit = store.replyByteLimit
         waiter = Waiter(isConnected: { self.isConnected }, wake: { self.isWoken = true })
         waiter.byteLimit = byteLimit
         withCommandFrame(line.split(separator: " ").map { Array($0.utf8) }, execute)

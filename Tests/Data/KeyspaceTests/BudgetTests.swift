@@ -43,7 +43,8 @@ import Testing
         let small = store.keyspace.copyByteCount
         #expect(store.send("RENAME", "{a}", longKey) == "+OK\r\n")
         #expect(store.keyspace.copyByteCount < small + 4 * longKey.count)
-        var (cursor, copy) = (SlotCursor(), [UInt8]())
+        var cursor = SlotCursor()
+        var copy: [UInt8] = []
         while !cursor.isAtEnd {
             _ = store.keyspace.copyKeys(of: slot, from: &cursor, byteLimit: 1_024, into: &copy)
         }
@@ -56,7 +57,8 @@ import Testing
     @Test func `the fields of a long key expire in batches`() {
         let harness = makeStore("HSETEX {a} PX # FIELDS 1 f# v", count: 500)
         #expect(harness.send("RENAME", "{a}", longKey) == "+OK\r\n")
-        let (store, tape) = (harness.keyspace, EffectTape())
+        let store = harness.keyspace
+        let tape = EffectTape()
         store.setSink(tape)
         for time: Int64 in 1...502 { _ = store.expireSome(now: 1_700_000_000_000 + time, limit: 9) }
         #expect(store.totalKeyCount() == 0)
@@ -164,9 +166,11 @@ import Testing
     func `a flush is undone, and a running copy goes on`(lines: String) throws {
         let store = makeStore("SET {a}# # EX 1000", count: 200)
         #expect(store.send("SETRANGE", "{a}", "99999", "x") == ":100000\r\n")
-        let (digest, tape) = (store.keyspace.digest(of: slot).digest, EffectTape())
+        let digest = store.keyspace.digest(of: slot).digest
+        let tape = EffectTape()
         store.keyspace.setSink(tape)
-        var (cursor, copy) = (SlotCursor(), [UInt8]())
+        var cursor = SlotCursor()
+        var copy: [UInt8] = []
         _ = store.keyspace.copyKeys(of: slot, from: &cursor, byteLimit: 1_024, into: &copy)
         try #require(!cursor.isAtEnd)
         execute(lines, in: .allSlots, of: store, undoing: true)

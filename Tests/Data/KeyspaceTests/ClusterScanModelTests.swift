@@ -135,7 +135,8 @@ private final class ScannedCluster {
         let (from, to) = open.isReturning ? (open.target, open.source) : (open.source, open.target)
         let left = primaries[from].keys(in: open.slot)
         guard !left.isEmpty else {
-            (owners[open.slot], self.open) = (to, nil)
+            owners[open.slot] = to
+            self.open = nil
             return
         }
         let keys = Array(left.shuffled(using: &random).prefix(open.isReturning ? 15 : 6))

@@ -76,7 +76,8 @@ private final class RunningCopy {
         #expect(offset == source.tape.offset)
         #expect(try reader.apply(part, to: receiver.store) == part.count)
         guard cursor.isAtEnd else { return }
-        (copiedCount, cursor) = (copiedCount + 1, SlotCursor())
+        copiedCount += 1
+        cursor = SlotCursor()
         if self.slot == nil, kind != .migration { receiver.keyspace.take(.replica) }
     }
 
@@ -106,7 +107,8 @@ private final class RunningCopy {
     /// A migration does so after `FLUSHALL`.
     private func beginAgain() {
         receiver.keyspace.removeAll()
-        (copiedCount, cursor) = (0, SlotCursor())
+        copiedCount = 0
+        cursor = SlotCursor()
     }
 }
 
@@ -191,8 +193,10 @@ private final class CopyWorld {
     }
 
     private func expectRestoredValuesAreEqual() throws {
-        let (source, restored) = (primary.server, StoreServer.random(&writer))
-        (source.store.now, restored.store.now) = (0, 0)
+        let source = primary.server
+        let restored = StoreServer.random(&writer)
+        source.store.now = 0
+        restored.store.now = 0
         for key in try source.replies(to: [Request(words: "KEYS", "*")])[0].strings {
             let read = try source.replies(to: ["PTTL", "DUMP"].map { Request(words: $0) + [key] })
             let expiry = read[0].text == "-1" ? "0" : read[0].text
@@ -209,10 +213,12 @@ private final class CopyWorld {
     ) throws {
         let now = source.store.now
         defer { source.store.now = now }
-        (copy.store.now, source.store.now) = (0, 0)
+        copy.store.now = 0
+        source.store.now = 0
         let databases: [Database?] = hasDatabases ? RandomWriter.slots.map { Database($0) } : [nil]
         for database in databases {
-            (copy.store.database, source.store.database) = (database, database)
+            copy.store.database = database
+            source.store.database = database
             // Only the source knows of reads that found nothing. The digests have the stored time.
             let ignoring = ignoring.union(["seen-time"])
             let difference = try copy.firstDifference(from: source, ignoring: ignoring)?.after(

@@ -19,7 +19,8 @@ import Testing
             }
             #expect(!store.send(words).hasPrefix("-"))
         }
-        var (cursor, copy) = (SlotCursor(), [UInt8]())
+        var cursor = SlotCursor()
+        var copy: [UInt8] = []
         while !cursor.isAtEnd {
             _ = store.keyspace.copyKeys(
                 of: keySlot(key), from: &cursor, byteLimit: 1_024, into: &copy)

@@ -54,7 +54,8 @@ private final class Primary: KeyEventSink, @unchecked Sendable {
         var reader = EffectReader()
         let count = try reader.apply(tape.bytes, to: replica)
         #expect(count == tape.bytes.count)
-        let (own, other) = (store.keyspace, replica.keyspace)
+        let own = store.keyspace
+        let other = replica.keyspace
         for slot in (0..<8).map({ HashSlot($0)! }) {
             #expect(own.digest(of: slot).digest == other.digest(of: slot).digest, "\(slot)")
         }
@@ -152,7 +153,8 @@ private final class Primary: KeyEventSink, @unchecked Sendable {
 
     @Test func `a scan finds each key of its database`() {
         for number in 0..<300 { primary.send(number % 2 * 4, "SET k\(number) 1") }
-        var (cursor, found) = ("0", Set<String>())
+        var cursor = "0"
+        var found = Set<String>()
         repeat {
             let words = bulks(primary.store.send("SCAN", cursor))
             cursor = words[0]
@@ -170,7 +172,8 @@ private final class Primary: KeyEventSink, @unchecked Sendable {
     }
 
     @Test func `notifications carry the database`() {
-        let (keyspace, classes) = (primary.store.keyspace, NotificationClasses(letters: "EA")!)
+        let keyspace = primary.store.keyspace
+        let classes = NotificationClasses(letters: "EA")!
         keyspace.reportEvents(to: primary, notifying: classes, tracksKeys: true)
         primary.send(4, "SET a 1; PEXPIRE a 1")
         primary.unit(.allSlots, "SET b 1; SELECT 1; DEL c; SET c 1; FLUSHDB")
@@ -253,7 +256,8 @@ private final class Primary: KeyEventSink, @unchecked Sendable {
 
     @Test(arguments: [false, true])
     func `a large database is not freed under its lock`(sharesPartition: Bool) {
-        let (keyspace, postponed) = (primary.store.keyspace, Postponed())
+        let keyspace = primary.store.keyspace
+        let postponed = Postponed()
         keyspace.forEachPartition { $0.lazyFree = { postponed.work.append(($0, $1)) } }
         if sharesPartition { primary.send(4, "SET other 1") }
         let before = keyspace.bytesUsed()
@@ -289,10 +293,12 @@ private final class Primary: KeyEventSink, @unchecked Sendable {
     }
 
     @Test func `a flush leaves the effects that wait for a copy to another thread`() {
-        let (keyspace, postponed) = (primary.store.keyspace, Postponed())
+        let keyspace = primary.store.keyspace
+        let postponed = Postponed()
         keyspace.forEachPartition { $0.lazyFree = { postponed.work.append(($0, $1)) } }
         for number in 0..<100 { primary.send(0, "SET k\(number) 1") }
-        var (cursor, part) = (SlotCursor(), [UInt8]())
+        var cursor = SlotCursor()
+        var part: [UInt8] = []
         _ = keyspace.copyKeys(of: Database.zero.slot, from: &cursor, byteLimit: 1, into: &part)
         let value = String(repeating: "v", count: 10_000)
         for _ in 0..<30 { _ = primary.store.send("SET", "hot", value) }

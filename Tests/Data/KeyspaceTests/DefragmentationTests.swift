@@ -24,7 +24,8 @@ import Testing
                 _ = store.send(write.split(separator: " ").map { Self.fill($0, with: number) })
             }
         }
-        let (reply, used) = (store.send(line: read), store.keyspace.bytesUsed())
+        let reply = store.send(line: read)
+        let used = store.keyspace.bytesUsed()
         var cursor = DefragmentationCursor()
         var moved: [Int] = []
         while !cursor.isAtEnd, moved.count < 10_000 {

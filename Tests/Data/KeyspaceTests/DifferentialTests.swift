@@ -89,7 +89,8 @@ import Testing
     }
 
     @Test func `the comparison finds data that differ`() throws {
-        let (ours, theirs) = (StoreServer(), StoreServer(seed: 2))
+        let ours = StoreServer()
+        let theirs = StoreServer(seed: 2)
         for server in [ours, theirs] { _ = server.store.send("MSET", "{t}a", "1", "{t}b", "2") }
         #expect(try ours.firstDifference(from: theirs) == nil)
         _ = theirs.store.send("EXPIRE", "{t}b", "5")

@@ -195,7 +195,8 @@ struct TapeText {
     @Test func `a replica applies what its primary did, whatever the time is here`() throws {
         let primary = StoreHarness()
         var replica = StoreHarness(partitionCount: 8, seed: 9)
-        let (tape, copy) = (EffectTape(), EffectTape())
+        let tape = EffectTape()
+        let copy = EffectTape()
         primary.keyspace.setSink(tape)
         replica.keyspace.take(.replica)
         replica.keyspace.setSink(copy)
@@ -290,7 +291,8 @@ struct TapeText {
             write(sizes.count, &primary)
         } while !cursor.isAtEnd
         _ = try reader.apply(Array(tape.bytes[applied...]), to: replica)
-        let (own, others) = (primary.keyspace, replica.keyspace)
+        let own = primary.keyspace
+        let others = replica.keyspace
         #expect(own.digest(of: slot).digest == others.digest(of: slot).digest)
         return sizes
     }
@@ -346,7 +348,8 @@ extension EffectReader {
 extension StoreHarness {
     /// Slots of ``RandomWriter`` whose keys differ; and slot 0 when the number of all keys does.
     func differences(from other: borrowing StoreHarness) -> [HashSlot] {
-        let (own, others) = (keyspace, other.keyspace)
+        let own = keyspace
+        let others = other.keyspace
         let different = RandomWriter.slots.filter {
             own.digest(of: $0).digest != others.digest(of: $0).digest
         }

@@ -18,7 +18,8 @@ import Testing
 
     @Test func `a table and its copies behave as dictionaries do`() {
         var generator = SplitMix64(seed: 1)
-        var (table, model) = (filled(0), Model())
+        var table = filled(0)
+        var model = Model()
         var copies: [(ElementTable, Model)] = []
         // The table grows beyond one page, shrinks to almost nothing, and grows again.
         for step in 0..<12_000 {
@@ -31,12 +32,14 @@ import Testing
             let size = generator.below(8) == 0 ? 235 + generator.below(8) : generator.below(9)
             let value = adds ? [UInt8](repeating: UInt8(step % 256), count: size) : nil
             #expect(table[key] == model[key], "step \(step)")
-            (table[key], model[key]) = (value, value)
+            table[key] = value
+            model[key] = value
             if step % 1_000 == 500 { copies.append((table, model)) }
         }
         for (copy, expected) in copies + [(table, model)] {
             copy.checkInvariants()
-            var (drained, found) = (copy, Model())
+            var drained = copy
+            var found = Model()
             while drained.drain({ found[Array($0)] = Array($1) }) {}
             #expect(copy.count == expected.count)
             #expect(found == expected)
@@ -46,7 +49,9 @@ import Testing
     @Test(arguments: [true, false])
     func `a scan meets all that stays while the table grows or shrinks`(grows: Bool) {
         var table = filled(grows ? 200 : 2_000)
-        var (cursor, seen, next) = (0 as UInt64, Set<[UInt8]>(), 200)
+        var cursor: UInt64 = 0
+        var seen = Set<[UInt8]>()
+        var next = 200
         repeat {
             cursor = table.scan(from: cursor) { name, _ in seen.insert(Array(name)) }
             for number in next..<min(next + 25, 2_000) { table[name(number)] = grows ? [] : nil }
@@ -97,7 +102,8 @@ import Testing
     }
 
     private func scanned(_ table: ElementTable) -> [[UInt8]] {
-        var (cursor, names) = (0 as UInt64, [[UInt8]]())
+        var cursor: UInt64 = 0
+        var names: [[UInt8]] = []
         repeat {
             cursor = table.scan(from: cursor) { name, _ in names.append(Array(name)) }
         } while cursor != 0

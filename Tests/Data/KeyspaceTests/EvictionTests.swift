@@ -57,14 +57,16 @@ import Testing
         for key in hot { _ = store.send("STRLEN", key) }
         store.keyspace.limitMemory(to: store.keyspace.bytesUsed() - 100_000)
         while store.keyspace.evictExcess(in: store.scope) {}
-        let (keptHot, keptCold) = (count(hot, in: store), count(cold, in: store))
+        let keptHot = count(hot, in: store)
+        let keptCold = count(cold, in: store)
         #expect(keptHot >= 195)
         #expect((95...115).contains(keptCold))
     }
 
     @Test func `random eviction gives the keys of large and small slots the same chance`() {
         let store = cache(.allKeysRandom, keyCount: 1_000)
-        let (tagged, spread) = ((0..<400).map { "{a}\($0)" }, (0..<400).map { "k\($0)" })
+        let tagged = (0..<400).map { "{a}\($0)" }
+        let spread = (0..<400).map { "k\($0)" }
         for key in tagged + spread { _ = store.write("SET", key, Self.value) }
         store.keyspace.limitMemory(to: store.keyspace.bytesUsed() - 400_000)
         while store.keyspace.evictExcess(in: store.scope) {}
@@ -196,7 +198,8 @@ import Testing
         store.now += 10 * 60_000
         #expect(store.send("OBJECT", "FREQ", "{k}") == ":\(counter - 10)\r\n")
         var settings = store.keyspace.eviction
-        (settings.logFactor, settings.decayMinutes) = (0, 0)
+        settings.logFactor = 0
+        settings.decayMinutes = 0
         store.keyspace.setEviction(settings)
         _ = store.send("RENAME", "{k}", "{k}2")
         #expect(store.send("OBJECT", "FREQ", "{k}2") == ":\(counter + 1)\r\n")

@@ -13,7 +13,8 @@ import Testing
         private var text = TapeText()
 
         init(isPacked: Bool) {
-            (store.usesOneSlot, store.now) = (true, 1_000)
+            store.usesOneSlot = true
+            store.now = 1_000
             var limits = EncodingLimits()
             if !isPacked { limits.hashEntries = 0 }
             store.keyspace.setEncodingLimits(limits)
@@ -193,7 +194,8 @@ import Testing
 
     @Test(arguments: [true, false])
     func `a promoted replica removes the fields that came as effects`(isPacked: Bool) throws {
-        let (primary, replica) = (Client(isPacked: isPacked), Client(isPacked: !isPacked))
+        let primary = Client(isPacked: isPacked)
+        let replica = Client(isPacked: !isPacked)
         let tape = EffectTape()
         primary.store.keyspace.setSink(tape)
         primary.store.usesOneSlot = false

@@ -78,7 +78,8 @@ import Testing
     func `a scan of a large value goes in steps`(words: [String]) {
         let members = Self.memberLists[2]
         let store = store(members: members)
-        var (cursor, found) = ("0", [String]())
+        var cursor = "0"
+        var found: [String] = []
         repeat {
             let reply = bulks(store.send(words + [cursor, "COUNT", "20"]))
             #expect(reply.count < 100)

@@ -45,7 +45,8 @@ import Testing
     @Test func `a step does not cross all the empty buckets that a deletion has left`() {
         var store = StoreHarness()
         fill(&store, count: 20_000)
-        let (slot, all) = (Database.zero.slot, Array("*".utf8))
+        let slot = Database.zero.slot
+        let all = Array("*".utf8)
         var deletion = KeyJobCursor(KeyJobOrder(.delete, matching: all, in: .zero))
         while store.keyspace.keyCount(in: slot) > 10_000 {
             _ = deletion.step(in: slot, of: store.keyspace, limit: 128, now: store.now)

@@ -21,7 +21,8 @@ import Testing
 
     private func expectRefusal(of lines: [String], count: Int, byteLimit: Int) {
         var store = makeStore(count: count)
-        let (tape, digest) = (EffectTape(), store.keyspace.digest(of: HashSlot(0)!).digest)
+        let tape = EffectTape()
+        let digest = store.keyspace.digest(of: HashSlot(0)!).digest
         store.keyspace.setSink(tape)
         store.replyByteLimit = byteLimit
         for line in lines {

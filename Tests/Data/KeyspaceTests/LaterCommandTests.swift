@@ -16,7 +16,9 @@ import Testing
     ///
     /// - Returns: The effects.
     @discardableResult private func play(_ text: String) throws -> String {
-        let (primary, replica, tape) = (StoreServer(), StoreServer(seed: 2), EffectTape())
+        let primary = StoreServer()
+        let replica = StoreServer(seed: 2)
+        let tape = EffectTape()
         primary.keyspace.setSink(tape)
         for line in text.split(separator: "\n") {
             if let milliseconds = Int64(line) {
@@ -97,7 +99,8 @@ import Testing
 
     @Test(arguments: ["", " 1", "\0"])
     func `SORT refuses a weight that the effect of an older node may have`(text: String) throws {
-        let (store, tape) = (StoreServer(), EffectTape())
+        let store = StoreServer()
+        let tape = EffectTape()
         _ = store.store.send("RPUSH", "{t}l", "2", text)
         #expect(store.store.send("SORT", "{t}l").hasPrefix("-ERR One or more scores"))
         // Another store has only numbers there, and gives the effect.
@@ -166,13 +169,15 @@ import Testing
     }
 
     @Test func `a consumer that polls in vain is seen, and writes nothing`() throws {
-        let (server, tape) = (StoreServer(), EffectTape())
+        let server = StoreServer()
+        let tape = EffectTape()
         server.keyspace.setSink(tape)
         for line in ["XGROUP CREATE s g 0 MKSTREAM", "XREADGROUP GROUP g a STREAMS s >"] {
             _ = server.store.send(line: line)
         }
         let slot = keySlot("s")
-        let (effects, digest) = (tape.bytes, server.keyspace.digest(of: slot).digest)
+        let effects = tape.bytes
+        let digest = server.keyspace.digest(of: slot).digest
         for line in [
             "XREADGROUP GROUP g a STREAMS s >", "XAUTOCLAIM s g a 0 0", "XCLAIM s g a 0 1",
         ] {

@@ -54,7 +54,8 @@ import Testing
     @Test(arguments: [1, 4, -1, -2])
     func `a list equals an array, and its copies stay as they were`(size: Int) {
         var random = SplitMix64(seed: 29)
-        var (list, model) = (makeList(size: size), [[UInt8]]())
+        var list = makeList(size: size)
+        var model: [[UInt8]] = []
         var copy = (list, model)
         for step in 0..<1_200 {
             change(&list, &model, &random)

@@ -57,7 +57,8 @@ private final class NotificationTape: KeyEventSink, @unchecked Sendable {
                 try clock.set(milliseconds: generator.now)
                 let requests = (0..<100).flatMap { _ in Self.steps(for: generator.next()) }
                 let sent = try requests.map { request in
-                    let (reply, version) = (try ours.replies(to: [request])[0], PeerVersion.redis7)
+                    let reply = try ours.replies(to: [request])[0]
+                    let version = PeerVersion.redis7
                     let isLacked = version.lacks(reply, to: request)
                     let steps = [request] + version.followUps(of: request, answered: reply)
                     return (found: tape.take(), steps: isLacked ? [] : steps)
@@ -98,7 +99,8 @@ private final class NotificationTape: KeyEventSink, @unchecked Sendable {
 
     /// The events of each request. The connection has subscribed to all of them.
     private static func events(of requests: [Request], at redis: RedisServer) throws -> [[String]] {
-        let (multi, exec) = (Request(words: "MULTI"), Request(words: "EXEC"))
+        let multi = Request(words: "MULTI")
+        let exec = Request(words: "EXEC")
         var sent = [Request(words: "CLIENT", "REPLY", "OFF")]
         for request in requests {
             sent.append(Request(words: "PUBLISH", "next", ""))

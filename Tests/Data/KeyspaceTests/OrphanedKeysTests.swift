@@ -216,9 +216,11 @@ import Testing
             primary.reassign(from: primary.own, to: primary.other)
             if isDisplaced { primary.reassign(from: primary.other, to: primary.own) }
             primary.follow()
-            var (file, checksum) = ([UInt8](), UInt64(0))
+            var file: [UInt8] = []
+            var checksum = UInt64(0)
             primary.store.keyspace.saveOrphans(hasRoom: { _ in true }) {
-                (file, checksum) = ($0, $1)
+                file = $0
+                checksum = $1
                 return true
             }
             let restored = StoreHarness()

@@ -34,7 +34,8 @@ import Testing
     /// - Returns: The size of the largest one.
     @discardableResult
     private func send(piecesOf payload: [UInt8], to store: borrowing StoreHarness) throws -> Int {
-        var (pieces, largest) = (try ValuePieces(of: Array("k".utf8), payload: payload), 0)
+        var pieces = try ValuePieces(of: Array("k".utf8), payload: payload)
+        var largest = 0
         while var rest = try pieces.next() {
             largest = max(largest, rest.count)
             var parser = RequestParser()
@@ -94,7 +95,8 @@ import Testing
     }
 
     @Test func `malformed collections are refused, and the key stays`() {
-        let (hex, listpack) = (RDBSpecimen.hex, RDBSpecimen.listpack)
+        let hex = RDBSpecimen.hex
+        let listpack = RDBSpecimen.listpack
         func blob(_ text: String) -> [UInt8] { RDBSpecimen.blob(hex(text)) }
         let cases: [(String, UInt8, [UInt8])] = [
             ("no items", 1, [0]), ("no members", 20, listpack("")),

@@ -47,7 +47,8 @@ import Testing
         let store = StoreHarness()
         let item = String(repeating: "x", count: 1_000)
         for _ in 0..<200 { _ = store.send("RPUSH", "{t}from", item) }
-        var (file, pieceCount) = (RDBFile(now: 1), 0)
+        var file = RDBFile(now: 1)
+        var pieceCount = 0
         store.keyspace.copyKeys(of: keySlot("t"), to: &file) { _ in
             pieceCount += 1
             _ = store.send("LMOVE", "{t}from", "{t}to", "RIGHT", "LEFT")
@@ -63,7 +64,9 @@ import Testing
         let store = StoreHarness()
         _ = store.send("SET", "before", "1")
         for _ in 0..<200 { _ = store.send("RPUSH", "list", String(repeating: "x", count: 1_000)) }
-        var (file, bytes, pieceCount) = (RDBFile(now: 1), [UInt8](), 0)
+        var file = RDBFile(now: 1)
+        var bytes: [UInt8] = []
+        var pieceCount = 0
         store.keyspace.copyKeys(of: keySlot("before"), to: &file) { _ in }
         var expected = file
         store.keyspace.copyKeys(of: keySlot("list"), to: &file) { file in

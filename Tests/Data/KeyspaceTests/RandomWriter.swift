@@ -35,7 +35,8 @@ struct RandomWriter {
         defragment(Self.slots[index], of: store)
         if store.database != nil {
             // All databases have keys of the same names.
-            (store.database, generator.tag) = (Database(Self.slots[index]), Self.tags[0])
+            store.database = Database(Self.slots[index])
+            generator.tag = Self.tags[0]
             if below(12) == 0 { return runUnitOfDatabases(on: store) }
         }
         switch below(80) {
@@ -43,7 +44,8 @@ struct RandomWriter {
         case 1: _ = store.keyspace.expireSome(now: store.now, limit: 3)
         case 2: generator.chooseRows()
         case 3, 4, 5, 6:
-            let (slot, database) = (Self.slots[index], store.database)
+            let slot = Self.slots[index]
+            let database = store.database
             let requests = (0...below(4)).map { _ in next() }
             _ = store.unit(
                 .slot(slot), requests.filter { Self.routing($0, in: database) == .slot(slot) })
@@ -81,7 +83,8 @@ struct RandomWriter {
     /// Most of these scripts are undone. No copy and no replica may show a trace of them.
     private mutating func runScript(in slot: HashSlot, on store: borrowing StoreHarness) {
         let unit = ScriptUnit(store.keyspace.partitions)
-        let (now, database) = (store.now, store.database)
+        let now = store.now
+        let database = store.database
         var reply = ReplyWriter(capacity: 256)
         unit.hold(below(4) == 0 ? .allSlots : .slot(slot))
         for request in (0...below(6)).map({ _ in next() })

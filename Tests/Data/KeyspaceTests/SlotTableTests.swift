@@ -142,7 +142,8 @@ import Testing
         let store = StoreHarness()
         let lasting = (0..<300).map { "{t}k\($0)" }
         for key in lasting { _ = store.send("SET", key, "v") }
-        var (shown, cursor) = ([String](), UInt64(0))
+        var shown: [String] = []
+        var cursor = UInt64(0)
         for turn in 0..<1_000 {
             let page = store.keyspace.keys(in: slot, from: cursor, limit: 20, byteLimit: .max)
             #expect(page.keys.count == 20 || page.next == 0)

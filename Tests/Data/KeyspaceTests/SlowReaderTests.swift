@@ -20,7 +20,8 @@ import Testing
         let store = makeStore()
         store.keyspace.setEviction(EvictionSettings(policy: policy))
         store.keyspace.limitMemory(to: 8 << 20)
-        var (cursor, part) = (SlotCursor(), [UInt8]())
+        var cursor = SlotCursor()
+        var part: [UInt8] = []
         _ = store.keyspace.copyKeys(of: slot, from: &cursor, byteLimit: 1, into: &part)
         #expect(!store.keyspace.isUrgent(cursor))
         var peak = 0
@@ -71,7 +72,8 @@ import Testing
     func `the writes of a script end a copy only if they stay`(isUndone: Bool) {
         let store = makeStore()
         store.keyspace.setUsualCatchUp(byteCount: 1_000)
-        var (cursor, part) = (SlotCursor(), [UInt8]())
+        var cursor = SlotCursor()
+        var part: [UInt8] = []
         _ = store.keyspace.copyKeys(of: slot, from: &cursor, byteLimit: 1, into: &part)
         let unit = ScriptUnit(store.keyspace.partitions)
         let now = store.now

@@ -11,9 +11,8 @@ import Testing
         let host = TestHost()
         for script in scripts {
             let request = ["EVAL", script, "1", "key", "100", "60"].map { Array($0.utf8) }
-            let (ours, theirs) = (
-                host.bytes(of: script, version: version), try redis.replies(to: [request])
-            )
+            let ours = host.bytes(of: script, version: version)
+            let theirs = try redis.replies(to: [request])
             let texts = [ours, theirs].map { String(decoding: $0.prefix(300), as: UTF8.self) }
             let isEqual = ours == theirs
             #expect(isEqual, "\(script): \(texts)")

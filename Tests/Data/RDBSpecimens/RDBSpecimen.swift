@@ -120,7 +120,8 @@ extension RDBSpecimen {
         let node = listpack("02 00 01 8166 00 02 00 00 8176 04 00 01 00 01 8167 8177 06")
         let entries = [[1], blob(id), node, [2, 2, 1]].flatMap(\.self)
         let time = hex("0068e5cf8b010000")
-        let (counters, name): ([UInt8], [UInt8]) = ([1, 1, 0, 0, 2], [1, 1, 0x67, 1, 1])
+        let counters: [UInt8] = [1, 1, 0, 0, 2]
+        let name: [UInt8] = [1, 1, 0x67, 1, 1]
         let pending = [[1], id, time, [1, 1], string("c"), time].flatMap(\.self)
         let third = [entries, counters, name, [1], pending, time, [1], id].flatMap(\.self)
         let producers = hex("4064 4064 00 00 00")
@@ -152,7 +153,8 @@ extension RDBSpecimen {
 
     /// A string of a file, of up to 16,383 bytes.
     package static func blob(_ bytes: [UInt8]) -> [UInt8] {
-        let (high, low) = (UInt8(bytes.count >> 8), UInt8(bytes.count & 0xFF))
+        let high = UInt8(bytes.count >> 8)
+        let low = UInt8(bytes.count & 0xFF)
         return (bytes.count < 64 ? [low] : [0x40 | high, low]) + bytes
     }
 
@@ -163,7 +165,8 @@ extension RDBSpecimen {
     }
 
     package static func ziplist(_ items: [[UInt8]]) -> [UInt8] {
-        var (body, previous) = ([UInt8](), 0)
+        var body: [UInt8] = []
+        var previous = 0
         for item in items {
             let size = previous < 254 ? [UInt8(previous)] : [254] + number(previous, byteCount: 4)
             body += size + item

@@ -64,7 +64,8 @@ import Testing
                 return
             }
             since += 1
-            (deposed, primary) = (primary, next)
+            deposed = primary
+            primary = next
             world.lead(next, since: since, to: [0, 1, 2].filter { $0 != deposed })
         }
 

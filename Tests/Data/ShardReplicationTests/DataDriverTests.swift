@@ -143,7 +143,8 @@ final class DrivenNode: DataPorts {
     @Test func `a full link goes back to the data thread, until it has caught up`() throws {
         let (primary, replica) = linked()
         acknowledgeWrite(at: primary)
-        (primary.takesBytes, primary.wakeCount) = (false, 0)
+        primary.takesBytes = false
+        primary.wakeCount = 0
         acknowledgeWrite(at: primary)
         let count = primary.output.count
         acknowledgeWrite(at: primary)
@@ -269,7 +270,8 @@ final class DrivenNode: DataPorts {
 
     @Test func `a wait for flushes counts devices, and not acknowledgements`() {
         let (primary, replica) = linked()
-        let (own, other) = (ManualDisk(), ManualDisk())
+        let own = ManualDisk()
+        let other = ManualDisk()
         for (node, disk) in [(primary, own), (replica, other)] {
             node.disk = disk
             node.driver.store.log.withBacklog { $0.journal = StoreJournal() }

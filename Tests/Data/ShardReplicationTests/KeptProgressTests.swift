@@ -41,7 +41,8 @@ import WireCodec
     @Test func `a replica acknowledges what its disk has, and says so when there is more`() {
         let disk = HeldDisk()
         let world = shard(disk)
-        let (primary, replica) = (world.nodes[0].replicator, world.nodes[1].replicator)
+        let primary = world.nodes[0].replicator
+        let replica = world.nodes[1].replicator
         primary.hasWaitingWrites = true
         let before = primary.store.offset
         world.nodes[0].send("SET", "key", "1")

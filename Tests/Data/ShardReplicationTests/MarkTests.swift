@@ -137,7 +137,8 @@ private final class Answers<Value: Sendable>: Sendable {
         node.send("SET", "a", "1")
         node.driver.handle(.archiveStream(nil), at: node.now)
         node.pass(milliseconds: 100)
-        let (mark, count) = (node.lastMark, node.ports.deadlines.count)
+        let mark = node.lastMark
+        let count = node.ports.deadlines.count
         node.send("FLUSHALL")
         node.pass(milliseconds: 2_000)
         #expect(node.lastMark == mark && node.ports.deadlines.count == count && node.status == nil)
@@ -186,7 +187,8 @@ private final class Answers<Value: Sendable>: Sendable {
 
     @Test func `the flush of a database has its mark, also if another mark takes its time`() {
         let node = MarkedNode()
-        (node.keyspace, node.revision) = (.databases, 6)
+        node.keyspace = .databases
+        node.revision = 6
         let store = node.driver.store
         node.pass(milliseconds: 1_000)
         let database = Database(1)!

@@ -42,7 +42,8 @@ import Testing
         let primary = world.nodes[0].replicator
         var request: [UInt8] = []
         request.add(.request(try #require(primary.replicas.first?.replica)))
-        let (older, newer) = (primary.accept(at: world.now), primary.accept(at: world.now))
+        let older = primary.accept(at: world.now)
+        let newer = primary.accept(at: world.now)
         for link in [newer, older] { primary.receive(request[...], on: link, at: world.now) }
         #expect(primary.replicas.map(\.id) == [newer])
     }
@@ -129,7 +130,8 @@ import Testing
         let value = String(repeating: "v", count: 1_000)
         for index in 0..<2_000 { world.nodes[0].send("SET", "key\(index)", value) }
         world.lead(0, since: 1)
-        var (memory, isComplete) = (0, false)
+        var memory = 0
+        var isComplete = false
         for index in 0..<2_000 where !isComplete {
             for offset in 0..<10 { world.nodes[0].send("SET", "key\(index + offset)", value) }
             world.pass(.milliseconds(10), limit: limit)
@@ -187,7 +189,8 @@ import Testing
     @Test(arguments: [false, true])
     func `a paused replica takes the answer on its way, unless that is a copy`(isCopy: Bool) {
         let world = shard(backlog: 30_000)
-        let (primary, replica) = (world.nodes[0].replicator, world.nodes[1].replicator)
+        let primary = world.nodes[0].replicator
+        let replica = world.nodes[1].replicator
         let before = replica.store.offset
         world.cutAll()
         let value = String(repeating: "v", count: 1_000)
@@ -205,7 +208,8 @@ import Testing
 
     @Test func `a replica quiesces at an offset, and resumes by itself`() {
         let world = shard()
-        let (primary, replica) = (world.nodes[0].replicator, world.nodes[1].replicator)
+        let primary = world.nodes[0].replicator
+        let replica = world.nodes[1].replicator
         world.nodes[0].send("SET", "key1", "before")
         let target = primary.store.offset
         replica.quiesce(at: target, now: world.now)
@@ -223,7 +227,8 @@ import Testing
 
     @Test func `a replica takes what a dead primary had sent`() {
         let world = shard()
-        let (primary, replica) = (world.nodes[0].replicator, world.nodes[1].replicator)
+        let primary = world.nodes[0].replicator
+        let replica = world.nodes[1].replicator
         world.nodes[0].send("SET", "key1", "last")
         let end = primary.store.offset
         replica.quiesce(now: world.now)
@@ -323,7 +328,8 @@ import Testing
 
     @Test func `a large slot is compared in steps, as it was at one offset`() {
         let world = shard()
-        let (primary, item) = (world.nodes[0], String(repeating: "x", count: 4_000))
+        let primary = world.nodes[0]
+        let item = String(repeating: "x", count: 4_000)
         for _ in 0..<150 { primary.send("RPUSH", "list", item) }
         #expect(world.converge(0))
         primary.replicator.verify(at: world.now)

@@ -207,7 +207,8 @@ private final class RestoredShard {
     @Test func `calls are written in their order, in turns with the timer between them`() throws {
         let payload = string("k").payload
         let keys = (0..<2_500).map { ImportedKey(Array("k\($0)".utf8), payload: payload) }
-        let (first, second) = (shard.begin(keys), shard.begin([string("k0")], replacing: false))
+        let first = shard.begin(keys)
+        let second = shard.begin([string("k0")], replacing: false)
         #expect(shard.keyspace.totalKeyCount() == 1_024)
         #expect(shard.primary.deadlines.last == shard.now.advanced(by: .microseconds(200)))
         #expect(try shard.counts(first) == [2_500, 0, 0, 0])
@@ -231,7 +232,8 @@ private final class RestoredShard {
     }
 
     private func set(_ obstacle: Obstacle, _ isSet: Bool) {
-        let (serving, keyspace) = (shard.serving, shard.keyspace)
+        let serving = shard.serving
+        let keyspace = shard.keyspace
         switch obstacle {
         case .lease:
             serving.publishLease(until: Instant(nanoseconds: isSet ? 0 : .max), orWaitUntil: .zero)
@@ -296,7 +298,8 @@ private final class RestoredShard {
         #expect(ValuePieces.areNeeded(for: large))
         #expect(try shard.counts(shard.begin([large])) == [1, 0, 0, 0])
         shard.tick()
-        let (expected, slot) = (TestNode(9, boot: 1, backlog: 1_000), keySlot("k"))
+        let expected = TestNode(9, boot: 1, backlog: 1_000)
+        let slot = keySlot("k")
         let dumped = DumpedKey(large.name, payload: large.payload!, expiry: large.expiry)
         #expect(expected.keyspace.restore(dumped, in: slot, replaces: true, now: start) == nil)
         for node in [shard.primary.node, shard.replica.node] {
@@ -396,7 +399,8 @@ private final class RestoredShard {
             if isDiskFirst { disk.flushed = disk.requested }
             shard.tick()
             #expect(answers.all == [])
-            (shard.isLinked, disk.flushed) = (true, disk.requested)
+            shard.isLinked = true
+            disk.flushed = disk.requested
             shard.tick()
             #expect(answers.all == [true])
         }
@@ -411,7 +415,8 @@ private final class RestoredShard {
         let first = stage(largeList())
         shard.isLinked = false
         shard.send("SET", "a", "1")
-        let (second, secured) = (shard.begin([string("b")]), shard.secure())
+        let second = shard.begin([string("b")])
+        let secured = shard.secure()
         let driver = shard.primary.driver!
         let replica = ReplicationAssignment(
             .replica(of: TestNode.id(2)), of: ShardWorld.shard, since: 5, as: driver.replicator.boot

@@ -166,14 +166,14 @@ final class ShardWorld {
     /// Moves up to `limit` bytes in each direction of a connection.
     func transfer(_ index: Int, limit: Int) {
         var wire = wires[index]
-        let (replica, primary) = (
-            nodes[wire.replica.node].replicator, nodes[wire.primary.node].replicator
-        )
+        let replica = nodes[wire.replica.node].replicator
+        let primary = nodes[wire.primary.node].replicator
         replica.write(wire.replica.link, into: &wire.up, limit: Self.room, at: now)
         if wire.down.count < Self.room {
             primary.write(wire.primary.link, into: &wire.down, limit: Self.room, at: now)
         }
-        let (up, down) = (wire.up.prefix(limit), wire.down.prefix(limit))
+        let up = wire.up.prefix(limit)
+        let down = wire.down.prefix(limit)
         wire.up.removeFirst(up.count)
         wire.down.removeFirst(down.count)
         wires[index] = wire

@@ -182,7 +182,9 @@ import WireCodec
             primary = candidates[below(candidates.count)]
             since += 1
             failoverCount += 1
-            (inSync, entries, pending) = ([name(primary)], [], [])
+            inSync = [name(primary)]
+            entries = []
+            pending = []
             expectPromises()
             world.restart(former)
             members[former] = member(former)
@@ -213,7 +215,8 @@ import WireCodec
         let run = Run(nodes: 2, seed: 20, .refuse)
         while run.rules[0] == .all || run.inSync.count < 2 { run.step() }
         run.isWriting = false
-        let (world, member) = (run.world, run.members[0])
+        let world = run.world
+        let member = run.members[0]
         world.nodes[0].send("SET", "key", "1")
         let request = QuiesceRequest(shard: ShardWorld.shard, primarySince: 1, target: nil)
         #expect(member.quiesce(request, at: world.now))

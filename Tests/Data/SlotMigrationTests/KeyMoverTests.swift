@@ -317,7 +317,8 @@ final class OpenSlotPair {
         let key = DumpedKey(Array("{a}1".utf8), payload: [], expiry: 0)
         let reply = KeyReply.fetched(
             Array(repeating: key, count: count), answered: 0, isEmpty: isEmpty)
-        var (link, bytes) = (KeyLink(at: .zero), [UInt8]())
+        var link = KeyLink(at: .zero)
+        var bytes: [UInt8] = []
         link.send(.reply(reply, pair.slot, opening: 1))
         link.write(into: &bytes, limit: .max)
         #expect(throws: LinkEnd.self) { try link.receive(bytes, at: .zero) }

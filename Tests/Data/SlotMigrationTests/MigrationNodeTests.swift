@@ -102,7 +102,8 @@ private func reply(_ text: String) -> MigrationNode.Outcome { .reply(Array(text.
     func `no write is lost while a slot goes there and back`(cutAtStep: Int?) throws {
         let pair = Pair()
         for number in 0..<100 { _ = pair.send("SET", "{tag}\(number)", "value", to: 0) }
-        var (count, waitCount) = (0, 0)
+        var count = 0
+        var waitCount = 0
         for source in [0, 1] {
             let plan = pair.move(SlotSet(slot), from: source)
             #expect(pair.nodes[source].progress.map(\.target) == [pair.shard(1 - source)])

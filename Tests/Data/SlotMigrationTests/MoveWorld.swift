@@ -280,7 +280,8 @@ final class MoveWorld {
             movers[end.node].write(end.link, into: &wire.up, limit: 100_000, at: now)
         }
         movers[wire.target.node].write(wire.target.link, into: &wire.down, limit: 1_000, at: now)
-        let (up, down) = (wire.up.prefix(limit), wire.down.prefix(limit))
+        let up = wire.up.prefix(limit)
+        let down = wire.down.prefix(limit)
         wire.up.removeFirst(up.count)
         wire.down.removeFirst(down.count)
         wires[index] = wire

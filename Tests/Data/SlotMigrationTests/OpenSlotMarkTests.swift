@@ -45,7 +45,8 @@ import Testing
 
     /// Checks the last arrival of a key against its last removal at the other node.
     private func expectCovered(_ key: String, from: Int, to: Int, of pair: OpenSlotPair) throws {
-        let (sender, receiver) = (units(at: from, of: pair), units(at: to, of: pair))
+        let sender = units(at: from, of: pair)
+        let receiver = units(at: to, of: pair)
         let removal = try #require(
             sender.lastIndex { $0.text.contains("DEL") && $0.text.contains(key) })
         let arrival = try #require(
@@ -109,7 +110,8 @@ import Testing
         let time = Int64(littleEndianBytes: Array("FLUSHALL".utf8))
         let unit = TimeMark(.periodic, at: time, revision: 0x0A0D).unit
         for cut in unit.indices {
-            var (filter, output) = (EffectFilter(for: .all), [UInt8]())
+            var filter = EffectFilter(for: .all)
+            var output: [UInt8] = []
             for part in [unit[..<cut], unit[cut...]] {
                 part.withUnsafeBytes { filter.pass($0, into: &output) }
             }

@@ -79,7 +79,8 @@ struct FormerOwners {
         var violations: [Int] = []
         for index in 0..<HashSlot.count {
             guard let slot = HashSlot(index) else { continue }
-            let (old, new) = (before.slots.owner(of: slot), after.slots.owner(of: slot))
+            let old = before.slots.owner(of: slot)
+            let new = after.slots.owner(of: slot)
             guard old != new else { continue }
             if let new {
                 if let former = owners[index], former.shard != new { violations.append(index) }

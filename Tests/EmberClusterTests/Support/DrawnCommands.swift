@@ -178,7 +178,8 @@ extension Draw {
         if let job = state.jobs.last, int(0...5) == 0 {
             return .steerMigration(job.id, MigrationOptionsChange(isPaused: int(0...2) == 0))
         }
-        let (source, target) = (someShard(state), someShard(state))
+        let source = someShard(state)
+        let target = someShard(state)
         let held = state.slots.slots(of: source)
         guard let job = state.jobs.last, job.status == .running,
             case .migration(let plan) = job.kind,

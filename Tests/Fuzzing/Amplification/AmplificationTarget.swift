@@ -97,7 +97,8 @@ enum AmplificationTarget: FuzzTarget {
     }
 
     private static func checkCopy(of node: MeasuredNode) throws(Flaw) {
-        let (size, estimate) = (node.keyByteCount, node.keyspace.copyByteCount)
+        let size = node.keyByteCount
+        let estimate = node.keyspace.copyByteCount
         let start = threadNanoseconds()
         let (byteCount, digest) = try node.copy()
         let cost = Cost(effects: byteCount, nanoseconds: threadNanoseconds() - start)

@@ -121,7 +121,8 @@ struct LargeRequests {
     }
 
     private mutating func groups(of key: [UInt8], reading count: Int) -> [Request] {
-        let (group, consumer) = (name("g"), name("c0"))
+        let group = name("g")
+        let consumer = name("c0")
         let create: Request = Request(words: "XGROUP", "CREATE") + [key, group, Array("0".utf8)]
         var read = Request(words: "XREADGROUP", "COUNT", "\(count)", "GROUP")
         read += [group, consumer, Array("STREAMS".utf8), key, Array(">".utf8)]

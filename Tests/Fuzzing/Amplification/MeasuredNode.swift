@@ -31,7 +31,8 @@ final class MeasuredNode: ScriptThread {
     private static let table: CommandTable = {
         var eval = CommandSpec(
             "eval", -3, .noScript, keys: [.counted(at: 2, .readWrite)], .scripting)
-        (eval.script, eval.inTransaction) = (.source, .inUnit)
+        eval.script = .source
+        eval.inTransaction = .inUnit
         let containers = CommandTable.standard.all.filter { !$0.id.isExecutedByKeyspace }
         return CommandTable(serverCommands: containers + [eval])
     }()
@@ -130,7 +131,9 @@ final class MeasuredNode: ScriptThread {
 
     func measure(_ work: () -> Void) -> Cost {
         replyByteCount = 0
-        let (offset, used, start) = (meter.offset, keyByteCount, threadNanoseconds())
+        let offset = meter.offset
+        let used = keyByteCount
+        let start = threadNanoseconds()
         work()
         return Cost(
             effects: Int(meter.offset - offset), reply: replyByteCount, memory: keyByteCount - used,

@@ -54,7 +54,9 @@ enum ArchiveTarget: FuzzTarget {
             cluster.tick()
             try? await cluster.archive()
         }
-        let (objects, state, time) = (cluster.objects, cluster.log.state, cluster.time - 50)
+        let objects = cluster.objects
+        let state = cluster.log.state
+        let time = cluster.time - 50
         try? objects.remove((1..<cluster.catalog.number).map(cluster.catalog.names.manifest))
         return (try? await keys(at: time, in: objects.location())).map {
             Sample(objects: objects, state: state, time: time, keys: $0)
@@ -63,7 +65,8 @@ enum ArchiveTarget: FuzzTarget {
 
     static func run(_ random: inout SplitMix64) throws(Flaw) {
         guard let sample, sample.keys.count == 4 else { throw Flaw("the sample is not restored") }
-        let (objects, names) = (MemoryStore(), sample.objects.names)
+        let objects = MemoryStore()
+        let names = sample.objects.names
         for name in names { objects[name] = sample.objects[name] }
         let name = random.pick(random.chance(40) ? names.filter { $0.contains("manif") } : names)
         if random.chance(20) {
@@ -126,7 +129,8 @@ private final class InlineExecutor: TaskExecutor {
     }
 
     static func run<Value: Sendable>(_ work: @escaping @Sendable () async -> Value?) -> Value? {
-        let (executor, result) = (InlineExecutor(), Outcome<Value>())
+        let executor = InlineExecutor()
+        let result = Outcome<Value>()
         Task.detached(executorPreference: executor) {
             let value = await work()
             result.value.withLock { $0 = .some(value) }

@@ -212,7 +212,8 @@ private final class OpenSlotWorld {
     }
 
     private static func split(_ bytes: [UInt8]) -> [[UInt8]] {
-        var (messages, rest) = ([[UInt8]](), bytes[...])
+        var messages: [[UInt8]] = []
+        var rest = bytes[...]
         while !rest.isEmpty {
             let count = rest.prefix(4).reversed().reduce(0) { $0 << 8 | Int($1) }
             messages.append(Array(rest.prefix(LinkMessage.headByteCount + count)))
@@ -224,7 +225,8 @@ private final class OpenSlotWorld {
     /// Most forgeries have a true length, so that they reach the code behind the framing.
     private func forge(_ message: [UInt8], _ random: inout SplitMix64) -> [UInt8] {
         var mutator = Mutator(&random)
-        var (kind, body) = (message[4], Array(message[LinkMessage.headByteCount...]))
+        var kind = message[4]
+        var body = Array(message[LinkMessage.headByteCount...])
         switch random.below(10) {
         case 0: return mutator.mutate(message)
         case 1: return message + random.pick(messages)

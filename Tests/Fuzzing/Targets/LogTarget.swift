@@ -91,7 +91,8 @@ struct WrittenLog {
                 snapshots.append(snapshot)
                 // The head of a segment of its own, and what was written with it behind that.
                 var head = point
-                (head.hardState, head.entries) = (hardState, [])
+                head.hardState = hardState
+                head.entries = []
                 accepted.append(head)
             }
             accepted.append(point)
@@ -100,7 +101,8 @@ struct WrittenLog {
             try? log.flush()
             let file = disk.files.keys.filter { $0.hasPrefix("log-") }.max() ?? ""
             for var flushed in accepted {
-                (flushed.file, flushed.end) = (file, log.endOffset)
+                flushed.file = file
+                flushed.end = log.endOffset
                 points.append(flushed)
             }
             accepted = []

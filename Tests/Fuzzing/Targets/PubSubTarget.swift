@@ -13,7 +13,8 @@ enum PubSubTarget: FuzzTarget {
         Array($0.utf8)
     }
     /// The first link of a router in each direction.
-    private static let (outbound, inbound) = (MessageLink.outbound(1), MessageLink.inbound(1))
+    private static let outbound = MessageLink.outbound(1)
+    private static let inbound = MessageLink.inbound(1)
 
     /// The effect of some bytes on a router.
     private enum Outcome: Equatable {
@@ -24,7 +25,8 @@ enum PubSubTarget: FuzzTarget {
 
     static func run(_ random: inout SplitMix64) throws(Flaw) {
         var mutator = Mutator(&random)
-        var (subscriber, publisher) = (makeRouter(), makeRouter())
+        var subscriber = makeRouter()
+        var publisher = makeRouter()
         let topics = announce(from: &subscriber, &random)
         _ = publisher.accept(from: peer)
         var listener = publisher
@@ -56,7 +58,8 @@ enum PubSubTarget: FuzzTarget {
     private static func announce(
         from router: inout MessageRouter, _ random: inout SplitMix64
     ) -> [UInt8] {
-        var (topics, bytes) = (Set<Topic>(), [UInt8]())
+        var topics = Set<Topic>()
+        var bytes: [UInt8] = []
         for _ in 0...random.below(16) {
             let topic = Topic(random.pick(Topic.Kind.allCases), random.pick(names))
             if topics.remove(topic) == nil {
@@ -85,7 +88,8 @@ enum PubSubTarget: FuzzTarget {
     }
 
     private static func poll(_ router: inout MessageRouter) -> (sent: [UInt8], closes: Bool) {
-        var (sent, closes) = ([UInt8](), false)
+        var sent: [UInt8] = []
+        var closes = false
         for action in router.poll(at: .zero, isWritable: { _ in true }).actions {
             if case .send(let bytes, _) = action { sent += bytes }
             if case .close = action { closes = true }
@@ -97,7 +101,9 @@ enum PubSubTarget: FuzzTarget {
     private static func read(
         _ bytes: [UInt8], on link: MessageLink, by router: MessageRouter, pieceSize: () -> Int
     ) throws(Flaw) -> Outcome {
-        var (router, rest, delivered) = (router, bytes[...], [[UInt8]]())
+        var router = router
+        var rest = bytes[...]
+        var delivered: [[UInt8]] = []
         while !rest.isEmpty {
             let piece = Array(rest.prefix(min(rest.count, pieceSize())))
             rest.removeFirst(piece.count)

@@ -48,7 +48,8 @@ enum RequestTarget: FuzzTarget {
         limits.bulkByteLimit = min(limits.bulkByteLimit, 1 << 20)
         var parser = RequestParser(limits: limits)
         var items: [Item] = []
-        var (start, end) = (0, 0)
+        var start = 0
+        var end = 0
         for size in pieces {
             end = min(input.count, end + size)
             while true {

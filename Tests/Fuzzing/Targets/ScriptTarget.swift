@@ -52,7 +52,8 @@ enum ScriptTarget: FuzzTarget {
     }
 
     static func run(_ random: inout SplitMix64) throws(Flaw) {
-        let (state, host) = (LuaState(memoryLimit: 8 << 20), Host())
+        let state = LuaState(memoryLimit: 8 << 20)
+        let host = Host()
         let digest = script.withUnsafeBytes { ScriptDigest(of: $0) }
         do {
             try script.withUnsafeBytes { try state.compile($0, as: digest) }

@@ -38,7 +38,8 @@ enum SealedTarget: FuzzTarget {
         _ ring: KeyRing, _ otherRing: KeyRing, _ random: inout SplitMix64
     ) throws(Flaw) {
         var mutator = Mutator(&random)
-        var (sealer, forger) = (DatagramSealer(ring: ring), DatagramSealer(ring: otherRing))
+        var sealer = DatagramSealer(ring: ring)
+        var forger = DatagramSealer(ring: otherRing)
         var opener = DatagramOpener(ring: ring)
         var due: [[UInt8]: Int] = [:]
         var sealed: [[UInt8]] = []

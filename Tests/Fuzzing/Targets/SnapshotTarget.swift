@@ -42,7 +42,9 @@ enum SnapshotTarget: FuzzTarget {
     }
 
     private static func read(_ file: [UInt8], pieces: [Int]) -> [Item] {
-        var (stream, input, items) = (RDBStream(), InputBytes(), [Item]())
+        var stream = RDBStream()
+        var input = InputBytes()
+        var items: [Item] = []
         var start = 0
         for size in pieces where start < file.count {
             let end = min(file.count, start + size)

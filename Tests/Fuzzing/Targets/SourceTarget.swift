@@ -31,7 +31,8 @@ enum SourceTarget: FuzzTarget {
             if random.chance(80) { bytes = mutator.mutate(bytes) }
             let sizes = (0..<bytes.count).map { _ in 1 + random.below(9) }
             let read = isStream ? events : answers
-            let (whole, pieces) = (read(bytes, [bytes.count]), read(bytes, sizes))
+            let whole = read(bytes, [bytes.count])
+            let pieces = read(bytes, sizes)
             guard whole == pieces else {
                 throw Flaw("\(bytes): \(whole) at once, \(pieces) in pieces")
             }

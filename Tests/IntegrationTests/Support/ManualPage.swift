@@ -38,7 +38,8 @@ struct ManualPage {
         let lines = text.components(separatedBy: "\n")
         var index = 0
         while index < lines.count {
-            let (line, previous) = (lines[index], index > 0 ? lines[index - 1] : "")
+            let line = lines[index]
+            let previous = index > 0 ? lines[index - 1] : ""
             index += 1
             if line.hasPrefix("```") {
                 let end = lines[index...].firstIndex(of: "```") ?? lines.count
@@ -80,7 +81,8 @@ struct ManualPage {
     }
 
     private static func comment(_ name: String, in line: String) -> String? {
-        let (start, end) = ("<!-- \(name): ", " -->")
+        let start = "<!-- \(name): "
+        let end = " -->"
         guard line.hasPrefix(start), line.hasSuffix(end) else { return nil }
         let text = line.dropFirst(start.count).dropLast(end.count)
         return text.isEmpty ? nil : String(text)

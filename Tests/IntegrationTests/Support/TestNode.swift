@@ -20,7 +20,8 @@ struct NodeClient: Sendable {
 
     /// The items of all pages of a list.
     func all(_ name: String, of path: String) async throws -> [JSON] {
-        var (items, token) = ([JSON](), "")
+        var items: [JSON] = []
+        var token = ""
         let start = path + (path.contains("?") ? "&" : "?")
         for _ in 0..<100 {
             let page = try await get("\(start)page_size=1000&page_token=\(token)").json

@@ -7,7 +7,8 @@ extension Example {
         var now = Instant.zero
 
         // A cluster of two nodes. The index stands in for a replicated log.
-        let (a, b) = (NodeID.random(using: &random), NodeID.random(using: &random))
+        let a = NodeID.random(using: &random)
+        let b = NodeID.random(using: &random)
         let addressA = NodeAddress(host: "a", respPort: 6379, httpPort: 7379, busPort: 16379)
         let addressB = NodeAddress(host: "b", respPort: 6379, httpPort: 7379, busPort: 16379)
         let processes = [a, b].map { NodeProcess(id: $0, boot: 1, place: .unknown) }
@@ -28,7 +29,8 @@ extension Example {
         commit(.assignSlots([SlotAssignment(shard: shards[0], slots: .all)]))
 
         // Node a has a key. A job moves the key's slot to node b.
-        let (source, target) = (nodes[0], nodes[1])
+        let source = nodes[0]
+        let target = nodes[1]
         _ = source.execute(["SET", "mykey", "hello"].map { Array($0.utf8) })
         let move = SlotMove(SlotSet(keySlot("mykey")), from: shards[0], to: shards[1])
         let plan = MigrationPlan([move])

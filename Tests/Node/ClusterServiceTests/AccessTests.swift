@@ -23,7 +23,9 @@ import Testing
 
     private func put(_ name: String, role: AccessRole?, password: String = "pw") async throws {
         try await service.changeUser(named: name) {
-            ($0.isEnabled, $0.role, $0.passwordHashes) = (true, role, [hash(password)])
+            $0.isEnabled = true
+            $0.role = role
+            $0.passwordHashes = [hash(password)]
         }.commit()
     }
 
@@ -106,7 +108,8 @@ import Testing
         }
         #expect(service.authenticate(token: "old".utf8, from: "h") == .refused)
         let held = try #require(login(service.authenticate(token: "new".utf8, from: "h")))
-        var (view, generation) = (service.view, gate.generation)
+        var view = service.view
+        var generation = gate.generation
         view.wallMilliseconds = now + 1
         control.published.publish(view, at: control.now())
         #expect(gate.generation > generation && gate.table.renewed(held) == nil)

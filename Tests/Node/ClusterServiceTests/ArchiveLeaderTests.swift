@@ -81,7 +81,8 @@ private struct SilentStream: PrimaryStream {
     }
 
     @Test func `a deposed leader records nothing, and its successor goes on`() async throws {
-        let (control, second) = (control, names.manifest(2))
+        let control = control
+        let second = names.manifest(2)
         store.fail { call in
             guard call.kind == .create, call.name == second else { return nil }
             control.publish { draft in
@@ -133,7 +134,8 @@ private struct SilentStream: PrimaryStream {
     }
 
     @Test func `a location that is emptied under its leader gets no manifest`() async throws {
-        let (control, store) = (control, store)
+        let control = control
+        let store = store
         control.publish(Self.addRequest)
         try await lead(control) { archive in
             if archive.summary.manifest == 2, archive.pending.isEmpty {

@@ -86,7 +86,8 @@ import Testing
             service.recordRefusal(of: anonymous, because: "no credentials")
         }
         service.recordRefusal(of: .alice, because: "wrong password")
-        let (reported, batch) = (lines.withLock { $0 }, service.audit.take(.refusal))
+        let reported = lines.withLock { $0 }
+        let batch = service.audit.take(.refusal)
         #expect(reported.count == AuditBuffer.reportLimit + 1 && reported.last == "alice")
         #expect(batch.count == AuditBuffer.refusalLimit + 2 && batch.last?.user == "alice")
         #expect(service.audit.isEmpty)

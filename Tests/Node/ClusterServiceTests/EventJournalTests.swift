@@ -139,7 +139,8 @@ import Testing
                 let id = JobID(high: 0x7000, low: 1 << 63 | number)
                 let kind = Job.Kind.join(JoinTarget(host: "h", respPort: 1, busPort: 2))
                 // Only the history sees the job, so that the state stays small.
-                var (state, history) = (draft.state, draft.history)
+                var state = draft.state
+                var history = draft.history
                 draft.applied += 1
                 _ = state.apply(
                     .createJob(Job(id: id, kind: kind, createdAt: 0, createdBy: "test")),

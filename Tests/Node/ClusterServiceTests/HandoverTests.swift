@@ -44,7 +44,8 @@ import Testing
         let control = ScriptedControl(.replicated)
         control.publish { $0.synchronize() }
         control.lag { $0.health[3] = .suspect }
-        let (start, limit) = (control.now(), Duration.seconds(5))
+        let start = control.now()
+        let limit = Duration.seconds(5)
         let end = try await ticking {
             if !control.calls.isEmpty { control.advance(by: .milliseconds(100)) }
         } during: {

@@ -90,7 +90,8 @@ extension ViewDraft {
 
     @Test func `a dead replica is one finding, and its removal does not improve the verdict`() {
         var draft = Self.six
-        (draft.health[5], draft.restarted) = (.dead, [5])
+        draft.health[5] = .dead
+        draft.restarted = [5]
         #expect(findings(draft.view).map(\.code) == [.nodeDown])
         #expect(findings(draft.view).first?.evidence.hasSuffix("no other replica ready") == true)
         draft.apply(.removeNode(node(5)))

@@ -137,7 +137,8 @@ import Testing
     }
 
     @Test func `an import is cancelled when its node has written the last key`() async throws {
-        let (service, job) = (service, try importing())
+        let service = service
+        let job = try importing()
         let steps = Mutex(0)
         // The clock is stopped, so only the node can end the wait.
         let ended = try await ticking { [control] in
@@ -164,7 +165,8 @@ import Testing
     }
 
     @Test func `an import whose node does not answer is cancelled all the same`() async throws {
-        let (service, job) = (service, try importing())
+        let service = service
+        let job = try importing()
         let ended = try await ticking { [control] in
             control.advance(by: .milliseconds(200))
         } during: {
@@ -210,7 +212,8 @@ import Testing
     }
 
     @Test func `a join that is lost with its cluster goes on in the next one`() async throws {
-        let (service, begun) = (service, lost(.join(target(3))))
+        let service = service
+        let begun = lost(.join(target(3)))
         let job = try await ticking { [control] in
             control.advance(by: .milliseconds(200))
         } during: {

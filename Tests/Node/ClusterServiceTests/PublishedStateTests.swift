@@ -239,7 +239,8 @@ import Testing
             if view < lastRevision { faults.append("a view went back to \(view)") }
             if generation < lastGeneration { faults.append("the generation went back") }
             if routing < view { faults.append("routing \(routing) behind view \(view)") }
-            (lastRevision, lastGeneration) = (view, generation)
+            lastRevision = view
+            lastGeneration = generation
             await Task.yield()
         }
         return faults

@@ -72,7 +72,8 @@ import Testing
 
     @Test func `a node that stays between two clusters has no shard to change`() async throws {
         control.publish { $0.state = ClusterState(id: seal.target) }
-        let (service, control) = (service, control)
+        let service = service
+        let control = control
         let joining = ClusterError.notReady("the node is starting, or joining a cluster")
         _ = try await ticking {
             control.advance(by: .seconds(1))

@@ -16,7 +16,8 @@ struct SpecFindingTests {
             draft.apply(.labelNode(node(number), zone: number <= counts.count ? "a" : "b"))
         }
         var spec = ClusterSpec(replicasPerShard: wanted)
-        (spec.primariesMode, spec.loadMode) = (.off, .off)
+        spec.primariesMode = .off
+        spec.loadMode = .off
         change(&spec)
         draft.apply(.automate(.specify(spec)))
         return draft
@@ -104,7 +105,8 @@ struct SpecFindingTests {
 
     @Test func `without replicas no remedy promises a replacement, or names a replica`() async {
         var draft = cluster(replicas: [1, 0, 0], wanted: 0)
-        (draft.health[3], draft.health[4]) = (.dead, .dead)
+        draft.health[3] = .dead
+        draft.health[4] = .dead
         let rules = FindingRules(draft.view, ClusterSummary(draft.view), wallTime: 0)
         let remedies = rules.findings(.nodeDown).map(\.remedy)
         #expect(remedies.count == 2)
@@ -112,7 +114,8 @@ struct SpecFindingTests {
         #expect(remedies.contains { $0.contains("the plan for the spec removes it") })
 
         let elsewhere = cluster(replicas: [0, 0, 0], wanted: 0) {
-            ($0.primariesMode, $0.preferredZones) = (.auto, ["b"])
+            $0.primariesMode = .auto
+            $0.preferredZones = ["b"]
         }
         let blocked = await findings(elsewhere).first { $0.code == .specBlocked }
         #expect(blocked?.remedy.hasPrefix("raise replicas_per_shard") == true)
@@ -120,7 +123,8 @@ struct SpecFindingTests {
 
     @Test func `a node that is down under its maintenance is no warning`() async {
         var draft = cluster(replicas: [1, 1, 1])
-        let (id, order) = (JobID(high: 1, low: 1), MaintenanceOrder(.nodes([node(6)])))
+        let id = JobID(high: 1, low: 1)
+        let order = MaintenanceOrder(.nodes([node(6)]))
         draft.apply(.createJob(Job(id: id, kind: .maintenance(order), createdAt: 1, createdBy: "")))
         let grant = MaintenanceUpdate.grant([InSyncMember(node: node(6), boot: 1)], at: 1)
         draft.apply(.updateJob(id, .maintenance(grant)))
@@ -154,7 +158,8 @@ struct SpecFindingTests {
         report.failures.removeAll { $0.check == FindingRules.credentialsCheck }
         report.wallTime = ScriptedControl.wallTime + 60_000
 
-        (draft.selfNumber, draft.raftRole) = (2, .follower)
+        draft.selfNumber = 2
+        draft.raftRole = .follower
         var rules = FindingRules(draft.view, ClusterSummary(draft.view), wallTime: report.wallTime)
         rules.plan = ClusterService(ScriptedControl(draft)).latestPlan(in: draft.view)
         rules.answers = [ReportAnswer(node: node(1), report: report, clockOffset: 0...0)]
@@ -181,14 +186,16 @@ struct SpecFindingTests {
     }
 
     @Test func `the leader's plan ends with its age, its role and its spec`() {
-        let (draft, cache) = (cluster(replicas: [1, 1, 1]), PlanCache())
+        let draft = cluster(replicas: [1, 1, 1])
+        let cache = PlanCache()
         func time(_ seconds: Int) -> Instant { Instant.zero.advanced(by: .seconds(seconds)) }
         cache.record(plan(with: .noRoom, "full"), in: draft.view, at: time(0))
         #expect(!cache.needsRefresh(in: draft.view, at: time(9)))
         #expect(cache.needsRefresh(in: draft.view, at: time(10)))
         #expect(cache.leaderPlan(in: draft.view, at: time(10)) != nil)
         #expect(cache.leaderPlan(in: draft.view, at: time(60)) == nil)
-        var (follower, unspecified) = (draft, draft)
+        var follower = draft
+        var unspecified = draft
         follower.raftRole = .follower
         unspecified.apply(.automate(.specify(nil)))
         #expect(cache.leaderPlan(in: follower.view, at: time(0)) == nil)

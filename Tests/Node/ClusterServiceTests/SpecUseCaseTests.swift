@@ -197,7 +197,8 @@ import Testing
     }
 
     @Test func `a dead or leaving replica can be replaced by hand, in any order`() async throws {
-        var (dead, leaving) = (Self.seven, Self.seven)
+        var dead = Self.seven
+        var leaving = Self.seven
         dead.health[5] = .dead
         var description = NodeDescription()
         description.isLeaving = true

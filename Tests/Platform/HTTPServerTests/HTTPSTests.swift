@@ -149,7 +149,8 @@ private final class ObservingApplication: HTTPApplication {
 
     @Test func `an authority is replaced in two steps, and its clients are closed`() async throws {
         let next = try CertificateAuthority()
-        let (old, new) = (try authority.issue("old"), try next.issue("new"))
+        let old = try authority.issue("old")
+        let new = try next.issue("new")
         try await withServer(authority.nodeSettings(clients: .required)) { server, context in
             let waiting = try start(server, "/never", as: old)
             try await eventually { server.requestsSuspended == 1 }
@@ -181,9 +182,8 @@ private final class ObservingApplication: HTTPApplication {
     @Test func `a hello of megabytes is not read`() async throws {
         try await withServer(authority.nodeSettings()) { server, context in
             let client = try HTTPClient(port: server.port)
-            let (header, filling) = (
-                "\u{16}\u{3}\u{1}\u{40}\u{0}", String(repeating: "a", count: 16_380)
-            )
+            let header = "\u{16}\u{3}\u{1}\u{40}\u{0}"
+            let filling = String(repeating: "a", count: 16_380)
             for _ in 0..<4 { client.send(header + "\u{1}\u{7F}\u{0}\u{0}" + filling) }
             #expect(try await client.isClosed())
             try await eventually { context.status.handshakeFailures == 1 }

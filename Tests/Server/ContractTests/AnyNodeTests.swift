@@ -20,8 +20,11 @@ extension RunningAPI {
 private struct StubImports: KeyImports {
     func progress(of job: JobID) -> ImportProgress? {
         var progress = ImportProgress()
-        (progress.phase, progress.trouble) = (.copying, "the target is full")
-        (progress.keyCount, progress.copiedKeyCount, progress.totalKeyCount) = (25, 25, 100)
+        progress.phase = .copying
+        progress.trouble = "the target is full"
+        progress.keyCount = 25
+        progress.copiedKeyCount = 25
+        progress.totalKeyCount = 100
         return progress
     }
 
@@ -181,7 +184,8 @@ private struct StubImports: KeyImports {
     @Test func `statistics cover all shards, or name the primary that is silent`() async throws {
         try await RunningAPI.runPair { _, second in
             let path = "/v1/slots/stats?page_size=1"
-            let (own, busy) = (#""slot":5461"#, #""slot":5061"#)
+            let own = #""slot":5461"#
+            let busy = #""slot":5061"#
             #expect(try await second.send(.get(path)).text.contains(busy))
             #expect(try await second.send(.get(path + "&node_id=self")).text.contains(own))
             #expect(try await second.send(.get(path + "&node_id=1000")).text.contains(busy))

@@ -121,7 +121,8 @@ extension RunningAPI {
                 }
                 return found
             }
-            let (before, events) = (try await versions(), api.cluster.published.events.end.number)
+            let before = try await versions()
+            let events = api.cluster.published.events.end.number
             var summary = api.state.archive.summary
             summary.window = StubArchive.windowStart...StubCluster.created + 1_000
             let command = api.cluster.archive.repeatManifest(in: api.cluster, with: summary)
@@ -295,7 +296,10 @@ extension RunningAPI {
             #expect(names.map { counts?[$0]?.integer } == [20, 14, 4, 2, 16_384])
             api.cluster.follow { $0.reportedSlots = SlotSet([StubCluster.range(0, 9)]) }
             #expect(try await api.send(.post("/v1/restores", #"{"at":"latest"}"#)).status == 503)
-            api.cluster.follow { ($0.reportedSlots, $0.hasKeys) = (.all, false) }
+            api.cluster.follow {
+                $0.reportedSlots = .all
+                $0.hasKeys = false
+            }
             #expect(try await api.send(.post("/v1/restores", #"{"at":"latest"}"#)).status == 202)
         }
     }

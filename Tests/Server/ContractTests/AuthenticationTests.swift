@@ -71,7 +71,7 @@ extension RunningAPI {
                 ]
                 .contains(where: operation.path.hasPrefix)
                 || [
-                    "getSnapshot", "restoreCluster", "startImport", "uploadImportData",
+                    "getSnapshot", "startImport", "uploadImportData",
                     "restoreUsers", "listSlotKeys", "listKeys", "getHotKeys",
                     "getLibrary", "setLibrary", "deleteLibrary", "restoreFunctions",
                     "removeSetAside", "listNodeLogs", "getShardRDB",
@@ -134,7 +134,8 @@ extension RunningAPI {
     {
         try await RunningAPI.run { api async throws in
             api.cluster.close()
-            var request = Request(method: "POST", target: "/v1/cluster/restore", fields: framing)
+            var request = Request(
+                method: "POST", target: "/v1/cluster/restore_users", fields: framing)
             request.fields["Content-Type"] = "application/json"
             #expect(try await api.status(request, as: nil) == 401)
             #expect(try await api.status(request, as: "viewer") == 403)
@@ -194,7 +195,8 @@ extension RunningAPI {
             let request = Request.post(
                 "/v1/tokens", #"{"name":"next","user":"operator","role":"viewer"}"#, fields
             ).with(token: "bootstrap")
-            let (first, second) = (try await api.send(request), try await api.send(request))
+            let first = try await api.send(request)
+            let second = try await api.send(request)
             let secret = try #require(try first.json()["secret"]?.string, "\(first.text)")
             #expect([first.status, second.status] == [201, 200])
             #expect(try second.json()["secret"] == .null)
@@ -286,34 +288,6 @@ extension RunningAPI {
             api.cluster.close()
             #expect(try await api.status(.delete("/v1/tokens/admin"), as: "admin") == 200)
             #expect(try await api.status(.get("/v1/whoami"), as: "admin") == 401)
-        }
-    }
-
-    @Test func `a restore brings users and tokens, but a repeat brings no revoked one`()
-        async throws
-    {
-        var snapshot = ""
-        try await RunningAPI.run { api in
-            api.cluster.close()
-            snapshot = try await api.send(.get("/v1/raft/snapshot").with(token: "admin")).text
-        }
-        let nodes = (7_001...7_003).map { #"{"address":"127.0.0.1:\#($0)"}"# }
-        let body = #"{"snapshot":\#(snapshot),"nodes":[\#(nodes.joined(separator: ","))]}"#
-        try await RunningAPI.run { api in
-            let restore = Request.post("/v1/cluster/restore", body)
-            // With some slots free and some owned, a restore would fail.
-            api.cluster.apply(.assignSlots([StubCluster.assignment(2, 16_000, 16_383)]))
-            let refused = try await api.send(restore)
-            #expect(refused.status == 422 && refused.text.contains("no_cluster_secret"))
-            api.cluster.published.access.configure(hasClusterSecret: true)
-            let planned = try await api.send(.post("/v1/cluster/restore?dry_run=true", body))
-            #expect(planned.status == 200 && api.cluster.published.view.state.access.users.isEmpty)
-            let step = try planned.json()["plan"]?.array?.first
-            #expect(step?["action"]?.string == "restore_users")
-            #expect(try await api.send(restore).status < 300)
-            #expect(try await api.status(.delete("/v1/tokens/viewer"), as: "admin") == 200)
-            #expect(try await api.status(restore, as: "admin") < 300)
-            #expect(try await api.status(.get("/v1/cluster"), as: "viewer") == 401)
         }
     }
 }

@@ -37,7 +37,8 @@ import Testing
     }
 
     @Test func `small pages add up to a large one, and a token fits only its list`() async throws {
-        var (tokens, turned) = ([String: String](), Set<String>())
+        var tokens: [String: String] = [:]
+        var turned = Set<String>()
         for list in lists {
             let exchange = try #require(
                 Exchanges.all.first { $0.operation == list.id && $0.status == 200 })
@@ -50,13 +51,15 @@ import Testing
                     try await api.send(.get("\(path)?\(query)", exchange.request.fields))
                 }
                 let whole = try #require(try await get("page_size=5").json()[name]?.array)
-                var (seen, token) = ([JSONValue](), "")
+                var seen: [JSONValue] = []
+                var token = ""
                 for _ in 0..<5 {
                     let page = try await get("page_size=1&page_token=\(token)").json()
                     #expect(page[name]?.array?.count == min(1, whole.count), "\(list.id)")
                     seen += page[name]?.array ?? []
                     guard let next = page["next_page_token"]?.string else { break }
-                    (token, tokens[list.id]) = (next, next)
+                    token = next
+                    tokens[list.id] = next
                     turned.insert(list.id)
                 }
                 #expect(seen.map(Self.identity) == whole.map(Self.identity), "\(list.id)")

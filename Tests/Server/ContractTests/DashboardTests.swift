@@ -48,7 +48,8 @@ struct DashboardTests {
         let reference = try Repository.text(of: "deploy/docs/reference/metrics.md")
         for row in reference.split(separator: "\n") where row.hasPrefix("| `") {
             let cells = row.components(separatedBy: " | ")
-            let (name, own) = (Self.words(in: cells[0]).joined(), Set(Self.words(in: cells[2])))
+            let name = Self.words(in: cells[0]).joined()
+            let own = Set(Self.words(in: cells[2]))
             if cells[1] == "histogram" {
                 labels[name + "_bucket"] = own.union(["le"])
                 for suffix in ["_sum", "_count"] { labels[name + suffix] = own }
@@ -70,7 +71,8 @@ struct DashboardTests {
 
     /// The metrics and labels that a query and its legend name, and that do not exist.
     private func unknownNames(in query: String, legend: String = "") -> [String] {
-        var (unknown, available) = ([String](), Set<String>())
+        var unknown: [String] = []
+        var available = Set<String>()
         for match in query.matches(of: /\b((?:ember_|process_|ALERTS|up\b)\w*)(\{[^}]*\})?/) {
             guard let own = labels[String(match.1)] else {
                 unknown.append(String(match.1))

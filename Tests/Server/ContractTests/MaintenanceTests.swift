@@ -27,7 +27,8 @@ import Testing
             async let posted = api.send(.post(path + "?wait=60s", body))
             async let read = api.send(.get(own + "?wait=60s"))
             Exchanges.grantMaintenance(api.cluster)
-            let (reply, shown) = try await (posted, read)
+            let reply = try await posted
+            let shown = try await read
             let granted = try reply.json()
             #expect(reply.status == 201 && granted["status"]?.string == "granted")
             #expect(granted["granted_at"]?.string == "2026-10-02T09:14:06.120Z")

@@ -10,7 +10,9 @@ struct NamingTests {
 
     /// The fields of the objects in the value, and in all that it refers to.
     private func fields(in values: [JSONValue]) -> [Field] {
-        var (found, seen, open) = ([Field](), Set<String>(), values)
+        var found: [Field] = []
+        var seen = Set<String>()
+        var open = values
         while let value = open.popLast() {
             if let name = value["$ref"]?.string {
                 if seen.insert(name).inserted { open.append(contract.resolved(value)) }

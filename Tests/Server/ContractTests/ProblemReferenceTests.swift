@@ -90,7 +90,8 @@ struct ProblemReferenceTests {
     }
 
     @Test func `the reference of the problems is current, and explains every code`() throws {
-        let (problems, blockers) = (try Self.problemTable(), try Self.blockerTable())
+        let problems = try Self.problemTable()
+        let blockers = try Self.blockerTable()
         try ReferencePage(name: "problems.md").expect(
             """
             # Problem codes

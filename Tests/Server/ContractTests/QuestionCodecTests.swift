@@ -27,7 +27,8 @@ import Testing
     }
 
     @Test func `questions keep their names and parameters`() {
-        let (shard, cursor) = (StubCluster.shardIDs[0], ScanCursor(keySlot("bar")).text)
+        let shard = StubCluster.shardIDs[0]
+        let cursor = ScanCursor(keySlot("bar")).text
         let forms: [(NodeQuestion, String)] = [
             (.usage, "reportUsage"), (.memory, "reportMemory"),
             (.hotKeys(window: .seconds(2)), "reportHotKeys window=2000ms"),

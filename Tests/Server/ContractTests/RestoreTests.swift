@@ -153,7 +153,8 @@ import Testing
             text.fields["Content-Type"] = "text/plain"
             #expect(try await api.send(text).text.contains("application/octet-stream"))
             var huge = Exchanges.piece("", at: 4)
-            (huge.body, huge.fields["Content-Length"]) = (nil, "\((2 << 20) + 1)")
+            huge.body = nil
+            huge.fields["Content-Length"] = "\((2 << 20) + 1)"
             #expect(try await api.send(huge).status == 413)
             #expect(api.uploads.bytes == Array("abcd".utf8))
         }
@@ -163,7 +164,9 @@ import Testing
 
     private static func user(_ name: String, _ role: AccessRole?, isOpen: Bool = false) -> User {
         var user = User(name: name)
-        (user.isEnabled, user.role, user.needsNoPassword) = (true, role, isOpen)
+        user.isEnabled = true
+        user.role = role
+        user.needsNoPassword = isOpen
         return user
     }
 

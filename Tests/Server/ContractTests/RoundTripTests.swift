@@ -94,9 +94,8 @@ import Testing
     @Test func `an operator may send back a parameter that only an admin may change`() async throws
     {
         try await withAPI { api in
-            let (limit, login) = (
-                #""parameters":{"maxmemory":"100"}"#, ["Authorization": "Bearer operator"]
-            )
+            let limit = #""parameters":{"maxmemory":"100"}"#
+            let login = ["Authorization": "Bearer operator"]
             _ = try await api.send(.put(config, "{\(limit)}"))
             let edited = "{\"max_lag_ms\":2000,\(limit)}"
             #expect(try await api.send(.put(config, edited, login)).status == 200)

@@ -38,7 +38,10 @@ import Testing
                         by: api.cluster.now().advanced(by: .seconds(10))
                     ) { $0.raft.applied > before }
                 }
-                api.cluster.follow { ($0.holdsJobs, $0.jobError) = (false, .noLeader) }
+                api.cluster.follow {
+                    $0.holdsJobs = false
+                    $0.jobError = .noLeader
+                }
                 let reply = try await answer
                 #expect(reply.status == 424, "\(exchange.operation): \(reply.text)")
                 #expect(contract.issues(reply, to: operation) == [])
@@ -58,7 +61,7 @@ import Testing
         async throws
     {
         let kinds = [
-            "bootstrapCluster": "bootstrap", "restoreCluster": "restore", "addNode": "join",
+            "bootstrapCluster": "bootstrap", "addNode": "join",
             "startFailover": "failover", "startMigration": "migration", "startDrain": "drain",
             "startRebalance": "rebalance", "startImport": "import",
             "startKeyOperation": "key_operation", "applySpecPlan": "plan",
@@ -80,7 +83,7 @@ import Testing
                 for (field, value) in sent {
                     let kept = made["request"]?[kind]?[field]
                     switch field {
-                    case "password", "snapshot": #expect(kept == nil)
+                    case "password": #expect(kept == nil)
                     // The record names the bus port of each.
                     case "nodes": #expect(kept?.array?.count == value.array?.count)
                     default: #expect(kept == value, "\(name) \(field)")

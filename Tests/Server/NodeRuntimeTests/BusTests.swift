@@ -50,7 +50,8 @@ import WireCodec
 
     @Test func `a gossip socket that finds no descriptor is tried again`() async throws {
         let loop: any EventLoop = MultiThreadedEventLoopGroup.singleton.next()
-        let (heard, tries) = (Counter(), Counter())
+        let heard = Counter()
+        let tries = Counter()
         let port = try await loop.submit {
             let port = GossipPort(
                 loop: loop,
@@ -116,7 +117,8 @@ import WireCodec
 
     @Test func `a stream follows its name, although the old address still takes it`() async throws {
         let loop: any EventLoop = MultiThreadedEventLoopGroup.singleton.next()
-        let (old, new) = (Counter(), Counter())
+        let old = Counter()
+        let new = Counter()
         func listen(_ host: String, _ port: Int, _ counter: Counter) async throws -> any Channel {
             try await ServerBootstrap(group: loop).childChannelInitializer { channel in
                 counter.add()

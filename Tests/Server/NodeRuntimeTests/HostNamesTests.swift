@@ -45,8 +45,10 @@ import Testing
         _ body: (Names) async throws -> Void
     ) async throws {
         var intervals = HostNames.Intervals()
-        (intervals.least, intervals.usual) = (least, usual)
-        let (loop, server) = (loop, server)
+        intervals.least = least
+        intervals.usual = usual
+        let loop = loop
+        let server = server
         let names = try await loop.submit { [intervals] in
             NIOLoopBound(
                 HostNames(loop: loop, intervals: intervals) { try server.answer($0) },

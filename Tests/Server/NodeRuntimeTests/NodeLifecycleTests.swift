@@ -142,7 +142,8 @@ import WireCodec
         try await leader.addSlots(slots(0, 99))
         let back = try await TestNode.start(
             path, respPort: 7_009, busPort: 0)
-        let (id, address) = (back.id, back.address)
+        let id = back.id
+        let address = back.address
         await leader.sees("the log has its new address") { $0.state.nodes[id]?.address == address }
         await back.sees("it has caught up") { $0.state.nodes[id]?.address == address }
         await back.stop()
@@ -168,7 +169,8 @@ import WireCodec
         let index = try #require(nodes.firstIndex { $0.id != leader })
         await nodes[index].stop()
         nodes[index] = try await TestNode.start(directory("\(index + 1)"), respPort: 7_009)
-        let (id, address) = (nodes[index].id, nodes[index].address)
+        let id = nodes[index].id
+        let address = nodes[index].address
         for node in nodes {
             await node.sees("its new address") { $0.state.nodes[id]?.address == address }
         }

@@ -116,7 +116,8 @@ import Testing
 
     /// All keys as a replica would get them.
     private func content(of slot: Int, in store: Store) -> [UInt8] {
-        var (copy, cursor) = ([UInt8](), SlotCursor())
+        var copy: [UInt8] = []
+        var cursor = SlotCursor()
         while !cursor.isAtEnd {
             _ = store.keyspace.copyKeys(
                 of: HashSlot(slot)!, from: &cursor, byteLimit: .max, withGeneration: true,
@@ -137,7 +138,8 @@ import Testing
         writer.send(in: keySlot("key3"), ["SET", "key3", String(repeating: "x", count: 1 << 20)])
         writer.send(in: keySlot("key3"), ["APPEND", "key3", "y"])
         for (key, isEmptied) in [("key4", true), ("key5", false)] {
-            let (keyspace, slot) = (writer.store.keyspace, keySlot(key))
+            let keyspace = writer.store.keyspace
+            let slot = keySlot(key)
             keyspace.partitions.withPartition(keyspace.layout.partition(of: slot)) {
                 $0.apply(generation: 7, of: slot, isEmptied: isEmptied)
             }
@@ -158,7 +160,8 @@ import Testing
         var writer = try Writer(to: disk)
         writer.store.keyspace.follow(.everySlot(in: .databases), at: .zero)
         for number in 0..<600 {
-            let (database, append) = (Database(number % 20)!, ["APPEND", "key", "\(number),"])
+            let database = Database(number % 20)!
+            let append = ["APPEND", "key", "\(number),"]
             switch number {
             case 100: writer.send(of: database, append, ["FLUSHALL"], append)
             case _ where number % 47 == 0: writer.send(of: database, ["FLUSHDB"], append)

@@ -15,7 +15,8 @@ import Testing
         var settings = KeyLogSettings()
         settings.segmentByteLimit = 100
         var log = try KeyLog.recover(on: disk, settings: settings) { _, _ in }.log
-        var (journal, batch) = (StoreJournal(), StoreJournal.Batch())
+        var journal = StoreJournal()
+        var batch = StoreJournal.Batch()
         for _ in 0..<3 {
             [UInt8](repeating: 1, count: 200).withUnsafeBytes { journal.append(.effects, $0) }
             journal.take(&batch, end: 0)

@@ -13,7 +13,8 @@ import Testing
         init() {
             var ends: [Int32] = [-1, -1]
             #expect(pipe(&ends) == 0)
-            (readEnd, writeEnd) = (ends[0], ends[1])
+            readEnd = ends[0]
+            writeEnd = ends[1]
         }
 
         /// Whole lines until one contains `word`.

@@ -322,7 +322,8 @@ import Testing
             _ = text.withCString { Glibc.write(descriptor, $0, strlen($0)) }
             close(descriptor)
         }
-        let (long, bare) = (String(repeating: "t", count: 22), ["--data-dir", "/tmp/d"])
+        let long = String(repeating: "t", count: 22)
+        let bare = ["--data-dir", "/tmp/d"]
         write(long, to: path + ".secret")
         let token = bare + ["--bootstrap-token-file", path]
         let both = token + ["--cluster-secret-file", path + ".secret"]

@@ -72,9 +72,8 @@ import Testing
     @Test(arguments: StoreKind.allCases)
     func `an upload is seen whole or not at all`(kind: StoreKind) async throws {
         try await kind.with { store in
-            let (given, kept) = (
-                try await store.beginUpload("a/1"), try await store.beginUpload("a/2")
-            )
+            let given = try await store.beginUpload("a/1")
+            let kept = try await store.beginUpload("a/2")
             try await given.append([1])
             try await kept.append(Array(repeating: 1, count: 5 << 20))
             try await kept.append([2, 3])

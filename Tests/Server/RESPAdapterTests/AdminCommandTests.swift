@@ -74,7 +74,8 @@ import Testing
     @Test func `timeout closes an idle client, but no subscriber and no blocked one`() async throws
     {
         try await withNode { node, idle in
-            let (subscriber, blocked) = try await (node.client(), node.client())
+            let subscriber = try await node.client()
+            let blocked = try await node.client()
             try await subscriber.expect("SUBSCRIBE", "news", shows: "news")
             try await blocked.send(words: ["BLPOP", "list", "0"])
             try await idle.wait { node.server.blockedConnections == 1 }

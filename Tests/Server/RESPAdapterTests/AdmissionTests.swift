@@ -24,7 +24,8 @@ import Testing
 
     @Test func `a primary without a lease waits for one, reads when told to, or refuses`() {
         let published = PublishedState(view: ClusterFixture().view)
-        let (read, write) = (ServingGate.Request(own), ServingGate.Request(own, isWrite: true))
+        let read = ServingGate.Request(own)
+        let write = ServingGate.Request(own, isWrite: true)
         published.publishLease(until: .distantFuture)
         #expect([read, write].map { verdict($0, published) } == ["serve", "serve"])
         #expect(verdict(.init(foreign), published) == "moved to 127.0.0.1:7002")

@@ -129,8 +129,8 @@ import Testing
             }
             try await first.expect("CONFIG", "GET", "requirepass", shows: "(redacted)")
             try await first.expect("CONFIG", "SET", "requirepass", "(redacted)", is: ok)
-            let (client, waiting) =
-                try await (cluster.nodes[1].client(), cluster.nodes[1].client())
+            let client = try await cluster.nodes[1].client()
+            let waiting = try await cluster.nodes[1].client()
             try await waiting.expect("PING", is: noAuth)
             for wrong in ["Old", "new"] { try await client.expect("AUTH", wrong, is: wrongPass) }
             try await client.expect("AUTH", "New", is: ok)
@@ -204,7 +204,8 @@ import Testing
         try await withPassword { cluster, _ in
             let client = try await cluster.nodes[0].client(reads: false)
             client.pour(String(repeating: "PING\r\n", count: 1_000_000))
-            let (server, other) = (cluster.nodes[0].server, try await cluster.client(of: "default"))
+            let server = cluster.nodes[0].server
+            let other = try await cluster.client(of: "default")
             try await other.wait { server.totals.commands > 900 && server.connections == 2 }
             #expect(server.totals.errorReplies < 1_200)
         }
@@ -260,7 +261,8 @@ import Testing
             func below(_ bound: Int) -> Int { Int(random.next() % UInt64(bound)) }
             let names = ServerCommand.table.all.map(\.fullName).filter { $0 != "quit" }
             let words = ["k", "0", "3", "-1", "", "AUTH", "SETNAME", "nopass", "on", "\r\n", "*9"]
-            let (calls, index) = (cluster.nodes[0].control.calls.count, cluster.index)
+            let calls = cluster.nodes[0].control.calls.count
+            let index = cluster.index
             var replyCount = 0
             for round in 0..<300 {
                 let client = try await cluster.nodes[0].client()

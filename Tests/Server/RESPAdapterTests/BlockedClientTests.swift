@@ -148,7 +148,8 @@ import Testing
     @Test func `a served reply has no lease after another primary`() {
         var fixture = ClusterFixture.alone()
         let published = PublishedState(view: fixture.view)
-        var (gate, blocked) = (ServingGate(published.serving), BlockedClients<String>())
+        var gate = ServingGate(published.serving)
+        var blocked = BlockedClients<String>()
         func refresh(leaseUntil deadline: Instant) {
             published.publishLease(until: deadline)
             gate.refresh(published.serving, clock: { .zero }, follow: { _, _ in })
@@ -158,7 +159,8 @@ import Testing
         #expect(blocked.displaced(by: gate) == [])
         refresh(leaseUntil: .zero)
         #expect(blocked.replyLease(id: 1, gate)?.until == .distantFuture)
-        (fixture.revision, fixture.primarySince) = (fixture.revision + 1, 41)
+        fixture.revision += 1
+        fixture.primarySince = 41
         published.publish(fixture.view, at: .zero)
         refresh(leaseUntil: .distantFuture)
         #expect(blocked.replyLease(id: 1, gate) == nil)
@@ -169,7 +171,8 @@ import Testing
     func `CLIENT UNBLOCK ends a wait with its timeout or with an error`(line: String) async throws {
         let node = try await TestNode.start(
             replicas: AbsentReplicas(), configure: { $0.threads = 2 })
-        let (client, worker) = try await (node.client(), node.client())
+        let client = try await node.client()
+        let worker = try await node.client()
         let id = try await worker.ask("CLIENT", "ID").filter(\.isNumber)
         let replies = [
             "": line == "WAIT 1 0" ? ":0\r\n" : "*-1\r\n",

@@ -38,7 +38,8 @@ import Testing
 
     @Test func `a client that kills itself gets its reply, and no further one`() async throws {
         try await withNode { node, client in
-            let (first, second) = (try await node.client(), try await node.client())
+            let first = try await node.client()
+            let second = try await node.client()
             try await client.expectInline("CLIENT KILL 1.2.3.4:5", is: "-ERR No such client\r\n")
             try await first.send("CLIENT KILL \(try await field("addr", of: first))\r\nSET k v\r\n")
             try await first.expectReply(is: "+OK\r\n")
@@ -79,7 +80,8 @@ import Testing
     @Test(arguments: [1, 3])
     func `writes wait for UNPAUSE, while reads go on`(threads: Int) async throws {
         try await withNode(configure: { $0.threads = threads }) { node, client in
-            let (writer, transaction) = (try await node.client(), try await node.client())
+            let writer = try await node.client()
+            let transaction = try await node.client()
             try await transaction.run("MULTI", "SET t 1")
             try await client.expectInline("CLIENT PAUSE 9223372036854775807 WRITE", is: "+OK\r\n")
             try await writer.send("SET k v\r\nGET k\r\n")

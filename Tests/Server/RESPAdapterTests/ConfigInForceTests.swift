@@ -158,7 +158,8 @@ import Testing
         fixed("bind", "127.0.0.1", "CLIENT INFO", shows: "laddr=127.0.0.1:"),
         fixed("proto-max-bulk-len", "1000", "*1\r\n$1001", shows: "invalid bulk length"),
         Proof(name: "client-query-buffer-limit", reported: "1500") { _, client in
-            let (key, value) = (text(400), text(1_000))
+            let key = text(400)
+            let value = text(1_000)
             try await client.expect("SET", key, value, is: "+OK\r\n")
             try await client.expect("SET", value, value, begins: "-ERR Protocol error")
         },

@@ -17,10 +17,17 @@ import Testing
                     + "stream-node-max-entries 9 stream-node-max-bytes 10 "
                     + "hll-sparse-max-bytes 11 list-compress-depth 12", is: ok)
             var limits = EncodingLimits()
-            (limits.hashEntries, limits.hashValueBytes) = (1, 2_048)
-            (limits.setIntsetEntries, limits.setEntries, limits.setValueBytes) = (3, 4, 5)
-            (limits.sortedSetEntries, limits.sortedSetValueBytes, limits.listSize) = (6, 7_000, -3)
-            (limits.streamNodeEntries, limits.streamNodeBytes, limits.hllSparseBytes) = (9, 10, 11)
+            limits.hashEntries = 1
+            limits.hashValueBytes = 2_048
+            limits.setIntsetEntries = 3
+            limits.setEntries = 4
+            limits.setValueBytes = 5
+            limits.sortedSetEntries = 6
+            limits.sortedSetValueBytes = 7_000
+            limits.listSize = -3
+            limits.streamNodeEntries = 9
+            limits.streamNodeBytes = 10
+            limits.hllSparseBytes = 11
             #expect(node.keyspace.encodingLimits == limits)
             try await client.expectInline(
                 "CONFIG GET hash-max-*-value",

@@ -155,7 +155,8 @@ private func second(_ number: Int64) -> Instant { Instant(nanoseconds: number * 
 
     @Test func `a new large reply gets only the room that others leave`() {
         let totals = ClientMemory(settings)
-        var (first, next) = (MemoryAccount(totals), MemoryAccount(totals))
+        var first = MemoryAccount(totals)
+        var next = MemoryAccount(totals)
         expect(first.holdOutput(5 << 20, isProtected: true), is: 4 << 20)
         expect(first.holdOutput(768 << 10, isProtected: false), is: nil)
         #expect(first.crowdsOutReplies && totals.spareReplyBytes == 256 << 10)
@@ -167,7 +168,8 @@ private func second(_ number: Int64) -> Instant { Instant(nanoseconds: number * 
 
     @Test func `a large request is refused only because of those of others`() {
         let totals = ClientMemory(settings)
-        var (first, next) = (MemoryAccount(totals), MemoryAccount(totals))
+        var first = MemoryAccount(totals)
+        var next = MemoryAccount(totals)
         expect(first.holdIncomplete(2 << 20, isProtected: false), is: true)
         expect(next.holdIncomplete(1 << 10, isProtected: false), is: true)
         expect(next.holdIncomplete(1 << 20, isProtected: false), is: false)

@@ -147,8 +147,10 @@ extension RESPClient {
 
     @Test func `waiters, monitors, notifications and caches know the database`() async throws {
         try await withNode(.databases()) { node, client in
-            let (blocked, monitor) = (try await node.client(), try await node.client())
-            let (listener, cache) = (try await node.client(), try await node.client())
+            let blocked = try await node.client()
+            let monitor = try await node.client()
+            let listener = try await node.client()
+            let cache = try await node.client()
             try await client.converse(["CONFIG SET notify-keyspace-events El": "+OK"])
             try await listener.expect("SUBSCRIBE", "__keyevent@4__:rpop", begins: "*3")
             try await cache.expect("HELLO", "3", begins: "%")
@@ -206,8 +208,10 @@ extension RESPClient {
         async throws
     {
         try await withNode(.databases()) { node, idle in
-            let (blocked, subscriber) = (try await node.client(), try await node.client())
-            let (writer, published) = (try await node.client(), node.control.published)
+            let blocked = try await node.client()
+            let subscriber = try await node.client()
+            let writer = try await node.client()
+            let published = node.control.published
             try await subscriber.expect("SUBSCRIBE", "news", begins: "*3")
             try await blocked.send("BRPOP a b 0\r\n")
             try await idle.wait { node.server.blockedConnections == 1 }

@@ -114,9 +114,8 @@ import Testing
 
     @Test func `a write that is too large is refused, or waits for a rewrite`() async throws {
         try await withNode { node, client in
-            let (effects, large) = (
-                node.control.published.effects, String(repeating: "x", count: 200)
-            )
+            let effects = node.control.published.effects
+            let large = String(repeating: "x", count: 200)
             effects.admit(DiskAdmission(requestByteLimit: 100, admitsDeletions: true))
             try await client.expect("SET", "k", "1", is: "+OK\r\n")
             try await client.expect("SET", "k", large, is: Self.refusal)

@@ -69,7 +69,8 @@ import Testing
     @Test func `payloads go to redis-server and back`() async throws {
         // Redis compresses this one.
         let code = Self.code("one") + String(repeating: " ", count: 200)
-        let (redis, function) = (try RedisServer(), Array("FUNCTION".utf8))
+        let redis = try RedisServer()
+        let function = Array("FUNCTION".utf8)
         let ours = FunctionPayload.dump([Array(code.utf8)])
         #expect(try ask(redis, [function, Array("RESTORE".utf8), ours]) == ok)
         let reply = try redis.replies(to: [[function, Array("DUMP".utf8)]])

@@ -105,7 +105,8 @@ import Testing
 
     @Test func `a client whose reply has left without its thread can kill a script`() async throws {
         try await withReplicas(configure: {
-            ($0.scripts.busyMilliseconds, $0.scripts.limitMilliseconds) = (2, 120_000)
+            $0.scripts.busyMilliseconds = 2
+            $0.scripts.limitMilliseconds = 120_000
         }) { node, client, effects in
             let other = try await node.client()
             try await sendLentReply(node, client, effects)

@@ -54,7 +54,8 @@ import Testing
     @Test(arguments: [MessagePeer.Health.alive, .suspect])
     func `a subscription waits for a busy node`(health: MessagePeer.Health) throws {
         let network = RouterNetwork(3)
-        (network.stalled, network.health) = ([2], [2: health])
+        network.stalled = [2]
+        network.health = [2: health]
         network.followEverywhere()
         network.subscribe(0, to: news)
         _ = network.awaitAnnouncement(0)

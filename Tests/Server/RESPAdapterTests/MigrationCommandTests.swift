@@ -56,7 +56,8 @@ import Testing
 
     @Test func `Valkey's commands show the moves of this node`() async throws {
         try await withNode(Self.moving) { _, client in
-            let (first, second) = (ClusterFixture.first, ClusterFixture.second)
+            let first = ClusterFixture.first
+            let second = ClusterFixture.second
             try await client.expect(
                 "CLUSTER", "GETSLOTMIGRATIONS",
                 begins: "*2\r\n*18\r\n"
@@ -193,7 +194,8 @@ import Testing
                 + "$16\r\nnetwork-bytes-in\r\n:\(metrics[2])\r\n"
                 + "$17\r\nnetwork-bytes-out\r\n:\(metrics[3])\r\n"
         }
-        let (bar, foo) = (entry(5_061, 2, 128, 61, 10), entry(12_182, 1, 96, 29, 5))
+        let bar = entry(5_061, 2, 128, 61, 10)
+        let foo = entry(12_182, 1, 96, 29, 5)
         try await withNode { _, client in
             try await client.expect("SET", "bar", "1", is: "+OK\r\n")
             try await client.expect("SET", "{bar}2", "1", is: "+OK\r\n")

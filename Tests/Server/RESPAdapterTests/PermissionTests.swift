@@ -41,7 +41,8 @@ import Testing
             cluster, admin in
             try await admin.expectInline("CONFIG SET requirepass x", is: ok)
             try await admin.setUser("u", "role=admin")
-            let (anonymous, user) = try await (cluster.nodes[0].client(), cluster.client(of: "u"))
+            let anonymous = try await cluster.nodes[0].client()
+            let user = try await cluster.client(of: "u")
             #expect(Self.requests.count > 100)
             for (spec, words) in Self.requests {
                 let name = spec.fullName
@@ -101,7 +102,8 @@ import Testing
     @Test func `changes of the cluster need an operator, and those of users an admin`()
         async throws
     {
-        let (own, other) = ("\(ClusterFixture.first)", "\(ClusterFixture.second)")
+        let own = "\(ClusterFixture.first)"
+        let other = "\(ClusterFixture.second)"
         let forOperators = [
             "CLUSTER ADDSLOTS 1", "CLUSTER ADDSLOTSRANGE 1 2", "CLUSTER DELSLOTS 1",
             "CLUSTER DELSLOTSRANGE 1 2", "CLUSTER BUMPEPOCH", "CLUSTER FLUSHSLOTS",
@@ -125,7 +127,8 @@ import Testing
         }
         try await SecuredCluster.run { cluster, admin in
             try await admin.setUser("u", "~* +@all role=viewer")
-            let (user, control) = (try await cluster.client(of: "u"), cluster.nodes[0].control)
+            let user = try await cluster.client(of: "u")
+            let control = cluster.nodes[0].control
             let calls = control.calls.count
             let needs = "-NOPERM this command needs a user with the role"
             for line in forOperators {
@@ -160,11 +163,8 @@ import Testing
                 "NOPERM ACLs rules changed between the moment the transaction was accumulated and "
                 + "the EXEC call. This command is no longer allowed for the following reason: no "
                 + "permission to"
-            let (command, key) =
-                (
-                    "\(changed) execute the command or subcommand",
-                    "\(changed) touch the specified keys"
-                )
+            let command = "\(changed) execute the command or subcommand"
+            let key = "\(changed) touch the specified keys"
             let reply = try await exec(
                 ["SET {a} 1", "SET {a}b 2", "ECHO x", "GET {a}"], after: "resetkeys ~{a} -echo")
             #expect(reply == "*4\r\n+OK\r\n-\(key)\r\n-\(command)\r\n$1\r\n1\r\n")
@@ -179,7 +179,8 @@ import Testing
     @Test func `a postponed command is checked again`() async throws {
         try await SecuredCluster.run { cluster, admin in
             try await admin.setUser("u", "~* +@all")
-            let (user, node) = (try await cluster.client(of: "u"), cluster.nodes[0])
+            let user = try await cluster.client(of: "u")
+            let node = cluster.nodes[0]
             node.control.published.publishLease(until: .zero, orWaitUntil: .distantFuture)
             user.pour("PING\r\nSET k v\r\n")
             try await user.expectReply(is: "+PONG\r\n")
@@ -212,7 +213,8 @@ import Testing
     @Test func `CLIENT KILL finds the connections of one user`() async throws {
         try await SecuredCluster.run { cluster, admin in
             for name in ["u", "other"] { try await admin.setUser(name, "+ping") }
-            let (user, other) = try await (cluster.client(of: "u"), cluster.client(of: "other"))
+            let user = try await cluster.client(of: "u")
+            let other = try await cluster.client(of: "other")
             try await admin.expectInline("CLIENT KILL USER u", is: ":1\r\n")
             try await user.waitForClose()
             try await other.expect("PING", is: "+PONG\r\n")
@@ -260,9 +262,8 @@ import Testing
                 _ = try await user.askInline(line)
             }
             let shard = try #require(SecuredCluster.lone.state.shards.first).id.short
-            let (keys, scripts) = (
-                "flush_keys shard=\(shard) keys=", "u: SCRIPT FLUSH: flush_scripts"
-            )
+            let keys = "flush_keys shard=\(shard) keys="
+            let scripts = "u: SCRIPT FLUSH: flush_scripts"
             let recorded = records.withLock { $0 }
             #expect(
                 recorded == [

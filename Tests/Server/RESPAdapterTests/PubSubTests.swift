@@ -53,7 +53,8 @@ import Testing
 
     @Test func `a large message fits each pattern and each protocol`() async throws {
         try await withNode { node, client in
-            let (old, new) = (try await node.client(), try await node.client())
+            let old = try await node.client()
+            let new = try await node.client()
             let large = String(repeating: "x", count: 2_000)
             try await old.run("SUBSCRIBE ab", "PSUBSCRIBE a*")
             try await new.run("HELLO 3", "PSUBSCRIBE a*", "PSUBSCRIBE *b")
@@ -180,7 +181,8 @@ import Testing
     @Test(arguments: ["UNSUBSCRIBE", "RESET", "QUIT"])
     func `subscriptions all end, also if that takes several turns`(line: String) async throws {
         try await withNode { node, client in
-            let (subscriber, names) = (try await node.client(), (0..<1_100).map { "c\($0)" })
+            let subscriber = try await node.client()
+            let names = (0..<1_100).map { "c\($0)" }
             try await subscriber.send(words: ["SUBSCRIBE"] + names)
             for _ in names { _ = try await subscriber.reply() }
             try await subscriber.send(line + "\r\nPING\r\n")
@@ -257,7 +259,8 @@ import Testing
 
     @Test func `sharded channels follow their slot`() async throws {
         var fixture = ClusterFixture()
-        (fixture.selfID, fixture.selfAddress) = (ClusterFixture.replica, ClusterFixture.address(3))
+        fixture.selfID = ClusterFixture.replica
+        fixture.selfAddress = ClusterFixture.address(3)
         try await withNode(fixture) { node, client in
             // The slots of `bar`, `b` and `c` are 5061, 3300 and 7365.
             try await client.expectInline("SSUBSCRIBE c", is: "-MOVED 7365 127.0.0.1:7002\r\n")
@@ -294,7 +297,8 @@ import Testing
 
     @Test func `a message stays behind a reply that waits for replicas`() async throws {
         try await withNode { node, client in
-            let (subscriber, effects) = (try await node.client(), node.control.published.effects)
+            let subscriber = try await node.client()
+            let effects = node.control.published.effects
             try await subscriber.run("HELLO 3", "SUBSCRIBE a")
             effects.release(through: 0)
             effects.write(through: 1)
@@ -315,7 +319,8 @@ import Testing
             let name = "client-output-buffer-limit"
             try await client.expect("CONFIG", "SET", name, "pubsub 1mb 0 0", is: "+OK\r\n")
             try await client.expect("CONFIG", "GET", name, shows: " pubsub 1048576 0 0")
-            let (slow, fast) = (try await node.client(reads: false), try await node.client())
+            let slow = try await node.client(reads: false)
+            let fast = try await node.client()
             try await slow.send("SUBSCRIBE a\r\n")
             try await fast.run("SUBSCRIBE a")
             try await client.wait { node.server.subscribers == 2 }
@@ -412,9 +417,8 @@ import Testing
     @Test func `rules limit channels, and a subscriber that loses one is closed`() async throws {
         try await SecuredCluster.run { cluster, admin in
             try await admin.setUser("app", "+@pubsub &a* &b")
-            let (first, second) = (
-                try await cluster.client(of: "app"), try await cluster.client(of: "app")
-            )
+            let first = try await cluster.client(of: "app")
+            let second = try await cluster.client(of: "app")
             for line in ["SUBSCRIBE b c", "PSUBSCRIBE ab*", "SSUBSCRIBE c", "PUBLISH c x"] {
                 try await first.expectInline(line, begins: "-NOPERM")
             }

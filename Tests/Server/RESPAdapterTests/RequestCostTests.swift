@@ -164,7 +164,10 @@ import Testing
 
     @Test func `the watches of all clients have a limit`() async throws {
         try await withNode(
-            configure: { ($0.heldInputLimit, $0.totalHeldInputLimit) = (1 << 20, 1 << 20) }
+            configure: {
+                $0.heldInputLimit = 1 << 20
+                $0.totalHeldInputLimit = 1 << 20
+            }
         ) { node, client in
             let watch = ["WATCH"] + Array(repeating: "k", count: 10_000)
             let other = try await node.client()
@@ -219,7 +222,10 @@ import Testing
 
     @Test func `large requests that never end have a limit for all clients`() async throws {
         try await withNode(
-            configure: { ($0.heldInputLimit, $0.totalHeldInputLimit) = (1 << 20, 1 << 20) }
+            configure: {
+                $0.heldInputLimit = 1 << 20
+                $0.totalHeldInputLimit = 1 << 20
+            }
         ) { node, client in
             let long = String(repeating: "a", count: 2 << 20)
             try await client.expect("SET", "k", long, is: "+OK\r\n")
@@ -271,7 +277,8 @@ import Testing
     @Test func `large replies that nobody reads have a limit for all clients`() async throws {
         try await withNode(
             configure: {
-                ($0.heldInputLimit, $0.totalHeldInputLimit) = (1 << 20, 50 << 20)
+                $0.heldInputLimit = 1 << 20
+                $0.totalHeldInputLimit = 50 << 20
                 $0.stallLimit = .seconds(600)
             }
         ) { node, client in
@@ -291,8 +298,10 @@ import Testing
     {
         try await withNode(
             configure: {
-                ($0.heldInputLimit, $0.totalHeldInputLimit) = (1 << 20, 1 << 20)
-                ($0.outputPauseBytes, $0.stallLimit) = (1 << 10, .seconds(600))
+                $0.heldInputLimit = 1 << 20
+                $0.totalHeldInputLimit = 1 << 20
+                $0.outputPauseBytes = 1 << 10
+                $0.stallLimit = .seconds(600)
             }
         ) { node, client in
             try await client.expect("RPUSH", "list", value, is: ":1\r\n")
@@ -310,7 +319,9 @@ import Testing
     @Test func `a killed client has no more requests executed`() async throws {
         let node = try await TestNode.start(replicas: AbsentReplicas())
         await #expect(throws: Never.self) {
-            let (old, new, other) = try await (node.client(), node.client(), node.client())
+            let old = try await node.client()
+            let new = try await node.client()
+            let other = try await node.client()
             try await new.expect("CLIENT", "SETNAME", "n", is: "+OK\r\n")
             try await old.send("CLIENT SETNAME n\r\nWAIT 1 0\r\nSET k 1\r\n")
             try await old.expectReply(is: "+OK\r\n")

@@ -112,7 +112,8 @@ import Testing
             try await client.expect("EVAL", getKey, "0", "k", begins: "-CLUSTERDOWN")
             try await client.expect("EVAL", "redis.call('KEYS', '*')", "0", begins: "-CLUSTERDOWN")
             published.publishLease(until: .distantFuture)
-            let (subscriber, other) = try await (node.client(), node.client())
+            let subscriber = try await node.client()
+            let other = try await node.client()
             _ = try await subscriber.ask("SUBSCRIBE", "c")
             #expect(await published.serving.hold(keySlot("k")))
             let script = "redis.call('PUBLISH', 'c', 'once') return redis.call('INCR', 'k')"
@@ -184,7 +185,8 @@ import Testing
     @Test func `a replica runs reads after READONLY, and sends writes to its primary`() async throws
     {
         var fixture = Self.healthy
-        (fixture.selfID, fixture.selfAddress) = (ClusterFixture.replica, ClusterFixture.address(3))
+        fixture.selfID = ClusterFixture.replica
+        fixture.selfAddress = ClusterFixture.address(3)
         try await withNode(fixture) { node, client in
             node.control.published.publishLease(until: .zero)
             node.keyspace.take(.loading)
@@ -203,7 +205,8 @@ import Testing
     }
 
     @Test func `in an open slot, an absent undeclared key undoes the script`() async throws {
-        let (fixture, slot) = (Self.healthy, keySlot("bar"))
+        let fixture = Self.healthy
+        let slot = keySlot("bar")
         try await withNode(fixture) { node, client in
             try await client.expect("MSET", "bar", "1", "{bar}here", "1", is: ok)
             try await client.expect("SETRANGE", "{bar}large", "99999", "x", is: ":100000\r\n")

@@ -24,7 +24,8 @@ private struct Scene {
     init() {
         fixture.keyspace = .databases
         fixture.nodes.append(ClusterFixture.second)
-        (fixture.hasReplica, fixture.isInSync) = (true, true)
+        fixture.hasReplica = true
+        fixture.isInSync = true
         fixture.leaseLength = .milliseconds(1_500)
     }
 
@@ -90,7 +91,8 @@ private func values(_ names: String..., of fields: SentinelView.Fields) -> [Stri
     @Test(arguments: [(MemberHealth.suspect, "master"), (.dead, "s_down,o_down,master")])
     func `only a primary that is gone is down`(health: MemberHealth, flags: String) throws {
         var scene = Scene()
-        (scene.hasFailedOver, scene.fixture.health) = (true, [ClusterFixture.replica: health])
+        scene.hasFailedOver = true
+        scene.fixture.health = [ClusterFixture.replica: health]
         let view = scene.sentinel()
         let fields = view.fields(of: try view.primary.get())
         #expect(values("port", "flags", of: fields) == ["7004", flags])
@@ -106,7 +108,11 @@ private func values(_ names: String..., of fields: SentinelView.Fields) -> [Stri
         #expect(absence { $0.hasLeader = false } == .noLeader)
         #expect(absence { $0.isRestarting = true } == .unknown)
         #expect(absence { $0.fixture.keyspace = .slots } == .slots)
-        #expect(absence { ($0.fixture.keyspace, $0.fixture.slots) = (.slots, []) } == .notFormed)
+        #expect(
+            absence {
+                $0.fixture.keyspace = .slots
+                $0.fixture.slots = []
+            } == .notFormed)
     }
 
     @Test func `a replica that is dead or not in sync is flagged`() throws {
@@ -136,7 +142,8 @@ private func values(_ names: String..., of fields: SentinelView.Fields) -> [Stri
     }
 
     @Test func `each change of the primary is notified once, when the node can name it`() {
-        let (before, after) = (Scene(), Scene().with { $0.hasFailedOver = true })
+        let before = Scene()
+        let after = Scene().with { $0.hasFailedOver = true }
         let forth = "mymaster 127.0.0.1 7001 127.0.0.1 7004"
         func notified(_ scenes: Scene...) -> [String?] {
             var switches = PrimarySwitches()
@@ -280,7 +287,8 @@ private func values(_ names: String..., of fields: SentinelView.Fields) -> [Stri
         let own = try TLSContext(settings)
         let trust = try TLSContext(TLSSettings(showing: nil, trusting: authority.file))
         try await withSentinel(configure: {
-            ($0.tls, $0.sentinelTLSPort) = (TLSListening(own, separatePort: 0), 0)
+            $0.tls = TLSListening(own, separatePort: 0)
+            $0.sentinelTLSPort = 0
         }) { node, plain in
             let port = try #require(node.server.sentinelPorts.tls)
             let sealed = try await RESPClient.connect(port: port) {
@@ -323,9 +331,11 @@ private func values(_ names: String..., of fields: SentinelView.Fields) -> [Stri
 
     @Test func `neither a slow script nor a pause holds the answers back`() async throws {
         try await withSentinel(configure: {
-            ($0.scripts.busyMilliseconds, $0.scripts.limitMilliseconds) = (2, 120_000)
+            $0.scripts.busyMilliseconds = 2
+            $0.scripts.limitMilliseconds = 120_000
         }) { node, client in
-            let (slow, other) = try await (node.client(), node.client())
+            let slow = try await node.client()
+            let other = try await node.client()
             let scripts = node.control.published.serving.scripts
             try await other.expectInline("PING", is: "+PONG\r\n")
             try await slow.send(words: ["EVAL", "while true do end", "0"])

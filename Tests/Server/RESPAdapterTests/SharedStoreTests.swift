@@ -43,7 +43,8 @@ import Testing
     }
 
     @Test func `what several threads write, another store gets in the same order`() async throws {
-        let (primary, replica) = (Self.keyspace(1), Self.keyspace(2))
+        let primary = Self.keyspace(1)
+        let replica = Self.keyspace(2)
         let tape = Tape()
         primary.setSink(tape)
         await withTaskGroup(of: Void.self) { group in

@@ -41,7 +41,8 @@ import TransportSecurity
 
     /// The time limit stays far away until a test lowers it.
     private func soonBusy(_ settings: inout RESPServerSettings) {
-        (settings.scripts.busyMilliseconds, settings.scripts.limitMilliseconds) = (2, 120_000)
+        settings.scripts.busyMilliseconds = 2
+        settings.scripts.limitMilliseconds = 120_000
     }
 
     /// Another thread may answer once more before it learns of the script.
@@ -213,7 +214,8 @@ import TransportSecurity
 
     @Test func `a request that arrives together with the script gets BUSY once`() async throws {
         try await withNode(configure: soonBusy) { node, client in
-            let (other, blocker) = try await (node.client(), node.client())
+            let other = try await node.client()
+            let blocker = try await node.client()
             for each in [client, other, blocker] { try await each.expect("PING", is: "+PONG\r\n") }
             // The thread waits for this lock, and then finds both requests in one poll.
             let index = node.keyspace.layout.partition(of: keySlot("k"))
@@ -259,7 +261,8 @@ import TransportSecurity
 
     @Test func `the control plane gives up a read when a script gets in its way`() async throws {
         try await withNode { node, _ in
-            let (service, keys) = (node.server.context.service, node.server.context.service.keys)
+            let service = node.server.context.service
+            let keys = node.server.context.service.keys
             let slow = node.control.published.serving.scripts.slow
             let young = SlowScript(
                 isFunction: false, command: [], startedAt: .distantFuture, hasWritten: false)
@@ -298,7 +301,8 @@ import TransportSecurity
 
     @Test func `a script that has written is undone at its time limit`() async throws {
         try await withNode(configure: soonBusy) { node, client in
-            let (other, subscriber) = try await (node.client(), node.client())
+            let other = try await node.client()
+            let subscriber = try await node.client()
             try await other.expect("SET", "k", "old", "EX", "1000", is: ok)
             try await other.expect("CONFIG", "SET", "notify-keyspace-events", "KA", is: ok)
             _ = try await subscriber.ask("PSUBSCRIBE", "*")

@@ -58,7 +58,8 @@ private func counts(_ value: String?) -> [Int] {
         try await withNode { node, client in
             for line in lines + ["PING"] { try await client.run(line) }
             // The last sample is later than any that the node has taken by itself.
-            let (statistics, keyspace) = (node.server.context.statistics, node.keyspace)
+            let statistics = node.server.context.statistics
+            let keyspace = node.keyspace
             statistics.sample(keyspace, at: NodeClock.now().advanced(by: .seconds(1_000)))
             for line in lines + ["PING"] { try await client.run(line) }
             statistics.sample(keyspace, at: NodeClock.now().advanced(by: .seconds(1_010)))

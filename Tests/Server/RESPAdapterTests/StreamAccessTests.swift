@@ -43,7 +43,8 @@ import Testing
                 #expect(try await !client.askInline(login).hasPrefix("-"))
                 try await client.waitForClose()
             }
-            let (moved, idle) = (try await listener(), try await listener())
+            let moved = try await listener()
+            let idle = try await listener()
             moved.pour("AUTH peer \(password)\r\n")
             while try await moved.reply() != ok {}
             try await admin.expectInline("ACL SETUSER u \(loss)", is: ok)
@@ -94,7 +95,8 @@ import Testing
     {
         try await SecuredCluster.run { cluster, admin in
             try await admin.setUser("u", "~* +@all")
-            let (monitor, popper) = try await (cluster.client(of: "u"), cluster.client(of: "u"))
+            let monitor = try await cluster.client(of: "u")
+            let popper = try await cluster.client(of: "u")
             popper.pour("PING\r\nBLPOP q 0\r\n")
             try await popper.expectReply(is: "+PONG\r\n")
             try await monitor.expectInline("MONITOR", is: ok)

@@ -50,7 +50,8 @@ import TransportSecurity
     @Test func `a subscriber gets its messages`() async throws {
         let settings = TLSSettings(showing: try authority.issue("node"), trusting: authority.file)
         try await withTLSNode(settings) { node, _ in
-            let (subscriber, publisher) = (try await connect(node), try await node.client())
+            let subscriber = try await connect(node)
+            let publisher = try await node.client()
             try await subscriber.run("SUBSCRIBE a")
             try await publisher.expectInline("PUBLISH a x", is: ":1\r\n")
             try await subscriber.expectReply(is: subscriber.request(["message", "a", "x"]))
@@ -60,7 +61,8 @@ import TransportSecurity
     @Test func `a blocked client is served, and is not popped for when it has gone`() async throws {
         let settings = TLSSettings(showing: try authority.issue("node"), trusting: authority.file)
         try await withTLSNode(settings) { node, _ in
-            let (client, worker) = try await (node.client(), connect(node))
+            let client = try await node.client()
+            let worker = try await connect(node)
             try await worker.send("BLPOP k 0\r\nBLPOP k 0\r\nLPOP k\r\n")
             try await client.waitForInfo("blocked_clients", toBe: "1")
             try await client.expectInline("LPUSH k a", is: ":1\r\n")
@@ -250,7 +252,8 @@ import TransportSecurity
             ClusterFixture.third: TLSPorts(resp: 7_003, http: 8_003),
         ]
         try await withTLSNode(authority.nodeSettings(), fixture) { node, _ in
-            let (plain, secure) = (try await node.client(), try await connect(node))
+            let plain = try await node.client()
+            let secure = try await connect(node)
             for (client, port) in [(plain, 7_002), (secure, 7_102), (plain, 7_002)] {
                 try await client.expect("GET", "c", is: "-MOVED 7365 127.0.0.1:\(port)\r\n")
                 try await client.expect("GET", "a", is: "-MOVED 15495 127.0.0.1:7003\r\n")
@@ -280,7 +283,8 @@ private final class Tap: ChannelInboundHandler, Sendable {
     /// Nil unless all bytes belong to records of TLS (RFC 8446, section 5.1).
     var recordLengths: [Int]? {
         let bytes = bytes.withLock { $0 }
-        var (lengths, offset) = ([Int](), 0)
+        var lengths: [Int] = []
+        var offset = 0
         while offset + 5 <= bytes.count, (20...23).contains(bytes[offset]), bytes[offset + 1] == 3 {
             let length = Int(bytes[offset + 3]) << 8 | Int(bytes[offset + 4])
             lengths.append(length)

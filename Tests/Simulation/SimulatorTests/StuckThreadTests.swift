@@ -23,7 +23,8 @@ import Testing
         plan.faultDuration = 11_000_000_000
         plan.schedule = Schedule(
             (0..<3).map { Fault(at: 2_000_000_000, stall($0), for: seconds * 1_000_000_000) })
-        let (world, failovers) = (World(plan: plan, seed: 1), FailoverLog())
+        let world = World(plan: plan, seed: 1)
+        let failovers = FailoverLog()
         world.checkers = standardCheckers() + [failovers]
         world.runToEnd()
         #expect(world.violation == nil)

@@ -17,7 +17,8 @@ private final class MemoryBackup: SavedBackup {
     init() {
         var files: [BackupManifest.File] = []
         for (number, size) in [2_500_000, 100, 2_000_000].enumerated() {
-            var (file, record) = (RDBFile(now: 1), [RDBType.string.rawValue])
+            var file = RDBFile(now: 1)
+            var record = [RDBType.string.rawValue]
             Array("k\(number)".utf8).withUnsafeBytes { RDBString.append($0, to: &record) }
             RDBString.appendLength(size, to: &record)
             var pattern = Array(UInt8(number)..<251)
@@ -60,7 +61,8 @@ struct BackupUploadTests {
 
     @Test func `an upload goes on at any offset, forward and back`() throws {
         let upload = try BackupUpload(verifying: backup, slots: .all)
-        let (all, border) = (backup.contents.reduce([], +), backup.contents[0].count)
+        let all = backup.contents.reduce([], +)
+        let border = backup.contents[0].count
         #expect(upload.document.byte_count == all.count)
         for offset in [3_000_000, 0, 0, 17, border, border - 1, all.count - 1, 1_000, border + 5] {
             let expected = Array(all[offset...].prefix(UploadDocument.pieceByteLimit))
@@ -97,7 +99,8 @@ struct BackupUploadTests {
         #expect(read.featureLevel == .oldest && read.contentLevel == .oldest)
         #expect(read.nodes == state.nodes && read.slots == state.slots)
         // These two are new in 0.7.0.
-        (state.settings.archivesContinuously, state.settings.leaseLength) = (true, nil)
+        state.settings.archivesContinuously = true
+        state.settings.leaseLength = nil
         #expect(read.settings == state.settings)
     }
 }

@@ -54,7 +54,8 @@ import Testing
     @Test func `a read ends when no node answers, and a change of unknown outcome goes on`() throws
     {
         let lost = TransportError(reason: "reset", wasSent: true, isAboutTLS: false)
-        var (read, change) = (retry("GET"), retry("POST"))
+        var read = retry("GET")
+        var change = retry("POST")
         try read.record(lost, at: node)
         try change.record(lost, at: node)
         let error = #expect(throws: CommandError.self) { try read.endRound() }
@@ -119,7 +120,8 @@ import Testing
 
     @Test func `a node that has lost its disk does not end a request with its 401`() throws {
         let denial = refusal(401, "unauthenticated", retryable: false)
-        var (first, later) = (retry("GET"), retry("GET"))
+        var first = retry("GET")
+        var later = retry("GET")
         #expect(throws: CommandError.self) { try first.record(denial) }
         later.wasAdmitted = true
         try later.record(denial)

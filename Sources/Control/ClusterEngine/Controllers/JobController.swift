@@ -115,7 +115,8 @@ struct JobController: Sendable {
         }
         var lagging = view.lagging
         if case .bootstrap(let manifest) = job.kind {
-            let (nodes, state) = (gathering.nodes, view.state)
+            let nodes = gathering.nodes
+            let state = view.state
             let placed = manifest.replicasPerShard > 0 ? nodes : []
             // A node reports its zone and its host before it arrives.
             if let late = placed.first(where: { state.arrivals[$0] != nil }) {

@@ -236,7 +236,8 @@ private struct VoterChoice {
         let limit = max(1, (current.voters.count - 1) / 2)
         let leaving = current.voters.filter { !wanted.contains($0) }
         return leaving.sorted { left, right in
-            let (leftRank, rightRank) = (reluctance(left), reluctance(right))
+            let leftRank = reluctance(left)
+            let rightRank = reluctance(right)
             return leftRank == rightRank ? left > right : leftRank < rightRank
         }.suffix(max(0, leaving.count - limit))
     }

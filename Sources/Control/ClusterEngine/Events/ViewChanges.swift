@@ -94,7 +94,8 @@ extension ClusterEvent.Change {
     private static func slots(from old: SlotMap, to new: SlotMap) -> [Self] {
         var moves: [(from: ShardID?, to: ShardID?, slots: SlotSet)] = []
         for slot in old.slots(ownedOtherwiseIn: new).slots {
-            let (before, after) = (old.owner(of: slot), new.owner(of: slot))
+            let before = old.owner(of: slot)
+            let after = new.owner(of: slot)
             // Neighbours move together, so the last pair is the likely one.
             let index = moves.lastIndex { $0.from == before && $0.to == after }
             if let index {
@@ -107,7 +108,8 @@ extension ClusterEvent.Change {
     }
 
     private static func leader(from old: ClusterView, to new: ClusterView) -> [Self] {
-        let (before, after) = (old.leader?.id, new.leader?.id)
+        let before = old.leader?.id
+        let after = new.leader?.id
         return before == after ? [] : [.leaderChanged(from: before, to: after)]
     }
 

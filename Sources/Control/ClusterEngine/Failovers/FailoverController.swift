@@ -314,7 +314,8 @@ struct FailoverController: Sendable {
         _ attempt: inout FailoverAttempt, in view: View, at now: Instant
     ) -> [FailoverStep] {
         let primary = view.shard.primary
-        let (answer, isGraceful) = (attempt.answers[primary], attempt.mode == .graceful)
+        let answer = attempt.answers[primary]
+        let isGraceful = attempt.mode == .graceful
         // A later process of the primary may lack writes that clients know of.
         let boots = [answer?.process.boot, view.state?.processes[primary]?.boot].compactMap(\.self)
         let hasRestarted = returned[attempt.id] != nil || boots.first != boots.last

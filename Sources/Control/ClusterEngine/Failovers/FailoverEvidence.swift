@@ -22,7 +22,8 @@ struct FailoverEvidence: Sendable {
     /// The entry at `index` has closed the slot.
     mutating func closed(_ open: OpenSlot, by index: Revision, at now: Instant) {
         let closing = CatchUpRule.Closing(index: index, appliedAt: now)
-        (closings[open.source], closings[open.target]) = (closing, closing)
+        closings[open.source] = closing
+        closings[open.target] = closing
     }
 
     /// An entry has changed the in-sync set of a shard.

@@ -95,14 +95,18 @@ struct FailoverParticipant: Sendable {
     ///   whose handover was given up has none any more.
     mutating func resume(isPrimary: Bool, at now: Instant) {
         precondition(isPaused, "the data resumes without a pause")
-        (pause, lastEnd) = (nil, now)
+        pause = nil
+        lastEnd = now
         if isPrimary { expectsLeaseUntil = now.advanced(by: Self.leaseTimeout) }
     }
 
     // MARK: Clients
 
     /// The shard has a primary, so the series of attempts is over.
-    mutating func primaryFound(at now: Instant) { (waitingSince, lastEnd) = (now, .zero) }
+    mutating func primaryFound(at now: Instant) {
+        waitingSince = now
+        lastEnd = .zero
+    }
 
     /// This node has just become a primary, or will be one when it gets slots.
     mutating func expectLease(at now: Instant) {

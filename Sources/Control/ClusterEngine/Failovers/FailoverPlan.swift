@@ -98,7 +98,8 @@ struct FailoverPlan: Equatable, Sendable {
         successor = best?.answer
         self.awaited = awaited
         guard let best, let successor else {
-            (inSync, lostBytes) = ([], nil)
+            inSync = []
+            lostBytes = nil
             return
         }
         let chosen = InSyncMember(node: best.node, boot: successor.process.boot)
@@ -159,7 +160,8 @@ private struct Judged {
         answer = situation.answers[node]
         reachedHistory = answer?.report.position.map(situation.history(reachedAt:)) ?? 0
         isFormerPrimary = node == situation.shard.primary
-        let (own, former) = (situation.nodes[node], situation.nodes[situation.shard.primary])
+        let own = situation.nodes[node]
+        let former = situation.nodes[situation.shard.primary]
         preference = (
             situation.underMaintenance.contains(node) ? 1 : 0, (own?.promotion ?? .neutral).rank,
             own?.zone == former?.zone ? 0 : 1

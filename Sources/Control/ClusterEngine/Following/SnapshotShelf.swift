@@ -19,7 +19,9 @@ struct SnapshotShelf: Sendable {
 
     mutating func beginSaving() {
         precondition(!isSaving, "two snapshots are being written")
-        (isSaving, isWrong, newByteCount) = (true, false, 0)
+        isSaving = true
+        isWrong = false
+        newByteCount = 0
     }
 
     mutating func applied(byteCount: Int) { newByteCount += byteCount }

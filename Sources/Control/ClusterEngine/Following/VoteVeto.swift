@@ -16,7 +16,8 @@ struct VoteVeto: Sendable {
 
     mutating func report(_ node: NodeID, at now: Instant) {
         if !isCurrent(for: node, at: now) { firstReport = now }
-        (self.node, lastReport) = (node, now)
+        self.node = node
+        lastReport = now
     }
 
     func deniesVote(to candidate: NodeID, at now: Instant) -> Bool {

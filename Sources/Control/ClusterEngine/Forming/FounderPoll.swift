@@ -89,7 +89,8 @@ struct FounderPoll: Sendable {
             return true
         }
         guard answers[position]?.askedAt ?? .zero <= round.at else { return false }
-        (answers[position], failures[position]) = (answer, nil)
+        answers[position] = answer
+        failures[position] = nil
         return true
     }
 

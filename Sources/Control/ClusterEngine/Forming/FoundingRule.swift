@@ -118,7 +118,8 @@ struct FoundingRule {
     }
 
     private func silence(at position: Int) -> String {
-        let (bus, failure) = (founders[position].bus, poll.failure(at: position))
+        let bus = founders[position].bus
+        let failure = poll.failure(at: position)
         guard failure == .closed else { return failure.explanation(of: bus) }
         return "\(bus) (bus) ends the connection; has it the same cluster secret?"
     }

@@ -89,7 +89,8 @@ struct DelayWatch: Sendable {
 
     /// Nil if the recent delays fit a lease of this length.
     func risk(to lease: Duration) -> LeaseRisk? {
-        let (stall, roundTrip) = (stalls.excess(over: lease), roundTrips.excess(over: lease))
+        let stall = stalls.excess(over: lease)
+        let roundTrip = roundTrips.excess(over: lease)
         guard stall != nil || roundTrip != nil else { return nil }
         return LeaseRisk(lease: lease, stall: stall, roundTrip: roundTrip)
     }

@@ -168,7 +168,8 @@ private struct Assessment {
     private mutating func judge(
         _ shard: Shard, _ outcome: Impact.ShardState, stopping node: NodeID
     ) {
-        let (name, subject) = ("shard \(shard.id.short)", "shard:\(shard.id)")
+        let name = "shard \(shard.id.short)"
+        let subject = "shard:\(shard.id)"
         if let failover = state.runningFailover(of: shard.id) {
             return obstruct(node, .conflictingJob(failover.id))
         }

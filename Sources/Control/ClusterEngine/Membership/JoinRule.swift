@@ -59,7 +59,8 @@ enum JoinRule {
     }
 
     private static func promised(left: Introduction, right: Introduction) -> Verdict? {
-        let (leftCluster, rightCluster) = (left.identity.cluster, right.identity.cluster)
+        let leftCluster = left.identity.cluster
+        let rightCluster = right.identity.cluster
         switch (left.sealedFor, right.sealedFor) {
         case (nil, nil): return nil
         case (rightCluster?, leftCluster?):

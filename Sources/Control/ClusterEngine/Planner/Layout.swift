@@ -149,9 +149,8 @@ struct Layout {
         guard !moves.isEmpty else { return }
         isMoving = true
         state = state.projected(after: plan)
-        let (counts, moved) = (
-            state.slots.countsByShard, Set(moves.flatMap { [$0.source, $0.target] })
-        )
+        let counts = state.slots.countsByShard
+        let moved = Set(moves.flatMap { [$0.source, $0.target] })
         for index in groups.indices where moved.contains(groups[index].id) {
             groups[index].slotCount = counts[groups[index].id] ?? 0
             groups[index].isServing = groups[index].slotCount > 0

@@ -40,7 +40,8 @@ extension Planner {
     mutating func noteWaits(in present: Layout) {
         for group in present.groups where group.isServing || spec.shardCount != nil {
             for member in group.members where member.status != .lost && member.inSync == nil {
-                let (subject, name) = ("node:\(member.id)", "node \(member.id.short)")
+                let subject = "node:\(member.id)"
+                let name = "node \(member.id.short)"
                 if present.overdueCopies.contains(member.id) {
                     let message =
                         "\(name) is still not in sync; read its log, or mark it as leaving"

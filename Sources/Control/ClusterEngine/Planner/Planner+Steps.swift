@@ -18,7 +18,8 @@ extension Planner {
 
     /// Makes a spare a replica of the group.
     mutating func add(spare position: Int, to index: Int, for goal: Goal, because reason: String) {
-        var (member, group) = (layout.spares.remove(at: position), layout.groups[index])
+        var member = layout.spares.remove(at: position)
+        var group = layout.groups[index]
         let hasBudget = group.copyCount < Self.copiesPerPrimary && layout.copyCount < copyLimit
         let isReady =
             !member.isTouched && member.aliveFor != nil && !group.isChanging
@@ -169,7 +170,8 @@ extension Planner {
             let primary = readings.memory[group.primary.id]
         else { return true }
         // A cache with the same limit may be a little above it.
-        let (limit, needed) = (own.limit.byteCount, primary.byteCount - primary.excess)
+        let limit = own.limit.byteCount
+        let needed = primary.byteCount - primary.excess
         let isMember = group.members.contains { $0.id == member.id }
         return (limit == 0 || needed <= limit)
             && (isMember || own.diskRoom ?? .max >= primary.byteCount - primary.fixedByteCount)

@@ -88,7 +88,8 @@ struct Planner {
 
     /// Many nodes that fail together are a partition or a lost zone. Copies would load the rest.
     private mutating func applyBrakes(to goal: Goal) {
-        let (down, all) = (layout.downCount, view.state.nodes.count)
+        let down = layout.downCount
+        let all = view.state.nodes.count
         var isMassFailure = down * 3 > all
         if Mutant.massFailureRepaired.isPlanted { isMassFailure = false }
         if let pause = view.state.pause(of: .autopilot, at: view.wallMilliseconds) {

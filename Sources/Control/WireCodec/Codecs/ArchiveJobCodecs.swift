@@ -120,7 +120,8 @@ extension BackupPart: WireCodable {
         guard let half = Half(rawValue: kinds & 15),
             let keyspace = KeyspaceKind(rawValue: kinds >> 4)
         else { throw reader.error("half", .unknownKind(UInt64(kinds))) }
-        (self.half, self.keyspace) = (half, keyspace)
+        self.half = half
+        self.keyspace = keyspace
         revision = try reader.counter("revision")
         offset = try reader.counter("offset")
         keyCount = try reader.number("key count", limit: ArchiveCounts.limit)

@@ -18,7 +18,8 @@ extension AuditRecord: WireCodable {
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
-        let (id, revision) = (try reader.counter("id"), try reader.counter("revision"))
+        let id = try reader.counter("id")
+        let revision = try reader.counter("revision")
         let limit = Self.textByteLimit
         self.init(
             try reader.choice("kind"), at: try reader.signedVarint("time"), on: try reader.value(),
@@ -28,7 +29,9 @@ extension AuditRecord: WireCodable {
             reason: try reader.text("reason", limit: limit),
             subject: try reader.text("subject", limit: limit),
             detail: try reader.text("detail", limit: limit))
-        (self.id, self.revision, count) = (id, revision, try reader.counter("count"))
+        self.id = id
+        self.revision = revision
+        count = try reader.counter("count")
     }
 }
 

@@ -72,7 +72,8 @@ extension SkippedFailover: WireCodable {
 
     package init(from reader: inout WireReader) throws(WireError) {
         let id = try reader.counter("skipped failover")
-        let (shard, primary): (ShardID, NodeID) = (try reader.value(), try reader.value())
+        let shard: ShardID = try reader.value()
+        let primary: NodeID = try reader.value()
         let since = try reader.counter("primary since")
         let reason: Reason = try reader.choice("reason")
         let candidates: [FailoverCandidate] = try reader.list(

@@ -84,9 +84,11 @@ extension ImportOrder: WireCodable {
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
-        let (source, node): (Source, NodeID) = (try reader.value(), try reader.value())
+        let source: Source = try reader.value()
+        let node: NodeID = try reader.value()
         let boot = Boot(rawValue: try reader.counter("boot"))
-        let (merges, flags) = (try reader.bool("merges"), try reader.uint8("import flags"))
+        let merges = try reader.bool("merges")
+        let flags = try reader.uint8("import flags")
         guard flags < 4 else { throw reader.error("import flags", .unknownKind(UInt64(flags))) }
         self.init(
             from: source, by: node, boot: boot, merges: merges, isPartial: flags & 1 != 0,

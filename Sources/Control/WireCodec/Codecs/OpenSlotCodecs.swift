@@ -38,7 +38,8 @@ extension SlotClosing: WireCodable {
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
-        let (slot, opening) = (try HashSlot(from: &reader), try reader.counter("opening"))
+        let slot = try HashSlot(from: &reader)
+        let opening = try reader.counter("opening")
         let time = try reader.signedVarint("time")
         let outcome: Outcome
         switch try reader.uint8("outcome") {

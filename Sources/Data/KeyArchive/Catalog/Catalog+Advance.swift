@@ -40,7 +40,9 @@ extension Catalog {
         retentionTime = min(retentionTime, now)
         isSpanOpen = false
         number = max(number, manifest)
-        (appliedIndex, closingManifest, running) = (0, number + 1, [])
+        appliedIndex = 0
+        closingManifest = number + 1
+        running = []
         streams.updateAll { $0.isOpen = false }
     }
 
@@ -63,9 +65,8 @@ extension Catalog {
     /// Lists a backup whose index the location has.
     package mutating func add(_ index: BackupIndex, of job: ArchiveJob) {
         var backup = ListedBackup(index)
-        (backup.manifest, backup.origin) = (
-            job.record.manifest, job.order.backup?.origin ?? .request
-        )
+        backup.manifest = job.record.manifest
+        backup.origin = job.order.backup?.origin ?? .request
         if let anchor = running.first(where: { $0.id == index.id })?.anchor, anchor >= epoch,
             !backup.isPartial, index.parts.allSatisfy({ $0.offset > 0 }),
             streams.contains(where: \.isLive)
@@ -86,14 +87,16 @@ extension Catalog {
     /// - Parameter index: Nil if it cannot be read.
     mutating func relist(_ id: JobID, after manifest: UInt64, _ index: BackupIndex?) {
         var backup = index.map(ListedBackup.init) ?? ListedBackup(id)
-        (backup.manifest, backup.isDamaged) = (manifest, index == nil)
+        backup.manifest = manifest
+        backup.isDamaged = index == nil
         backups.insert(backup, at: backups.firstIndex { $0.manifest > manifest } ?? backups.count)
     }
 
     /// Notes that every byte of a backup was read.
     package mutating func noteVerified(_ id: JobID, at time: Int64) {
         for index in backups.indices where backups[index].id == id {
-            (backups[index].verifiedAt, backups[index].isDamaged) = (time, false)
+            backups[index].verifiedAt = time
+            backups[index].isDamaged = false
         }
     }
 
@@ -129,11 +132,15 @@ extension Catalog {
 
     private var withoutTime: Catalog {
         var bare = self
-        (bare.number, bare.writer, bare.time, bare.quietManifest) = (0, 0, 0, 0)
+        bare.number = 0
+        bare.writer = 0
+        bare.time = 0
+        bare.quietManifest = 0
         bare.retentionTime = 0
         bare.streams.updateAll { stream in
             guard let last = stream.runs.indices.last else { return }
-            (stream.runs[last].run.knownEnd, stream.runs[last].run.knownTime) = (0, 0)
+            stream.runs[last].run.knownEnd = 0
+            stream.runs[last].run.knownTime = 0
         }
         // A span that has no times yet gets them at once.
         if let last = spans.last, last.start <= last.end { bare.spans[spans.count - 1].end = .max }
@@ -174,7 +181,8 @@ extension Catalog {
     }
 
     private mutating func list(_ tenure: Tenure) {
-        var (shards, rest) = (tenure.shards, tenure.slots)
+        var shards = tenure.shards
+        var rest = tenure.slots
         for former in tenures.reversed() where !rest.isEmpty {
             guard !rest.intersection(former.tenure.slots).isEmpty else { continue }
             shards += former.tenure.shards.filter { streams[$0]?.isLive == true }
@@ -238,7 +246,8 @@ extension Catalog {
             {
                 isSpanOpen = false
             }
-            (listed.epoch, listed.manifest) = (epoch, number)
+            listed.epoch = epoch
+            listed.manifest = number
             stream.runs.append(listed)
             stream.isOpen = true
         }
@@ -246,7 +255,8 @@ extension Catalog {
     }
 
     private mutating func noteGap() {
-        (epoch, isSpanOpen) = (number, false)
+        epoch = number
+        isSpanOpen = false
         for index in backups.indices where backups[index].base?.startTime == nil {
             backups[index].base = nil
         }
@@ -310,8 +320,10 @@ extension Catalog {
     /// is better than a window that stands still.
     private mutating func giveUpFormerOwners(in state: ClusterState, answering: [ShardID]) {
         // In milliseconds behind the other shards. One that answers may be working off a backlog.
-        let (silentLimit, slowLimit): (Int64, Int64) = (5_000, 120_000)
-        let (holders, needed) = (state.holders, neededStreams(in: state))
+        let silentLimit: Int64 = 5_000
+        let slowLimit: Int64 = 120_000
+        let holders = state.holders
+        let needed = neededStreams(in: state)
         let times = needed.filter { holders.contains($0.id) }.map { $0.head?.knownTime ?? 0 }
         guard let reached = times.min(), reached > 0 else { return }
         for stream in needed where !holders.contains(stream.id) {

@@ -100,7 +100,8 @@ extension Catalog {
         other.backups.contains { backup($0.id) == nil } || other.states.first != states.first
             || other.running.contains { backup($0.id) == nil && !running.contains($0) }
             || other.streams.contains { stream in
-                let (former, present) = (stream.runs.first, streams[stream.id]?.runs.first)
+                let former = stream.runs.first
+                let present = streams[stream.id]?.runs.first
                 return former != nil
                     && (former?.run.id != present?.run.id || former?.start != present?.start)
             }

@@ -39,8 +39,11 @@ package struct ListedBackup: Identifiable, Hashable, Sendable {
 
     init(_ index: BackupIndex) {
         id = index.id
-        (startedAt, finishedAt) = (index.startedAt, index.finishedAt)
-        (keyCount, byteCount, isPartial) = (index.keyCount, index.byteCount, index.slots != .all)
+        startedAt = index.startedAt
+        finishedAt = index.finishedAt
+        keyCount = index.keyCount
+        byteCount = index.byteCount
+        isPartial = index.slots != .all
     }
 }
 
@@ -221,7 +224,8 @@ package struct Catalog: Hashable, Sendable {
     /// The facts for the log.
     package var summary: ArchiveSummary {
         var summary = ArchiveSummary()
-        (summary.manifest, summary.writer) = (number, writer)
+        summary.manifest = number
+        summary.writer = writer
         summary.closingManifest = closingManifest
         summary.positions = OrderedTable(
             streams.compactMap(\.head).map {
@@ -240,7 +244,8 @@ extension ArchiveLocation {
     /// The number of the cluster's last manifest; nil if it has none.
     package func lastManifest(of cluster: ClusterID) async throws(ArchiveError) -> UInt64? {
         let names = ArchiveNames(of: cluster)
-        var (last, cursor): (UInt64?, String?) = (nil, nil)
+        var last: UInt64?
+        var cursor: String?
         while case let page = try await store.list(names.manifests, after: cursor), !page.isEmpty {
             for case .manifest(let number)? in page.map(names.kind) { last = number }
             cursor = page.last

@@ -84,8 +84,11 @@ package struct ListedRun: Hashable, Sendable {
     /// The part that follows this one, without segments yet.
     var next: ListedRun {
         var next = self
-        (next.origin, next.firstSegment, next.start) = (.continuation, run.segmentCount, run.end)
-        (next.startTime, next.formerByteCount) = (run.last.time, run.byteCount)
+        next.origin = .continuation
+        next.firstSegment = run.segmentCount
+        next.start = run.end
+        next.startTime = run.last.time
+        next.formerByteCount = run.byteCount
         return next
     }
 }

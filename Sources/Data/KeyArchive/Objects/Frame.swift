@@ -37,7 +37,8 @@ struct Frame {
             UInt64(littleEndianBytes: head.dropFirst(offset).prefix(count))
         }
         guard head.count >= Self.headByteCount else { throw .damaged(name, "is cut short") }
-        let (plain, stored) = (Int(number(at: 14, count: 4)), Int(number(at: 18, count: 4)))
+        let plain = Int(number(at: 14, count: 4))
+        let stored = Int(number(at: 18, count: 4))
         guard head.starts(with: Self.magic), max(plain, stored) <= Self.byteLimit else {
             throw .damaged(name, "has changed since it was written")
         }

@@ -86,7 +86,8 @@ package final class ObjectReader {
         if start < windowStart || start + count > windowStart + window.count && !isWindowLast {
             let size = max(count, location.sizes.readByteCount)
             window = try await location.store.read(name, from: start, count: size)
-            (windowStart, isWindowLast) = (start, window.count < size)
+            windowStart = start
+            isWindowLast = window.count < size
         }
         return window.dropFirst(start - windowStart).prefix(count)
     }

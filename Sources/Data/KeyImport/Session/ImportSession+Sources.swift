@@ -209,7 +209,10 @@ extension ImportSession {
     /// Returns the changes of function libraries since the last call, in their order. The owner
     /// commits them, also after ``ImportEnd/finished``.
     package func takeLibraryCommands() -> [(command: LibraryCommand, source: Int)] {
-        defer { (libraryCommands, libraryByteCount) = ([], 0) }
+        defer {
+            libraryCommands = []
+            libraryByteCount = 0
+        }
         return libraryCommands
     }
 

@@ -72,7 +72,10 @@ extension ImportSession {
     }
 
     func write(_ key: ImportedKey) {
-        if !awaitsTargets { (awaitsTargets, lastTaken) = (true, time.instant) }
+        if !awaitsTargets {
+            awaitsTargets = true
+            lastTaken = time.instant
+        }
         guard let target = target(of: key.slot) else { return retryLater(key) }
         targets[target].writer.write(key)
     }
@@ -123,7 +126,8 @@ extension ImportSession {
     /// The value that was not taken may be outdated by now, so servers are asked for it again.
     func retryReturned() {
         let keys = returned
-        (returned, returnedByteCount) = ([], 0)
+        returned = []
+        returnedByteCount = 0
         for key in keys {
             if topology == nil { write(key) } else { reread(key.fullName) }
         }

@@ -90,7 +90,8 @@ extension ImportSession {
     ///
     /// - Returns: The slots with another owner, and those with another importer.
     func assignSlots(by topology: SourceTopology) -> (moved: SlotSet, opened: SlotSet) {
-        var (moved, opened) = (SlotSet(), SlotSet())
+        var moved = SlotSet()
+        var opened = SlotSet()
         var importers: [Int: Int] = [:]
         for primary in topology.primaries {
             let number = position(of: primary.address)

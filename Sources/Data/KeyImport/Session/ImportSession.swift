@@ -142,7 +142,8 @@ package final class ImportSession {
         isPartial = false
         self.merges = merges
         self.upload = UploadState(order: upload, mayEvict: mayEvict)
-        (progress.phase, progress.totalKeyCount) = (.copying, upload.keyCount)
+        progress.phase = .copying
+        progress.totalKeyCount = upload.keyCount
         sources = [Source(0, nil, SourceStream(files: upload.byteCount), at: .zero)]
     }
 

@@ -22,7 +22,8 @@ package struct SentinelReport: Sendable {
     package init(_ replies: [Reply]) throws(ImportError) {
         if let error = replies.lazy.compactMap(\.error).first { throw error }
         guard replies.count == 3, case .list(let listed) = replies[2] else { throw .protocolBroken }
-        let (server, words) = (Server(replies[0]), Server(replies[1]).words)
+        let server = Server(replies[0])
+        let words = Server(replies[1]).words
         guard words.count == 2, let primary = ImportAddress(words[0], words[1]),
             let epoch = server["config-epoch"].flatMap({ UInt64($0) })
         else { throw .protocolBroken }

@@ -156,7 +156,8 @@ package struct SourceTopology: Sendable {
         ids = Set(nodes.map(\.id))
         // As in the cluster itself, the claim with the highest epoch wins.
         var taken = SlotSet()
-        (primaries, unreachableSlots) = ([], SlotSet())
+        primaries = []
+        unreachableSlots = SlotSet()
         for node in nodes.sorted(by: { $0.epoch > $1.epoch }) where node.isPrimary {
             let slots = node.slots.subtracting(taken)
             guard !slots.isEmpty || !node.importing.isEmpty else { continue }

@@ -122,7 +122,9 @@ struct ValueReader: Sendable {
         scans.restart()
         selected = .zero
         replies = ReplyReader(stringByteLimit: Self.valueByteLimit)
-        (parts, listingCount, offsetRequestCount) = ([], 0, 0)
+        parts = []
+        listingCount = 0
+        offsetRequestCount = 0
     }
 
     /// - Parameter isLarge: Whether the offsets of a key's read are needed.

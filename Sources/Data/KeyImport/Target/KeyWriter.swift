@@ -244,7 +244,8 @@ struct KeyWriter {
     }
 
     private mutating func enter(_ database: Database) {
-        (selected, isSelecting) = (database, false)
+        selected = database
+        isSelecting = false
         let others = unsent.filter { $0.database != database }
         unsent.removeAll { $0.database != database }
         unsent += others

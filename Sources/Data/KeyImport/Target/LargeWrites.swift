@@ -97,7 +97,8 @@ struct LargeWrites {
     private static func sizes(ofCommands bytes: [UInt8]) -> [Int] {
         bytes.withUnsafeBytes { bytes in
             var parser = RequestParser()
-            var (sizes, start) = ([Int](), 0)
+            var sizes: [Int] = []
+            var start = 0
             while case .request(_, let size) = parser.next(.init(rebasing: bytes[start...])) {
                 sizes.append(size)
                 start += size

@@ -241,7 +241,8 @@ extension StorePartition {
         _ request: Waiter.Request, of waiter: Waiter, at time: Int64, using reply: inout ReplyWriter
     ) -> Int {
         reply.removeAll()
-        (reply.version, reply.byteLimit) = (request.version, request.replyByteLimit)
+        reply.version = request.version
+        reply.byteLimit = request.replyByteLimit
         reply.spareByteCount = request.spareByteCount
         let readyCount = waiters.ready.count
         let keyspace = keyspace(of: request.slot)

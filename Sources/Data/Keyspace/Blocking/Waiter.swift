@@ -127,7 +127,8 @@ extension EmbeddedKeyspace {
         guard let slot = waiter.request?.slot else { return }
         withPartition(of: slot) { partition in
             if waiter.state == .waiting || waiter.state == .suspended { partition.dequeue(waiter) }
-            (waiter.state, waiter.request) = (.idle, nil)
+            waiter.state = .idle
+            waiter.request = nil
         }
     }
 }

@@ -94,7 +94,8 @@ package struct KeySpec: Sendable {
         let step: Int
         switch extent {
         case .range(let end, let rangeStep, let limit):
-            (first, step) = (start, rangeStep)
+            first = start
+            step = rangeStep
             if end >= 0 {
                 last = start + end
             } else {
@@ -104,7 +105,8 @@ package struct KeySpec: Sendable {
             guard start + count < frame.count, let number = parseDecimal(frame[start + count]),
                 number >= 0, number <= frame.count
             else { return nil }
-            (first, step) = (start + firstKey, countedStep)
+            first = start + firstKey
+            step = countedStep
             last = first + (Int(number) - 1) * step
         case .unknown: return nil
         }

@@ -64,7 +64,9 @@ extension EmbeddedKeyspace {
     package func dump(
         _ keys: some Sequence<[UInt8]>, in slot: HashSlot, byteLimit: Int, now: Int64
     ) -> (keys: [DumpedKey], count: Int) {
-        var (dumped, count, byteCount) = ([DumpedKey](), 0, 0)
+        var dumped: [DumpedKey] = []
+        var count = 0
+        var byteCount = 0
         var seen: Set<[UInt8]> = []
         for key in keys {
             guard byteCount < byteLimit else { break }

@@ -40,7 +40,10 @@ final class EffectOutput {
     ///
     /// - Parameter original: The unit's effects, if they came from another store.
     func beginUnit(original: UnsafeRawBufferPointer? = nil, spansSlots: Bool = false) {
-        if depth == 0 { (self.original, self.spansSlots) = (original, spansSlots) }
+        if depth == 0 {
+            self.original = original
+            self.spansSlots = spansSlots
+        }
         depth += 1
     }
 
@@ -63,7 +66,8 @@ final class EffectOutput {
     /// Drops the effects since ``composedByteCount`` was `mark`, between two commands of a unit.
     func truncate(to mark: Int) {
         composed.truncate(to: mark)
-        (commandStart, selected) = (mark, nil)
+        commandStart = mark
+        selected = nil
         if mark == 0 { sole = nil }
         if flush?.position ?? .min >= mark { flush = nil }
     }
@@ -113,7 +117,8 @@ final class EffectOutput {
         let head = EffectHead(.commands, slot: slot, in: keyspace, bodyByteCount: byteCount)
         sink.append(EffectUnit(head: head, parts: parts))
         composed.removeAll()
-        (request, commandStart) = (nil, 0)
+        request = nil
+        commandStart = 0
     }
 
     private func append(_ unit: UnsafeRawBufferPointer) {
@@ -186,7 +191,8 @@ final class EffectOutput {
 
     func addRemovalOfAll(at now: Int64, revision: Revision) {
         addFlush("FLUSHALL", at: now, revision: revision)
-        (commandStart, sole) = (composed.count, nil)
+        commandStart = composed.count
+        sole = nil
     }
 
     /// The database is that of the command, as for an effect on keys.

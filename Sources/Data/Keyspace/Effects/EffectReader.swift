@@ -252,7 +252,8 @@ package struct EffectReader: ~Copyable {
             case .flush(let database?): slot = database.slot
             case .selection: continue
             case .flush(nil):
-                (parts, removesAll) = ([], true)
+                parts = []
+                removesAll = true
                 continue
             }
             guard slots.contains(slot) else { continue }

@@ -167,7 +167,10 @@ extension StorePartition {
         into stream: inout [UInt8]
     ) {
         // The stream has emptied the receiver's slot too.
-        if cursor.snapshot?.state == .emptied { (cursor.snapshot, cursor.isAtEnd) = (nil, true) }
+        if cursor.snapshot?.state == .emptied {
+            cursor.snapshot = nil
+            cursor.isAtEnd = true
+        }
         guard !cursor.isAtEnd else { return }
         if case .outrun(let byteCount)? = cursor.snapshot?.state, !withGeneration {
             cursor.outrunByteCount = byteCount
@@ -176,8 +179,10 @@ extension StorePartition {
         if cursor.snapshot?.state != .running {
             if withGeneration { copyGeneration(of: slot, isDue: cursor.hasBegun, into: &stream) }
             if cursor.snapshot != nil { cursor.restartCount += 1 }
-            (cursor.snapshot, cursor.hasBegun) = (nil, false)
-            (cursor.spilled, cursor.restored) = (SpilledEffects(), [])
+            cursor.snapshot = nil
+            cursor.hasBegun = false
+            cursor.spilled = SpilledEffects()
+            cursor.restored = []
             guard keyCount(in: slot) > 0 else {
                 cursor.isAtEnd = true
                 return

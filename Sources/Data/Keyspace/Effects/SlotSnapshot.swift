@@ -172,8 +172,10 @@ extension StorePartition {
         swap(&rest.catchUp, &snapshot.catchUp)
         guard isLarge else { return }
         contents.lazyFree?(1) {
-            (rest.large, rest.passed) = ([], PassedKeys())
-            (rest.small, rest.catchUp) = (PieceQueue(), nil)
+            rest.large = []
+            rest.passed = PassedKeys()
+            rest.small = PieceQueue()
+            rest.catchUp = nil
         }
     }
 
@@ -303,7 +305,8 @@ extension StorePartition {
     private mutating func walk(_ snapshot: SlotSnapshot) {
         guard let position = snapshot.position else { return }
         let table = contents.tables[layout.tableIndex(of: snapshot.slot)]
-        var (cursor, room) = (position.bitReversed, snapshot.byteLimit)
+        var cursor = position.bitReversed
+        var room = snapshot.byteLimit
         repeat {
             // A table that has shrunk shows keys again which lie before the position.
             cursor = table.scan(from: cursor) { entry in

@@ -49,7 +49,8 @@ struct SpilledEffects: Sendable {
     ///
     /// - Returns: Nil if the file is damaged or cannot be read.
     mutating func take(byteCount: Int, from disk: any SpillDisk) -> [[UInt8]]? {
-        var (pieces, room) = ([[UInt8]](), byteCount)
+        var pieces: [[UInt8]] = []
+        var room = byteCount
         while room > 0, !unread.isEmpty, let file {
             let head = disk.read(file, from: unread.lowerBound, count: Self.headByteCount)
             let count = Int(clamping: UInt64(littleEndianBytes: head.prefix(8)))

@@ -164,7 +164,8 @@ private struct SlotCensus: Sendable {
             }
         }
         // So a census costs each draw the visit of two slots.
-        (drawsLeft, countedAt) = (slots.count / 2 + 32, scope.time)
+        drawsLeft = slots.count / 2 + 32
+        countedAt = scope.time
     }
 
     /// The census must not be empty.

@@ -187,7 +187,8 @@ extension StorePartition {
         // The order depends on the seed of the hashes, so a cursor names that seed.
         let seed = UInt64(hash(of: UnsafeRawBufferPointer(start: nil, count: 0)))
         let start = cursor >> 32 == seed ? UInt32(truncatingIfNeeded: cursor) : 0
-        var (keys, room) = ([[UInt8]](), byteLimit)
+        var keys: [[UInt8]] = []
+        var room = byteLimit
         let next = contents.tables[layout.tableIndex(of: slot)].list(
             from: start, until: { keys.count >= limit || room < 0 }
         ) { entry in

@@ -54,7 +54,8 @@ package struct DatabaseStatistics: Hashable, Sendable {
 extension StorePartition {
     fileprivate func statistics(at tableIndex: Int, now: Int64) -> DatabaseStatistics {
         let slot = layout.slot(partition: index, tableIndex: tableIndex)
-        var (count, milliseconds) = (0.0, 0.0)
+        var count = 0.0
+        var milliseconds = 0.0
         contents.expiries.sample(16) { when, entry in
             guard entry.slot == slot.rawValue, when >= now else { return }
             count += 1
@@ -127,7 +128,9 @@ extension EmbeddedKeyspace {
     /// - Parameter now: In Unix milliseconds.
     package func estimateExpiry(now: Int64) -> ExpiryEstimate {
         let limit = 16
-        var (live, stale, milliseconds) = (0.0, 0.0, 0.0)
+        var live = 0.0
+        var stale = 0.0
+        var milliseconds = 0.0
         forEachPartition { partition in
             let weight = max(1, Double(partition.contents.expiries.count) / Double(limit))
             partition.contents.expiries.sample(limit) { when, _ in

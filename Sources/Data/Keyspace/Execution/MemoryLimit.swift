@@ -85,7 +85,8 @@ extension StorePartition {
                 || !call.command.mayNeedMemory
         else { return false }
         let mark = reply.count
-        (memory.isStrict, memory.isExceeded) = (true, false)
+        memory.isStrict = true
+        memory.isExceeded = false
         execute(call, into: &reply)
         memory.isStrict = false
         if memory.isExceeded { reply.truncate(to: mark) }

@@ -26,7 +26,8 @@ struct MultiPopRequest {
             guard let number = parseDecimal(arguments[next + 1]), number > 0 else {
                 throw ArgumentError("ERR count should be greater than 0")
             }
-            (count, next) = (Int(number), next + 2)
+            count = Int(number)
+            next += 2
         }
         guard hasEnd, next == arguments.count else { throw .syntax }
     }

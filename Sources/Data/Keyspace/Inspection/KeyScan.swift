@@ -92,7 +92,9 @@ package struct KeyScan {
         _ filter: KeyFilter, from cursor: ScanCursor?, only: HashSlot? = nil, budget: Budget,
         now: Int64
     ) {
-        (self.filter, self.budget, time) = (filter, budget, now)
+        self.filter = filter
+        self.budget = budget
+        time = now
         let fixed = [only?.index, filter.slot?.index].compactMap { $0 }
         let first = fixed.max() ?? 0
         lastSlot = fixed.min() ?? HashSlot.count - 1

@@ -31,7 +31,8 @@ extension StorePartition {
         of slot: HashSlot, _ call: KeyspaceCall, into reply: inout ReplyWriter
     ) {
         let mark = reply.count
-        var (count, matcher) = (0, GlobMatcher())
+        var count = 0
+        var matcher = GlobMatcher()
         contents.tables[layout.tableIndex(of: slot)].forEach { entry in
             guard matcher.matches(call.arguments[1], entry.key), !isExpired(entry, now: call.time)
             else { return }
@@ -47,14 +48,16 @@ extension StorePartition {
         guard let cursor = ScanOptions.cursor(call.arguments[1], into: &reply),
             var options = reply.parse(try ScanOptions(call.arguments, over: nil))
         else { return }
-        let (mark, tableIndex) = (reply.count, layout.tableIndex(of: slot))
+        let mark = reply.count
+        let tableIndex = layout.tableIndex(of: slot)
         let rank = index * layout.slotsPerPartition + tableIndex
         var position = ScanPosition(cursor: cursor)
         if call.database != nil {
             position = ScanPosition(rank: rank, tableCursor: UInt32(truncatingIfNeeded: cursor))
         }
         if position.rank < rank { position = ScanPosition(rank: rank, tableCursor: 0) }
-        var (budget, count) = (ScanBudget(keys: options.count), 0)
+        var budget = ScanBudget(keys: options.count)
+        var count = 0
         while position.rank == rank, !budget.isSpent {
             var seen = 0
             position.tableCursor = contents.tables[tableIndex].scan(from: position.tableCursor) {

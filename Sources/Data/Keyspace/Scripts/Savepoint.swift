@@ -36,7 +36,8 @@ package final class Savepoint {
     private func write(
         _ call: KeyspaceCall, to partition: inout StorePartition, into reply: inout ReplyWriter
     ) {
-        let (changes, size) = (partition.changes, partition.copyByteCount)
+        let changes = partition.changes
+        let size = partition.copyByteCount
         let composed = partition.effects?.composedByteCount ?? 0
         budget.prepare(for: call, memoryLimit: partition.memory.limitOfStore)
         partition.unitBudget = budget

@@ -42,7 +42,8 @@ package final class ScriptUnit {
     /// Locks the partitions of the scope, in their order.
     package func hold(_ scope: UnitScope) {
         precondition(self.scope == nil, "a script holds \(scope) beside another scope")
-        (self.scope, held) = (scope, ownHeld)
+        self.scope = scope
+        held = ownHeld
         for index in indices { held[index].partition = partitions.lock(index) }
         withUnit { $0.begin(original: nil) }
     }
@@ -64,7 +65,8 @@ package final class ScriptUnit {
     package func join(_ unit: borrowing KeyspaceUnit, savepoint: Savepoint?) {
         self.savepoint = savepoint ?? ownSavepoint
         precondition(scope == nil, "a script joins a transaction while it holds a scope")
-        (scope, held) = (unit.scope, unit.keyspace.partitions.held)
+        scope = unit.scope
+        held = unit.keyspace.partitions.held
     }
 
     package func leave() {

@@ -169,7 +169,8 @@ struct Entry: Equatable {
         retain(object)
         setBits(41, 1, to: 1)
         type = object.type
-        (countedByteCount, countedCopyOverhead) = (object.byteCount, 0)
+        countedByteCount = object.byteCount
+        countedCopyOverhead = 0
     }
 
     /// Replaces the object by a copy, which takes over its chunks.

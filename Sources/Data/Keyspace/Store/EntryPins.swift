@@ -101,7 +101,9 @@ struct EntryPins {
 
     mutating func removeUndoPins() {
         guard !undoPins.isEmpty else { return }
-        (undoPins, patches, patchedBytes) = ([], [], [])
+        undoPins = []
+        patches = []
+        patchedBytes = []
         isEmpty = pins.isEmpty
         for base in exchange(&removed, with: []) { free(Entry(base: base)) }
     }

@@ -107,7 +107,8 @@ extension EmbeddedKeyspace {
             return batch
         }
         guard byteCount > 0, hasRoom(byteCount) else { return }
-        var (commands, checksum) = ([UInt8](), UInt64(0))
+        var commands: [UInt8] = []
+        var checksum = UInt64(0)
         for (index, batch) in batches.enumerated() {
             let displaced = partitions.withPartition(index) {
                 Array($0.keeping.displaced.prefix(batch.displacedCount))

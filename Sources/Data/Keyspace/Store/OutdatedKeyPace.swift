@@ -18,7 +18,8 @@ package enum OutdatedKeyPace {
         clock: () -> Instant
     ) -> Duration? {
         let start = clock()
-        let (limit, end) = (start.advanced(by: .zero - lifetime), start.advanced(by: timeLimit))
+        let limit = start.advanced(by: .zero - lifetime)
+        let end = start.advanced(by: timeLimit)
         while keyspace.dropOutdated(since: limit, count: keyLimit) > 0 {
             if clock() >= end { return kind == .databases ? databasePause : nil }
         }

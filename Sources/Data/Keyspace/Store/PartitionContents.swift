@@ -194,7 +194,8 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
             _ = freeDropped(Self.flushedKeyLimit)
             return
         }
-        (byteCount, copyOverhead) = (tablesByteCount, 0)
+        byteCount = tablesByteCount
+        copyOverhead = 0
         // Nothing else reaches this memory.
         nonisolated(unsafe) let rest = UnsafeMutablePointer<Self>.allocate(capacity: 1)
         rest.initialize(to: PartitionContents(slotCount: 0))

@@ -28,7 +28,8 @@ struct SetAsideKeys {
     private(set) var byteCount = 0
 
     mutating func add(_ entry: Entry, of partition: borrowing StorePartition) {
-        let (slot, expiry) = (HashSlot(Int(entry.slot))!, partition.contents.expiries.when(entry))
+        let slot = HashSlot(Int(entry.slot))!
+        let expiry = partition.contents.expiries.when(entry)
         let database = partition.keyspace(of: slot).database(of: slot)
         let isShared = entry.isObject && entry.byteCount > Self.dumpedByteLimit
         if !isShared { digest += SlotDigest(of: entry, expiry: expiry) }
@@ -125,7 +126,8 @@ package struct DivergedWrites {
             if let database = head.database, database != selected {
                 text += "\(number) \"SELECT\" \"\(database)\"\n".utf8
             }
-            var (rest, database) = (body, head.database)
+            var rest = body
+            var database = head.database
             while case .request(let frame, let count) = parser.next(rest) {
                 addLine(for: frame, inUnit: number)
                 database = frame.selectedDatabase ?? database
@@ -166,7 +168,8 @@ extension EmbeddedKeyspace {
         var keys = SetAsideKeys()
         var hasAll = true
         for key in writes.keys {
-            let (name, slot) = (key.name, key.slot)
+            let name = key.name
+            let slot = key.slot
             withPartition(of: slot) { partition in
                 let found = name.withUnsafeBytes { partition.storedEntry(of: $0, in: slot) }
                 guard let entry = found else { return }

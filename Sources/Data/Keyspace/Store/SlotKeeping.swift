@@ -53,7 +53,8 @@ struct SlotKeeping {
     ///
     /// - Returns: The forgotten topology.
     mutating func startOver() -> (owned: OwnedSlots, since: Instant)? {
-        (hasOutdated, comparedAt) = (false, nil)
+        hasOutdated = false
+        comparedAt = nil
         for tableIndex in records.indices { records[tableIndex].outdatedSince = nil }
         return topology.take()
     }
@@ -155,7 +156,8 @@ extension StorePartition {
             }
             return
         }
-        (keeping.comparedAt, keeping.isAhead) = (now, false)
+        keeping.comparedAt = now
+        keeping.isAhead = false
         for tableIndex in 0..<layout.slotsPerPartition { follow(owned, at: tableIndex, now) }
     }
 
@@ -169,7 +171,8 @@ extension StorePartition {
     private mutating func follow(_ owned: OwnedSlots, at tableIndex: Int, _ now: Instant) {
         guard let slots = owned.slots else { return serve(tableIndex, false) }
         let slot = layout.slot(partition: index, tableIndex: tableIndex)
-        let (generation, isOwned) = (owned.generations[slot], slots.contains(slot))
+        let generation = owned.generations[slot]
+        let isOwned = slots.contains(slot)
         let isOther = isOwned && role == .primary && keeping.keyspaces[tableIndex] != owned.keyspace
         if !isOther, isUpToDate(tableIndex, generation, isOwned: isOwned) { return }
         judge(tableIndex, generation, owned, isOwned: isOwned, now)

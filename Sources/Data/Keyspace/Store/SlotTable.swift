@@ -53,7 +53,8 @@ struct SlotTable {
 
     /// Goes on from the numbers of another table.
     private mutating func keepTraffic(of former: SlotTable) {
-        (receivedBytes, sentBytes) = (former.receivedBytes, former.sentBytes)
+        receivedBytes = former.receivedBytes
+        sentBytes = former.sentBytes
         hasHadKeys = true
     }
 
@@ -144,7 +145,8 @@ struct SlotTable {
 extension SlotTable {
     private mutating func growIfNeeded() {
         guard buckets != nil else {
-            (buckets, hasHadKeys) = (Bucket.allocate().base, true)
+            buckets = Bucket.allocate().base
+            hasHadKeys = true
             return
         }
         guard target == nil, exponent < Self.exponentLimit,

@@ -85,7 +85,8 @@ struct SlotTraffic {
         let seconds = elapsed.map { $0 / .seconds(1) }
         let share = Float(min(1, (elapsed ?? .zero) / span))
         for tableIndex in averages.indices {
-            let (before, after) = (averages[tableIndex].total, total(tableIndex))
+            let before = averages[tableIndex].total
+            let after = total(tableIndex)
             averages[tableIndex].total = after
             guard let seconds, let before else { continue }
             let bytes = Double(after >= before ? after - before : after)

@@ -20,7 +20,8 @@ extension StorePartition {
     ///
     /// - Parameter time: For the mark before the unit, in Unix milliseconds.
     mutating func removeKeys(of database: Database, at time: Int64) {
-        let (slot, tableIndex) = (database.slot, layout.tableIndex(of: database.slot))
+        let slot = database.slot
+        let tableIndex = layout.tableIndex(of: database.slot)
         changeWatchesOfStoredKeys(in: slot)
         trackFlush()
         suspendWaiters(at: tableIndex) { $0.streamCount > 0 }

@@ -16,7 +16,8 @@ extension StorePartition {
     mutating func put(
         _ value: StoredValue, of key: UnsafeRawBufferPointer, in slot: HashSlot
     ) -> Entry {
-        let (hash, tableIndex) = (hash(of: key), layout.tableIndex(of: slot))
+        let hash = hash(of: key)
+        let tableIndex = layout.tableIndex(of: slot)
         let entry: Entry
         switch value {
         case .packed(let type, let bytes):
@@ -53,7 +54,8 @@ extension StorePartition {
     mutating func splice(
         _ entry: inout Entry, _ range: Range<Int>, count: Int
     ) -> UnsafeMutableRawPointer {
-        let (old, capacity) = (entry, entry.valueCapacity)
+        let old = entry
+        let capacity = entry.valueCapacity
         let rest = old.valueCount - range.upperBound
         let needed = range.lowerBound + count + rest
         let isAppended = range.lowerBound == old.valueCount
@@ -107,7 +109,8 @@ extension StorePartition {
         }
         contents.copyOverhead &+= overhead &- entry.countedCopyOverhead
         contents.entryGrew(at: tableIndex(of: entry), by: byteCount &- entry.countedByteCount)
-        (entry.countedByteCount, entry.countedCopyOverhead) = (byteCount, overhead)
+        entry.countedByteCount = byteCount
+        entry.countedCopyOverhead = overhead
     }
 
     mutating func discard(_ entry: Entry) {
@@ -172,7 +175,8 @@ extension StorePartition {
 
     private func allocate(like entry: Entry, room: Int) -> Entry {
         let new = Entry.make(key: entry.key, hash: entry.hash, slot: entry.slot, valueBytes: room)
-        (new.type, new.clock) = (entry.type, entry.clock)
+        new.type = entry.type
+        new.clock = entry.clock
         return new
     }
 

@@ -93,7 +93,8 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     /// No key and no field has to be removed before this time, in Unix milliseconds.
     package var nextExpiry: Int64? {
         guard role == .primary else { return nil }
-        let (key, field) = (contents.expiries.first?.when, contents.expiringHashes?.first?.when)
+        let key = contents.expiries.first?.when
+        let field = contents.expiringHashes?.first?.when
         guard let key, let field else { return key ?? field }
         return min(key, field)
     }
@@ -122,7 +123,9 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     /// See ``EmbeddedKeyspace/watchTraffic(at:processorTime:)``.
     mutating func watchTraffic(at now: Instant, processorTime: (HashSlot) -> UInt64) {
         sweepSnapshots()
-        let (tables, layout, index) = (contents.tables, layout, index)
+        let tables = contents.tables
+        let layout = layout
+        let index = index
         rates.traffic.sample(at: now) { tables[$0].receivedBytes &+ tables[$0].sentBytes }
         rates.processorTime.sample(at: now) {
             processorTime(layout.slot(partition: index, tableIndex: $0))

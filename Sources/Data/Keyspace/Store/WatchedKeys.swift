@@ -101,7 +101,8 @@ struct WatchedKeys {
     mutating func endJournal(undoing: Bool) {
         guard let entries = journal.take(), undoing else { return }
         for (watched, wasExpired) in entries.reversed() {
-            (watched.isChanged, watched.wasExpired) = (false, wasExpired)
+            watched.isChanged = false
+            watched.wasExpired = wasExpired
             if watched.position == nil { insert(watched) }
         }
     }
@@ -109,7 +110,8 @@ struct WatchedKeys {
     /// Changes all keys of the slot.
     mutating func changeAll(in slot: HashSlot) {
         for watched in (slots.removeValue(forKey: slot) ?? [:]).values.joined() {
-            (watched.isChanged, watched.position) = (true, nil)
+            watched.isChanged = true
+            watched.position = nil
             count -= 1
         }
     }
@@ -210,7 +212,8 @@ extension StorePartition {
     /// Every key that is stored goes, in one slot or in all.
     mutating func changeWatchesOfStoredKeys(in slot: HashSlot? = nil) {
         guard !watches.isEmpty else { return }
-        let (contents, layout) = (contents.tables, layout)
+        let contents = contents.tables
+        let layout = layout
         watches.changeAll { watched in
             guard watched.slot == slot ?? watched.slot else { return false }
             let table = contents[layout.tableIndex(of: watched.slot)]

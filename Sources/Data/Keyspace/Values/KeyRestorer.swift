@@ -109,7 +109,8 @@ package final class KeyRestorer {
     package func abandon(
         in keyspace: EmbeddedKeyspace<some PartitionAccess>, removing: Bool, now: Int64
     ) {
-        (restartCount, present.time) = (0, now)
+        restartCount = 0
+        present.time = now
         guard let ended = assembly.take(), let watch = ended.last?.watch else { return }
         keyspace.withPartition(of: ended.slot) { partition in
             partition.watches.remove(watch)

@@ -16,7 +16,8 @@ struct Pack {
 
     /// The number of strings from the position on. Walks over them.
     var unreadCount: Int {
-        var (rest, count) = (self, 0)
+        var rest = self
+        var count = 0
         while !rest.isAtEnd {
             _ = rest.next()
             count &+= 1
@@ -28,7 +29,8 @@ struct Pack {
     @inline(__always)
     mutating func next() -> UnsafeRawBufferPointer {
         let base = bytes.baseAddress.unsafelyUnwrapped
-        var (count, shift) = (0, 0)
+        var count = 0
+        var shift = 0
         while true {
             let byte = Int(base.load(fromByteOffset: position, as: UInt8.self))
             position &+= 1
@@ -51,10 +53,12 @@ struct Pack {
     static func write(
         _ string: UnsafeRawBufferPointer, to target: UnsafeMutableRawPointer
     ) -> UnsafeMutableRawPointer {
-        var (target, rest) = (target, string.count)
+        var target = target
+        var rest = string.count
         while rest >= 0x80 {
             target.storeBytes(of: UInt8(truncatingIfNeeded: rest) | 0x80, as: UInt8.self)
-            (target, rest) = (target + 1, rest &>> 7)
+            target += 1
+            rest &>>= 7
         }
         target.storeBytes(of: UInt8(truncatingIfNeeded: rest), as: UInt8.self)
         if let source = string.baseAddress {

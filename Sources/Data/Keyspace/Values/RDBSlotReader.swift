@@ -86,9 +86,11 @@ extension StorePartition {
             return .records(keyCount: 0, byteCount: 0)
         }
         guard snapshot.state == .running else { return .lost }
-        let (piece, isRest) = (read(snapshot), reader.isWithinRecord)
+        let piece = read(snapshot)
+        let isRest = reader.isWithinRecord
         bytes += piece.bytes
-        (reader.isAtEnd, reader.isWithinRecord) = (snapshot.isAtEnd, snapshot.isWithinValue)
+        reader.isAtEnd = snapshot.isAtEnd
+        reader.isWithinRecord = snapshot.isWithinValue
         if reader.isAtEnd { end(snapshot) }
         if isRest { return .rest }
         guard let unread = reader.isWithinRecord ? snapshot.unreadStringByteCount : 0 else {

@@ -72,7 +72,8 @@ final class ValueOutput {
     ///   - count: The number of elements, or of a stream's listpacks.
     ///   - firstExpiry: No field of the hash expires earlier; nil if none expires.
     func begin(_ type: ValueType, count: Int, firstExpiry: Int64? = nil) {
-        (self.type, self.firstExpiry) = (type, firstExpiry)
+        self.type = type
+        self.firstExpiry = firstExpiry
         guard form == .rdb else { return }
         switch type {
         case .list: rdbType = .list

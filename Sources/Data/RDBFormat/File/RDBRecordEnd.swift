@@ -11,7 +11,8 @@ package struct RDBRecordEnd: Sendable {
     ///
     /// - Returns: How many of them belong to the record; nil if it goes on behind them.
     package mutating func find(in more: UnsafeRawBufferPointer) throws(ValuePayloadError) -> Int? {
-        let (earlierCount, bytes) = (partial.count, partial + more)
+        let earlierCount = partial.count
+        let bytes = partial + more
         return try bytes.withUnsafeBufferPointer { bytes throws(ValuePayloadError) in
             var reader = RDBReader(UnsafeRawBufferPointer(bytes))
             if walk == nil { walk = try reader.ifArrived(Self.readHead) }

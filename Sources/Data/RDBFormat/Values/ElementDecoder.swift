@@ -99,7 +99,8 @@ package struct ElementDecoder {
         _ reader: inout RDBReader, _ visit: Visitor
     ) throws(ValuePayloadError) {
         guard reader.version < RDBType.firstValkeyVersion else {
-            let (name, value) = (try reader.encodedString(), try reader.encodedString())
+            let name = try reader.encodedString()
+            let value = try reader.encodedString()
             let time = try reader.time()
             guard time >= -1 else { throw .badFormat }
             return try show(name, value: value, expiry: time < 0 ? nil : max(1, time), to: visit)

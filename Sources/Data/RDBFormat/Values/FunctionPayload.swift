@@ -37,7 +37,8 @@ package enum FunctionPayload {
             throw .versionOrChecksum
         }
         var reader = RDBReader(.init(rebasing: payload.dropLast(ValuePayload.trailerByteCount)))
-        var (sources, room) = ([[UInt8]](), FunctionTable.byteLimit)
+        var sources: [[UInt8]] = []
+        var room = FunctionTable.byteLimit
         while let code = try? reader.byte() {
             guard code == RDBOpcode.function.rawValue else { throw .notFunction }
             guard sources.count < FunctionTable.libraryLimit else { throw .tooLarge }

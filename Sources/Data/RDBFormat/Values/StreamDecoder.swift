@@ -104,12 +104,14 @@ package struct StreamDecoder {
         _ bytes: UnsafeRawBufferPointer, base: ID, _ visit: Visitor
     ) throws(ValuePayloadError) {
         var node = try Listpack(bytes)
-        var (live, deleted) = (try node.integer(), try node.integer())
+        var live = try node.integer()
+        var deleted = try node.integer()
         let nameCount = try Self.fieldCount(&node)
         try readStrings(nameCount, of: &node)
         guard try node.integer() == 0 else { throw .badFormat }
         try visit(.node(base: base, sharedNames: strings))
-        var (entryCount, id) = (0, base)
+        var entryCount = 0
+        var id = base
         while !node.isAtEnd {
             let flags = try node.integer()
             entryCount += 1
@@ -150,7 +152,8 @@ package struct StreamDecoder {
     private func readCounters(_ reader: inout RDBReader) throws(ValuePayloadError) -> Part {
         guard try reader.length() == length else { throw .badFormat }
         let lastID = try Self.id(&reader)
-        var (maxDeletedID, entriesAdded) = (ID.zero, length)
+        var maxDeletedID = ID.zero
+        var entriesAdded = length
         if version >= 2 {
             // The first id follows from the entries.
             _ = try Self.id(&reader)

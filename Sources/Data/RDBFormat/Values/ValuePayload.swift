@@ -132,7 +132,8 @@ package enum ValuePayload {
     /// Nothing is decompressed.
     package static func uncompressedByteCount(of payload: UnsafeRawBufferPointer) -> Int {
         guard payload.count > trailerByteCount else { return 0 }
-        var (reader, byteCount) = (RDBReader(valueOf: payload), 0)
+        var reader = RDBReader(valueOf: payload)
+        var byteCount = 0
         guard let type = RDBType(payload[0], version: reader.version) else { return 0 }
         // The strings before a fault are decompressed too.
         try? reader.skip(type.parts(version: reader.version), uncompressed: &byteCount)

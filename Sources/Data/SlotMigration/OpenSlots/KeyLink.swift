@@ -100,7 +100,10 @@ struct KeyLink: Sendable {
         let part = output[written...].prefix(max(0, limit - bytes.count))
         bytes += part
         written += part.count
-        if written == output.count { (output, written) = ([], 0) }
+        if written == output.count {
+            output = []
+            written = 0
+        }
     }
 
     /// - Returns: The messages that are whole now. Those of unknown kinds are skipped.
@@ -218,11 +221,13 @@ extension BodyReader {
         case 98: return .heartbeat
         case 99: return .refusal(String(decoding: rest, as: UTF8.self))
         case 100...104:
-            let (slot, opening) = (try slot(), try next(Revision.self))
+            let slot = try slot()
+            let opening = try next(Revision.self)
             let request = try keyRequest(of: kind, in: slot)
             return .request(request, slot, opening: opening, markTime: try markTime())
         case 110...112:
-            let (slot, opening) = (try slot(), try next(Revision.self))
+            let slot = try slot()
+            let opening = try next(Revision.self)
             let reply = try keyReply(of: kind, in: slot)
             return .reply(reply, slot, opening: opening, markTime: try markTime())
         default: return nil
@@ -253,7 +258,8 @@ extension BodyReader {
             return .stored(errors: errors)
         case 111: return .discarded
         default:
-            let (answered, isEmpty) = (Int(try next(UInt32.self)), try next(UInt8.self) != 0)
+            let answered = Int(try next(UInt32.self))
+            let isEmpty = try next(UInt8.self) != 0
             let keys = try dumps(in: slot)
             // The source would close the slot without these keys.
             guard keys.isEmpty || !isEmpty else { throw .malformed("keys of an empty slot") }
@@ -294,7 +300,8 @@ extension BodyReader {
     private mutating func dumps(in slot: HashSlot) throws(LinkEnd) -> [DumpedKey] {
         var dumps: [DumpedKey] = []
         for _ in 0..<(try next(UInt32.self)) {
-            let (key, expiry) = (try key(in: slot), Int64(bitPattern: try next()))
+            let key = try key(in: slot)
+            let expiry = Int64(bitPattern: try next())
             dumps.append(DumpedKey(key, payload: try bytes(), expiry: expiry))
         }
         return dumps

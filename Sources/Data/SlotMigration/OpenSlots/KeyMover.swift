@@ -109,7 +109,9 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         if !isSamePrimary {
             assign([], isInherited: false)
             for id in links { end(id, .roleChanged, at: now) }
-            (barrier, offers, nextConnect) = (0, [:], [:])
+            barrier = 0
+            offers = [:]
+            nextConnect = [:]
         }
         self.assignment = assignment
         assign(assignment?.openSlots ?? [], isInherited: !isSamePrimary)
@@ -337,8 +339,10 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         } else if receivers[id] == nil {
             return
         }
-        (outbound[id], receivers[id]) = (nil, nil)
-        var (last, farewell) = (KeyLink(at: now), [UInt8]())
+        outbound[id] = nil
+        receivers[id] = nil
+        var last = KeyLink(at: now)
+        var farewell: [UInt8] = []
         last.send(.refusal(reason.farewell))
         last.write(into: &farewell, limit: .max)
         actions.append(.close(id, farewell: farewell))
@@ -386,7 +390,8 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     }
 
     private func advanceReceiver(_ id: LinkID, at now: Instant) {
-        let (imports, barrier) = (imports, barrier)
+        let imports = imports
+        let barrier = barrier
         var failure: LinkEnd?
         receivers.update(id) { receiver in
             do throws(LinkEnd) {

@@ -98,7 +98,8 @@ struct KeyReceiver: Identifiable, Sendable {
         _ entry: Pending, in store: ReplicatedStore<Partitions, Log>, settings: KeyMoverSettings,
         now: Int64, scope: EvictionScope?
     ) throws(LinkEnd) -> KeyReply? {
-        let (slot, keyspace) = (entry.id, store.keyspace)
+        let slot = entry.id
+        let keyspace = store.keyspace
         switch entry.request {
         case .store(let keys, let replaces):
             keyspace.updateRules(of: slot) { $0.pin(only: keys.map(\.key)) }
@@ -154,14 +155,18 @@ extension [DumpedKey] {
 
 extension OpenSlotRules {
     fileprivate mutating func pin(only keys: [[UInt8]]) {
-        (pinned, pinsAll, pinnedSince, isStalled) = (Set(keys), false, nil, false)
+        pinned = Set(keys)
+        pinsAll = false
+        pinnedSince = nil
+        isStalled = false
     }
 
     /// Clients of the target do not wait without end for a source that is gone.
     mutating func checkPins(timeout: Duration, at now: Instant) {
         guard pinsAll || !pinned.isEmpty else { return }
         let since = pinnedSince ?? now
-        (pinnedSince, isStalled) = (since, since.duration(to: now) >= timeout)
+        pinnedSince = since
+        isStalled = since.duration(to: now) >= timeout
     }
 }
 

@@ -320,7 +320,8 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
             }
             // Keys that are sent into a dead link would stay pinned until the target is back.
             guard isLinked else { return }
-            (orders[0].position, failure) = (first, nil)
+            orders[0].position = first
+            failure = nil
             send(rest[first...], for: order, at: now)
         }
     }

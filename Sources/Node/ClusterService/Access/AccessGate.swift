@@ -133,7 +133,8 @@ package final class AccessGate: Sendable {
     private func update(_ change: (inout State) -> Bool) {
         let observers: [@Sendable () -> Void] = state.withLock { state in
             guard change(&state) else { return [] }
-            let (users, time) = (state.decisions?.users ?? OrderedTable(), state.time)
+            let users = state.decisions?.users ?? OrderedTable()
+            let time = state.time
             let tokens = state.decisions?.tokens.filter { !$0.isExpired(at: time) } ?? []
             if let user = users[User.defaultName] {
                 state.wasClosed = !user.isEnabled || !user.needsNoPassword || user.role != .admin

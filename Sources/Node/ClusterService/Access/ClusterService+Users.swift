@@ -33,7 +33,8 @@ package struct UserFields: Sendable {
         if let isEnabled { user.isEnabled = isEnabled }
         if let rules { user.rules = rules }
         if let passwordHashes {
-            (user.passwordHashes, user.needsNoPassword) = (passwordHashes, false)
+            user.passwordHashes = passwordHashes
+            user.needsNoPassword = false
         }
         if let needsNoPassword { user.needsNoPassword = needsNoPassword }
         if user.needsNoPassword { user.passwordHashes = [] }
@@ -96,11 +97,13 @@ extension ClusterService {
         named name: String, to fields: UserFields, isReplacing: Bool
     ) async throws(ClusterError) -> PlannedChange<AccessOutcome> {
         try await changeUser(named: name) { user throws(ClusterError) in
-            let (hashes, rules) = (user.passwordHashes, user.rules)
+            let hashes = user.passwordHashes
+            let rules = user.rules
             if isReplacing {
                 let revision = user.revision
                 user = User(name: name)
-                (user.isEnabled, user.revision) = (true, revision)
+                user.isEnabled = true
+                user.revision = revision
             } else if user.revision == 0, name != User.defaultName {
                 throw .unknownUser(name)
             }

@@ -309,7 +309,8 @@ extension ClusterService {
     private static func shortage(
         of memory: NodeMemory, for share: ShardCounts, times scale: Double, in state: ClusterState
     ) -> Harm? {
-        let (counts, limit) = (share.counts, memory.limit.byteCount)
+        let counts = share.counts
+        let limit = memory.limit.byteCount
         guard limit > 0, counts.createdCount > 0 else { return nil }
         let size = Double(counts.byteCount / max(1, counts.keyCount) + ImportedKey.storeOverhead)
         let need = Int(min(Double(counts.createdCount) * size * scale, 1e18))
@@ -389,7 +390,8 @@ extension ArchiveOrder: ServedJob {
 
     func obstacles(of job: Job, in view: ClusterView) -> [JobObstacle] {
         guard let running = view.state.archiveJob(job.id) else { return job.obstacles }
-        let (state, isWriting) = (view.state, running.record.isWriting)
+        let state = view.state
+        let isWriting = running.record.isWriting
         var found = view.obstacles(
             in: running.remaining, writes: isWriting, waitsForOpenSlots: isWriting)
         // A backup also reads the target's half of an open slot.

@@ -148,8 +148,10 @@ extension ClusterService {
             return .failed(.notReady("another dry run of a restore is counting keys"))
         }
         defer { archive.state.withLock { $0.isPreviewing = false } }
-        let (view, end) = (view, deadline(ArchiveQuestion.previewTime))
-        var (counted, counts) = (SlotSet(), ArchiveCounts())
+        let view = view
+        let end = deadline(ArchiveQuestion.previewTime)
+        var counted = SlotSet()
+        var counts = ArchiveCounts()
         do throws(ArchiveError) {
             let reader = try await reader(of: order.reading, for: order, in: archive)
             reader.checkpoint = { () throws(ArchiveError) in
@@ -174,7 +176,8 @@ extension ClusterService {
             alive.count { keys.describe($0.name, in: $0.database) != nil }
         }
         var counts = ArchiveCounts()
-        (counts.keyCount, counts.byteCount) = (batch.keys.count, batch.byteCount)
+        counts.keyCount = batch.keys.count
+        counts.byteCount = batch.byteCount
         counts.expiredCount = batch.keys.count - alive.count
         counts.createdCount = alive.count - existing
         if replacing { counts.replacedCount = existing } else { counts.keptCount = existing }

@@ -120,7 +120,8 @@ extension ClusterService {
     ) async throws(ArchiveError) {
         try await confirmLocation(of: state)
         var part = BackupPart(control.randomNumber(), in: history)
-        (part.half, part.revision) = (share.half, share.openRevision ?? state.revision)
+        part.half = share.half
+        part.revision = share.openRevision ?? state.revision
         part.keyspace = state.settings.keyspace
         let folder = ArchiveNames(of: state.id).backup(job.id, after: job.record.manifest)
         let writer = PartWriter(part, of: share.slots, to: folder, in: archive.location)
@@ -182,7 +183,9 @@ extension ClusterService {
         in history: History
     ) async throws(ArchiveError) {
         let stream = try requireArchive().stream
-        var (written, unserved, counts) = (SlotSet(), SlotSet(), ArchiveCounts())
+        var written = SlotSet()
+        var unserved = SlotSet()
+        var counts = ArchiveCounts()
         var reportDue = deadline(archiveSettings.interval)
         func report() async throws(ArchiveError) {
             var waits = true
@@ -193,9 +196,9 @@ extension ClusterService {
             let done = written.subtracting(unserved)
             try await commitForArchive(
                 .steerArchiveJob(job.id, .written(done, counts, by: history)))
-            (written, counts, reportDue) = (
-                SlotSet(), ArchiveCounts(), deadline(archiveSettings.interval)
-            )
+            written = SlotSet()
+            counts = ArchiveCounts()
+            reportDue = deadline(archiveSettings.interval)
         }
         try await reader.read(slots, matching: order.pattern) { batch throws(ArchiveError) in
             let result = try await write(
@@ -217,7 +220,8 @@ extension ClusterService {
         _ batch: KeyBatch, by order: RestoreOrder, of job: ArchiveJob, in history: History,
         retrying: Bool
     ) async throws(ArchiveError) -> WrittenKeys {
-        let (stream, start) = (try requireArchive().stream, now())
+        let stream = try requireArchive().stream
+        let start = now()
         while true {
             do throws(ArchiveError) {
                 return try await stream.write(

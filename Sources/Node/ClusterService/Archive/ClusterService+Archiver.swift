@@ -16,8 +16,10 @@ extension ClusterService {
             of: archive.stream, to: archive.location, archive.settings.archiver)
         var confirmedUntil = Instant.zero
         while isRunning {
-            let (view, next) = (view, deadline(archive.settings.interval))
-            var (hasMore, trouble) = (false, String?.none)
+            let view = view
+            let next = deadline(archive.settings.interval)
+            var hasMore = false
+            var trouble: String?
             if let shard = view.ledShard, view.state.archivesStreams {
                 do throws(ArchiveError) {
                     if confirmedUntil <= now() {
@@ -34,7 +36,8 @@ extension ClusterService {
                 archiver.stop()
             }
             archive.state.withLock { [run = archiver.run, trouble] in
-                ($0.run, $0.trouble) = (run, trouble)
+                $0.run = run
+                $0.trouble = trouble
             }
             if !hasMore, now() < next { await control.sleep(for: now().duration(to: next)) }
         }

@@ -33,7 +33,8 @@ extension ClusterService {
 
     func leadArchive() async {
         var writer = ManifestWriter()
-        let (hasLocation, interval) = (archive != nil, archiveSettings.interval)
+        let hasLocation = archive != nil
+        let interval = archiveSettings.interval
         while isRunning {
             let view = await published.view(by: deadline(.seconds(60))) {
                 $0.leadsArchive(hasLocation: hasLocation)
@@ -80,7 +81,9 @@ extension ClusterService {
         if writer.number == nil || writer.number != view.state.archive.writers.last {
             let number = control.randomNumber()
             try await commitForArchive(.archive(.claim(writer: number)))
-            (writer.number, writer.catalog, writer.passedAt) = (number, nil, nil)
+            writer.number = number
+            writer.catalog = nil
+            writer.passedAt = nil
         }
         if writer.catalog == nil, let divergence = try await open(archive, as: &writer) {
             for job in view.state.archiveJobs where job.order.restore == nil {
@@ -136,7 +139,8 @@ extension ClusterService {
                 "the location's last manifest is not number \(known.manifest) of this cluster; "
                     + cause)
         }
-        (writer.catalog, writer.sweepNumber) = (catalog, catalog.number + 3)
+        writer.catalog = catalog
+        writer.sweepNumber = catalog.number + 3
         if !writer.isAdopted { publish(catalog, in: archive, sweeping: catalog.names.folder) }
         return nil
     }
@@ -146,7 +150,8 @@ extension ClusterService {
         guard view.state.archivesStreams else { return ([], nil) }
         let primaries = view.state.shards.map(\.primary)
         let answers = await survey(.archive(.run), of: primaries, in: view)
-        var (runs, trouble) = ([StreamRun](), ArchiveTrouble?.none)
+        var runs: [StreamRun] = []
+        var trouble: ArchiveTrouble?
         for node in primaries {
             guard case .archive(.run(let run, trouble: let text))? = answers[node] else { continue }
             if let run, view.state.nodes[node]?.shard == run.history.shard { runs.append(run) }
@@ -174,7 +179,8 @@ extension ClusterService {
         else { throw .interrupted("another leader writes the manifests now") }
         var next = last
         next.advance(to: state, with: runs)
-        (next.writer, next.time) = (number, time)
+        next.writer = number
+        next.time = time
         try await addFinishedJobs(of: state, to: &next, at: archive.location)
         try await addState(state, to: &next, at: archive.location)
         // A restore or a verification may be reading what retention would drop.
@@ -191,7 +197,8 @@ extension ClusterService {
         }
         try await archive.location.write(next)
         try await record(next, in: archive, as: writer)
-        (writer.catalog, writer.isAdopted) = (next, false)
+        writer.catalog = next
+        writer.isAdopted = false
         if next.hasDropped(since: last) || next.number == writer.sweepNumber {
             publish(next, in: archive, sweeping: next.names.folder)
         } else if next.number.isMultiple(of: Catalog.keptManifestCount) {
@@ -225,7 +232,8 @@ extension ClusterService {
             }
             guard job.order.backup != nil, catalog.backup(job.id) == nil else { continue }
             var index = BackupIndex(job.id, of: state.id, state: saved(state))
-            (index.startedAt, index.finishedAt) = (job.job.createdAt, catalog.time)
+            index.startedAt = job.job.createdAt
+            index.finishedAt = catalog.time
             // A source half without its target half does not count.
             index.parts = job.record.parts.filter {
                 $0.slots.intersection(job.record.pending).isEmpty
@@ -256,7 +264,8 @@ extension ClusterService {
 
     private func saved(_ state: ClusterState) -> SavedState {
         var state = state
-        (state.archive, state.jobRecords.archiveJobs) = (ArchiveState(), OrderedTable())
+        state.archive = ArchiveState()
+        state.jobRecords.archiveJobs = OrderedTable()
         let isOpen = user(named: User.defaultName, in: state)?.isOpen == true
         return SavedState(bytes: ClusterBackup(state).bytes, wasClosed: !isOpen)
     }
@@ -287,8 +296,10 @@ extension ClusterService {
     // MARK: Jobs
 
     private func startDueBackup(after catalog: Catalog) async throws(ArchiveError) {
-        let (view, time) = (view, wallMilliseconds())
-        let (state, settings) = (view.state, archiveSettings)
+        let view = view
+        let time = wallMilliseconds()
+        let state = view.state
+        let settings = archiveSettings
         let schedule = state.archive.schedules.first {
             $0.dueAt ?? .max <= time || TimeMark.isSetback(from: $0.coveredUntil, to: time)
         }

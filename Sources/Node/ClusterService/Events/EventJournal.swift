@@ -54,7 +54,9 @@ package final class EventJournal: Sendable {
                 return append(next.events[(known + 1)...])
             }
             // Events are missing. The unused number makes that a gap for every reader.
-            (events, lastDropped, start) = ([], nil, next.start)
+            events = []
+            lastDropped = nil
+            start = next.start
             last += 1
             append(next.events)
         }

@@ -31,7 +31,8 @@ extension [Finding] {
         var counts: [Int: [Finding.Code: Int]] = [:]
         for part in indices where root(of: part) != part {
             guard let clause = self[part].clause else { continue }
-            let (whole, code) = (root(of: part), self[part].code)
+            let whole = root(of: part)
+            let code = self[part].code
             let count = counts[whole]?[code] ?? 0
             counts[whole, default: [:]][code] = count + 1
             if count < Finding.clauseLimit { findings[whole].evidence += "; \(clause)" }

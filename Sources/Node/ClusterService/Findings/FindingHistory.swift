@@ -47,7 +47,8 @@ final class FindingHistory: Sendable {
     @discardableResult
     func date(_ findings: [Finding], hasReports: Bool, at now: Int64) -> [Finding] {
         state.withLock { state in
-            var (ofView, ofReports): ([String: Int64], [String: Int64]) = ([:], [:])
+            var ofView: [String: Int64] = [:]
+            var ofReports: [String: Int64] = [:]
             var dated = findings
             for (index, finding) in findings.enumerated() {
                 let id = finding.id

@@ -97,7 +97,8 @@ extension FindingRules {
     /// A failure counts until a later backup has succeeded, or the same verification. The base that
     /// the cluster makes after damage does not count, because somebody must learn of that.
     private var backupFailed: Finding? {
-        var (verified, hasNewBase) = ([JobID](), false)
+        var verified: [JobID] = []
+        var hasNewBase = false
         for (job, order) in state.endedArchiveJobs.reversed() {
             guard order.reading?.cluster ?? state.id == state.id,
                 order.restore == nil || job.damagedObject != nil

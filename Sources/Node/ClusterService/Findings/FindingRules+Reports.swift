@@ -26,7 +26,8 @@ extension FindingRules {
     }
 
     private func finding(for failure: NodeReport.Failure, in answer: ReportAnswer) -> Finding? {
-        let (node, subject) = (answer.node, "node:\(answer.node)")
+        let node = answer.node
+        let subject = "node:\(answer.node)"
         let age = max(0, answer.report.wallTime - failure.since)
         // On this node's clock, if the other one is wrong.
         let offset = answer.clockOffset.lowerBound

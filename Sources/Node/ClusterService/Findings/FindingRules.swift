@@ -140,7 +140,8 @@ package struct FindingRules: Sendable {
     private var noLeader: [Finding] {
         guard view.raft.leader == nil else { return [] }
         let missing = -view.raft.autopilot.failureTolerance
-        var (evidence, remedy) = ("no leader is known", "check that the voters reach each other")
+        var evidence = "no leader is known"
+        var remedy = "check that the voters reach each other"
         if view.isStale {
             evidence =
                 "this node has restarted and waits for a leader; what it shows is the last state "
@@ -293,7 +294,8 @@ package struct FindingRules: Sendable {
         let owned =
             state.hasDatabases ? "the databases" : "\(state.slots.slots(of: shard.id).count) slots"
         let slots = "\(owned) of shard \(shard.id.short)"
-        let (subject, primary) = ("shard:\(shard.id)", name(shard.primary))
+        let subject = "shard:\(shard.id)"
+        let primary = name(shard.primary)
         let preview = Finding.Command.request(
             method: "GET", path: "/v1/shards/\(shard.id)/failover_preview")
         if service == .suspect {
@@ -361,7 +363,9 @@ package struct FindingRules: Sendable {
 
     private func openSlot(_ open: OpenSlot) -> Finding {
         let since = state.jobs[open.job]?.createdAt
-        let (slot, source, target) = (open.slot.rawValue, open.source.short, open.target.short)
+        let slot = open.slot.rawValue
+        let source = open.source.short
+        let target = open.target.short
         let move = Finding.Command.request(
             method: "POST", path: "/v1/migrations?wait=60s",
             body: #"{"slots": ["\#(slot)"], "target_shard_id": "\#(open.target)"}"#)

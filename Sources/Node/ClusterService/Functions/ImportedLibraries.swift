@@ -73,7 +73,8 @@ package struct ImportedLibraries: Sendable {
     private mutating func remove(_ name: String, of source: Int) {
         holders[name]?.remove(source)
         guard holders[name]?.isEmpty == true else { return }
-        (holders[name], loads[name]) = (nil, nil)
+        holders[name] = nil
+        loads[name] = nil
         deletions.insert(name)
     }
 }

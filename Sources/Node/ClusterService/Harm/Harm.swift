@@ -52,7 +52,8 @@ extension Impact {
         } else if before.failureTolerance > 0, failureTolerance == 0 {
             add(nil, "the loss of one more voter would stop all shards")
         }
-        let (old, new) = (before.state.settings, state.settings)
+        let old = before.state.settings
+        let new = state.settings
         if old.durability == .sync, new.durability == .async {
             add(nil, "a failover could lose writes that were acknowledged")
         } else if old.requiresReplicas, !new.requiresReplicas {

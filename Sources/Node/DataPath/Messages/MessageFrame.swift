@@ -68,8 +68,10 @@ enum MessageFrame {
         guard bytes.count >= headerByteCount else { return nil }
         let word = UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: 1, as: UInt64.self))
         if bytes[0] == 0x40 { return (.mark(word), headerByteCount) }
-        let (nameCount, payloadCount) = (Int(word & 0xFFFF_FFFF), Int(word >> 32))
-        let (group, nameEnd) = (bytes[0] >> 4, headerByteCount + nameCount)
+        let nameCount = Int(word & 0xFFFF_FFFF)
+        let payloadCount = Int(word >> 32)
+        let group = bytes[0] >> 4
+        let nameEnd = headerByteCount + nameCount
         let end = nameEnd + payloadCount
         guard let kind = Topic.Kind(rawValue: bytes[0] & 0x0F), (1...3).contains(group),
             group == 3 ? kind != .pattern : payloadCount == 0, nameCount <= Topic.nameByteLimit,

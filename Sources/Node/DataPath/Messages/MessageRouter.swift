@@ -22,7 +22,9 @@ package struct MessagePeer: Equatable, Sendable {
     package var sharesShard: Bool
 
     package init(_ node: NodeID, health: Health = .alive, sharesShard: Bool = false) {
-        (self.node, self.health, self.sharesShard) = (node, health, sharesShard)
+        self.node = node
+        self.health = health
+        self.sharesShard = sharesShard
     }
 }
 
@@ -147,7 +149,8 @@ package struct MessageRouter: Sendable {
 
     package var totals: MessageTotals {
         var totals = forwarder.totals
-        (totals.received, totals.sentBytes) = (announcer.receivedCount, sentBytes)
+        totals.received = announcer.receivedCount
+        totals.sentBytes = sentBytes
         return totals
     }
 

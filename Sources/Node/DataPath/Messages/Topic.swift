@@ -42,6 +42,8 @@ package struct Message {
     package init(
         _ payload: UnsafeRawBufferPointer, on channel: UnsafeRawBufferPointer, isSharded: Bool
     ) {
-        (self.channel, self.payload, self.isSharded) = (channel, payload, isSharded)
+        self.channel = channel
+        self.payload = payload
+        self.isSharded = isSharded
     }
 }

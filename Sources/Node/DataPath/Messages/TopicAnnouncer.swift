@@ -107,7 +107,8 @@ struct TopicAnnouncer: Sendable {
         for (index, facts) in members.enumerated() where facts != peers[index].facts {
             let sharedShard = peers[index].facts.sharesShard
             peers[index].facts = facts
-            (peers[index].retryAt, peers[index].retryDelay) = (.zero, Self.retryDelayMin)
+            peers[index].retryAt = .zero
+            peers[index].retryDelay = Self.retryDelayMin
             if facts.health == .absent { peers[index].isOverdue = false }
             guard facts.sharesShard != sharedShard else { continue }
             version += 1
@@ -123,7 +124,8 @@ struct TopicAnnouncer: Sendable {
         guard let index = peers.firstIndex(where: { $0.link?.number == number }) else {
             return MessageBatch()
         }
-        var (known, count) = (UInt64(0), 0)
+        var known = UInt64(0)
+        var count = 0
         let marked = peers[index].link!.marked
         let whole = peers[index].link!.reader.receive(bytes) { frame in
             switch frame {
@@ -143,7 +145,8 @@ struct TopicAnnouncer: Sendable {
         if known > 0 {
             peers[index].link!.known = known
             peers[index].retryDelay = Self.retryDelayMin
-            (peers[index].hasFailed, peers[index].isOverdue) = (false, false)
+            peers[index].hasFailed = false
+            peers[index].isOverdue = false
         }
         receivedCount += count
         return MessageBatch(bytes: whole)
@@ -151,7 +154,8 @@ struct TopicAnnouncer: Sendable {
 
     mutating func closed(_ number: Int, at now: Instant) {
         guard let index = peers.firstIndex(where: { $0.link?.number == number }) else { return }
-        (peers[index].link, peers[index].hasFailed) = (nil, true)
+        peers[index].link = nil
+        peers[index].hasFailed = true
         peers[index].retryAt = now.advanced(by: peers[index].retryDelay)
         peers[index].retryDelay = min(peers[index].retryDelay * 2, Self.retryDelayMax)
     }
@@ -253,7 +257,8 @@ struct TopicAnnouncer: Sendable {
             link.marked < peers[index].needed || needsHeartbeat && link.nextHeartbeat <= now
         else { return chunk }
         MessageFrame.mark(version).write(to: &chunk)
-        (link.marked, link.nextHeartbeat) = (version, now.advanced(by: Self.heartbeatInterval))
+        link.marked = version
+        link.nextHeartbeat = now.advanced(by: Self.heartbeatInterval)
         return chunk
     }
 }

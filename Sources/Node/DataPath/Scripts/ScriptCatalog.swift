@@ -32,7 +32,8 @@ final class ScriptCatalog {
 
         init(_ registry: ScriptRegistry, isOfFunctions: Bool, seed: UInt64) {
             state = LuaState(memoryLimit: registry.settings.memoryLimit, seed: seed)
-            (self.registry, self.isOfFunctions) = (registry, isOfFunctions)
+            self.registry = registry
+            self.isOfFunctions = isOfFunctions
         }
 
         deinit { registry.addLuaMemory(-reportedBytes, isOfFunctions: isOfFunctions) }
@@ -100,13 +101,17 @@ final class ScriptCatalog {
     func followCache() {
         let generation = registry.cache.generation
         guard generation != cacheGeneration else { return }
-        (cacheGeneration, scripts, scriptStates) = (generation, [:], [:])
+        cacheGeneration = generation
+        scripts = [:]
+        scriptStates = [:]
     }
 
     private func followFunctions() {
         let generation = serving.functionGeneration
         guard generation != functionGeneration else { return }
-        (functionGeneration, functions, functionStates) = (generation, serving.functions, [:])
+        functionGeneration = generation
+        functions = serving.functions
+        functionStates = [:]
     }
 
     private func script(_ digest: ScriptDigest) -> ScriptCache.Script? {
@@ -190,7 +195,8 @@ final class ScriptCatalog {
             return known
         }
         if scriptStates.count + functionStates.count >= Self.userLimit {
-            (scriptStates, functionStates) = ([:], [:])
+            scriptStates = [:]
+            functionStates = [:]
         }
         let new = Interpreter(registry, isOfFunctions: isOfFunctions, seed: seeds.next())
         if isOfFunctions { functionStates[user] = new } else { scriptStates[user] = new }

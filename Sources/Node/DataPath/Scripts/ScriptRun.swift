@@ -66,10 +66,16 @@ final class ScriptRun: ScriptHost {
     private(set) var messages: [Message] = []
 
     init(_ traits: ScriptTraits, _ runner: ScriptRunner, _ thread: any ScriptThread) {
-        (self.traits, self.thread) = (traits, thread)
-        (usesAllSlots, mayRepeat) = (traits.has(.allowCrossSlotKeys), runner.mayRepeat)
-        (gate, now, commands) = (thread.gate, thread.wallMilliseconds, thread.commands)
-        (unit, watch, tracker) = (runner.unit, runner.watch, thread.tracker)
+        self.traits = traits
+        self.thread = thread
+        usesAllSlots = traits.has(.allowCrossSlotKeys)
+        mayRepeat = runner.mayRepeat
+        gate = thread.gate
+        now = thread.wallMilliseconds
+        commands = thread.commands
+        unit = runner.unit
+        watch = runner.watch
+        tracker = thread.tracker
         self.runner = runner
         database = thread.database
         isInTransaction = runner.isInTransaction
@@ -239,7 +245,8 @@ final class ScriptRun: ScriptHost {
         var call = KeyspaceCall(
             id, frame, slot: routing.slot ?? HashSlot(0)!, in: database, now: now,
             diskByteLimit: gate.diskByteLimit(for: id))
-        (call.tracker, call.isScripted) = (tracker, true)
+        call.tracker = tracker
+        call.isScripted = true
         if !id.isWrite { hasRead = true }
         if routing == .anywhere {
             call.flushReport = thread.flushReport

@@ -98,7 +98,8 @@ package final class ScriptRunner {
         _ frame: CommandFrame, _ thread: any ScriptThread, into reply: inout ReplyWriter
     ) {
         guard registry.isEnabled else { return reply.error(text: ScriptRegistry.disabledError) }
-        let (target, user) = (catalog.find(frame[2], as: .source), thread.userName)
+        let target = catalog.find(frame[2], as: .source)
+        let user = thread.userName
         watch.begin(frame, isFunction: false, on: thread)
         if let error = catalog.prepare(target, named: frame[2], isLoaded: true, for: user, watch) {
             reply.error(text: error)
@@ -131,7 +132,8 @@ package final class ScriptRunner {
         in held: borrowing KeyspaceUnit, savepoint: Savepoint?, of transaction: Transaction,
         lacksMemory: Bool
     ) {
-        (transactionMayWrite, transactionLacksMemory) = (transaction.hasWrites, lacksMemory)
+        transactionMayWrite = transaction.hasWrites
+        transactionLacksMemory = lacksMemory
         mayRepeat = transaction.count == 1
         let canUndo = mayRepeat || savepoint != nil || !transaction.hasWrites
         mayGiveWay = canUndo && !transaction.hasGivenWay

@@ -35,8 +35,12 @@ final class ScriptWatch: ScriptSupervisor {
         if !keepingTime || slow?.isKilled == true, let slow = slow.take() {
             registry.slow.remove(slow)
         }
-        (request, hasWritten) = (nil, false)
-        if !keepingTime { (startedAt, isOverdue) = (nil, false) }
+        request = nil
+        hasWritten = false
+        if !keepingTime {
+            startedAt = nil
+            isOverdue = false
+        }
     }
 
     /// - Returns: False if the script is killed, and must not write.

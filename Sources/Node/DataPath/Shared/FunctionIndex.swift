@@ -23,7 +23,8 @@ package final class FunctionIndex: Sendable {
 
     init(_ view: ClusterView) {
         let table = view.functions
-        (self.table, isKnown) = (table, view.knowsFunctions)
+        self.table = table
+        isKnown = view.knowsFunctions
         var entries: [(name: [UInt8], location: Location)] = []
         for (library, content) in table.libraries.enumerated() {
             for (position, function) in content.functions.enumerated() {

@@ -75,7 +75,10 @@ package final class MessageRelay: Sendable {
 
     /// - Parameter wake: Makes that thread call ``poll(at:isWritable:)``.
     package func onWork(_ wake: @escaping @Sendable () -> Void) {
-        state.withLock { ($0.wake, $0.isPollDue) = (wake, false) }
+        state.withLock {
+            $0.wake = wake
+            $0.isPollDue = false
+        }
     }
 
     package func follow(_ peers: [MessagePeer]) { state.withLock { $0.router.follow(peers) } }

@@ -18,7 +18,9 @@ package final class SlowScript: Sendable {
     private let phase: Atomic<Phase>
 
     init(isFunction: Bool, command: [[UInt8]], startedAt: Instant, hasWritten: Bool) {
-        (self.isFunction, self.command, self.startedAt) = (isFunction, command, startedAt)
+        self.isFunction = isFunction
+        self.command = command
+        self.startedAt = startedAt
         phase = Atomic(hasWritten ? .writing : .reading)
     }
 

@@ -71,7 +71,10 @@ package final class TopologyReaders: Sendable {
     /// The threads have ended. None of them is woken after this returns.
     package func removeAll() {
         let rounds = state.withLock { state in
-            defer { (state.readers, state.rounds) = ([], []) }
+            defer {
+                state.readers = []
+                state.rounds = []
+            }
             return state.rounds
         }
         for round in rounds { round.done() }

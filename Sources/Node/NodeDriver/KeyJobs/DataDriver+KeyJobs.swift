@@ -62,7 +62,8 @@ extension DataDriver {
     /// Gives each job and dry run its turn, if that is due.
     func runKeyJobs(at now: Instant) {
         guard !keyJobs.isEmpty, !store.areKeysBusy, let gate = ports.refreshedGate() else { return }
-        let (store, wallTime) = (store, ports.wallMilliseconds)
+        let store = store
+        let wallTime = ports.wallMilliseconds
         for index in keyJobs.workers.indices {
             let awaitsReplicas = keyJobs.workers[index].run(
                 in: store.keyspace, gate: gate, wallTime: wallTime, offset: { store.offset })

@@ -27,7 +27,8 @@ package struct KeyJobAssignment: Hashable, Sendable {
         guard !running.isEmpty, let shard = state.nodes[node].flatMap({ state.shards[$0.shard] }),
             shard.primary == node, state.processes[node]?.boot == boot
         else { return nil }
-        (self.shard, since) = (shard.id, shard.primarySince)
+        self.shard = shard.id
+        since = shard.primarySince
         let owned = state.slots.slots(of: shard.id)
         parts = running.compactMap { record in
             state.jobs[record.id]?.kind.keyJobOrder.map { order in

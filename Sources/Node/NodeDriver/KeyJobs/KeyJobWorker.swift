@@ -30,7 +30,8 @@ struct KeyJobWorker {
 
     init(_ part: KeyJobAssignment.Part, of assignment: KeyJobAssignment, at now: Instant) {
         self.part = part
-        (shard, since) = (assignment.shard, assignment.since)
+        shard = assignment.shard
+        since = assignment.since
         reportInterval = assignment.reportInterval
         reportDue = now.advanced(by: reportInterval)
         walk = SlotWalk(part.order, over: part.slots)
@@ -70,7 +71,8 @@ struct KeyJobWorker {
         in keyspace: EmbeddedKeyspace<some PartitionAccess>, gate: ServingGate, wallTime: Int64,
         offset: () -> UInt64
     ) -> Bool {
-        let (now, changesKeys) = (gate.refreshedAt, part.order.changesKeys)
+        let now = gate.refreshedAt
+        let changesKeys = part.order.changesKeys
         let isReportDue = report == nil && walk.hasProgress && reportDue <= now
         if isWalking {
             walk.run(

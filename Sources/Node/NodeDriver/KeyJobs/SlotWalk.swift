@@ -63,7 +63,8 @@ struct SlotWalk {
         }
         // With a rate limit, a turn has the keys of a hundredth of a second.
         let keyLimit = rateLimit == 0 ? Self.turnLimit : max(1, Int(rateLimit / 100))
-        var (keyCount, stepCount) = (0, 0)
+        var keyCount = 0
+        var stepCount = 0
         var candidates = slots.slots.lazy.filter(gate.serves).makeIterator()
         let matcherEnd = cursor.matcherSteps + KeyJobCursor.matcherStepLimit
         while keyCount < keyLimit, keyCount + stepCount < Self.turnLimit,

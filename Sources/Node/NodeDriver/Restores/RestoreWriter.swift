@@ -96,7 +96,9 @@ struct RestoreWriter {
         defer { calls[0] = call }
         let end = min(call.keys.count, call.position + Self.turnLimit.keys)
         let wallTime = ports.wallMilliseconds
-        var (gate, byteCount, nextRefresh) = (ServingGate?.none, 0, 0)
+        var gate: ServingGate?
+        var byteCount = 0
+        var nextRefresh = 0
         while call.position < end, byteCount < Self.turnLimit.bytes {
             if nextRefresh <= byteCount {
                 gate = ports.refreshedGate()
@@ -104,7 +106,8 @@ struct RestoreWriter {
             }
             guard let gate, gate.mayRead else { return .blocked("it may not serve its slots") }
             let key = call.keys[call.position]
-            let (slot, size) = (key.slot, restorer.neededByteCount(for: key))
+            let slot = key.slot
+            let size = restorer.neededByteCount(for: key)
             var request = ServingGate.Request(.slot(slot), isWrite: true)
             request.write = WriteSize(byteCount: size, .grows)
             switch gate.admit(request) {

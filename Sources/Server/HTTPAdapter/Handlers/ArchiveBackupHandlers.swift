@@ -30,7 +30,8 @@ extension ControlHandlers {
     }
 
     func getBackup(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
-        let (cluster, id) = (try request.query("cluster_id").cluster, try jobID(in: request))
+        let cluster = try request.query("cluster_id").cluster
+        let id = try jobID(in: request)
         let catalog = try await catalog(of: cluster)
         guard let backup = catalog.backup(id) else { throw missingBackup(id) }
         return try reply(document(of: backup, in: catalog), from: localReading)
@@ -47,7 +48,9 @@ extension ControlHandlers {
 
     func verifyBackup(_ request: HTTPRequest) async throws -> Change {
         let query = try request.query("cluster_id", "wait")
-        let (cluster, id, wait) = (try query.cluster, try jobID(in: request), try wait(query))
+        let cluster = try query.cluster
+        let id = try jobID(in: request)
+        let wait = try wait(query)
         guard let order = try await service.verification(of: id, in: cluster) else {
             throw missingBackup(id)
         }
@@ -73,7 +76,8 @@ extension ControlHandlers {
             byte_count: backup.byteCount, is_base: backup.base != nil,
             path: catalog.folder(of: backup).path)
         if case .schedule(let name) = backup.origin { document.schedule = name }
-        (document.is_partial, document.is_damaged) = (backup.isPartial, backup.isDamaged)
+        document.is_partial = backup.isPartial
+        document.is_damaged = backup.isDamaged
         if catalog.keyspace != .slots { document.keyspace = "\(catalog.keyspace)" }
         document.verified_at = backup.verifiedAt.map(RFC3339.string)
         return document

@@ -138,7 +138,8 @@ extension ArchiveState {
 extension ArchiveDocument {
     /// As far as the log knows it.
     fileprivate init(_ state: ClusterState, hasLocation: Bool) {
-        let (archive, summary) = (state.archive, state.archive.summary)
+        let archive = state.archive
+        let summary = state.archive.summary
         self.init(
             cluster_id: "\(state.id)", state: archive.name.rawValue,
             is_continuous: state.archivesStreams)

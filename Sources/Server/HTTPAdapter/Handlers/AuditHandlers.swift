@@ -12,7 +12,8 @@ extension ControlHandlers {
         let query = try request.listQuery(
             "consistency", "kind", "user", "action", "subject", "after_id")
         let kind = try query.choice("kind", of: AuditRecordDocument.Kind.self)
-        let (user, subject) = (try query.text("user"), try query.text("subject"))
+        let user = try query.text("user")
+        let subject = try query.text("subject")
         let action = try query.text("action")?.uppercased() ?? ""
         let last = try query.integer("after_id", in: 0...UInt64(Int64.max)) ?? 0
         let records = service.auditRecords(in: reading.view).filter { record in

@@ -15,7 +15,8 @@ extension ControlHandlers {
         guard open == nil || slots?.count == 1 else {
             throw Problem(parameter: "open_revision", "needs slots with exactly one slot")
         }
-        let (id, view) = (try shardID(in: request), localReading.view)
+        let id = try shardID(in: request)
+        let view = localReading.view
         let node = try value(of: service.exporter(of: id, isOpen: open != nil, in: view))
         guard node.id == view.selfID else {
             // The client would send its credentials in clear, if it followed at all.

@@ -42,7 +42,9 @@ extension CollectionVersion {
     /// a comma.
     static func digest(of json: UnsafeRawBufferPointer) -> UInt64 {
         var digest: UInt64 = 14_695_981_039_346_656_037
-        var (isInText, isEscaped, isSkipped) = (false, false, false)
+        var isInText = false
+        var isEscaped = false
+        var isSkipped = false
         for (offset, byte) in json.enumerated() {
             if byte == UInt8(ascii: ",") || byte == UInt8(ascii: "}") { isSkipped = false }
             if isSkipped { continue }

@@ -82,7 +82,8 @@ extension Problem {
     /// The same problem, with the revision and the leader of the view.
     func at(_ view: ClusterView) -> Problem {
         var problem = self
-        (problem.revision, problem.leader) = (view.state.revision, view.leader?.baseURL)
+        problem.revision = view.state.revision
+        problem.leader = view.leader?.baseURL
         return problem
     }
 }

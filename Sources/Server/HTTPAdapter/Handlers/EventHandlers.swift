@@ -94,7 +94,8 @@ private struct EventReader: Sendable {
     }
 
     private func run(into stream: HTTPStream) async {
-        let (journal, content) = (service.events, service.published.content)
+        let journal = service.events
+        let content = service.published.content
         var number = await resumedNumber()
         var markerType = lastID == nil ? EventType.streamStarted : .gap
         while !Task.isCancelled {

@@ -12,7 +12,8 @@ extension ControlHandlers {
     func listGossipMembers(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         let query = try request.listQuery("health")
         let health = try query.text("health")?.choice(\MemberHealth.name, at: "health")
-        let (reading, now) = (localReading, service.now())
+        let reading = localReading
+        let now = service.now()
         let view = reading.view
         let members = view.members.filter { health.admits($0.health) }
         let page = try request.page(of: members) { PageKey($0.id.description) }

@@ -179,12 +179,20 @@ extension BlockerDocument {
         var override: String?
         let code: BlockerCode
         switch blocker.reason {
-        case .notReached(let address, _): (code, subject) = (.nodeUnreachable, "address:\(address)")
+        case .notReached(let address, _):
+            code = .nodeUnreachable
+            subject = "address:\(address)"
         case .noMemory(let shortage):
-            (code, subject) = (.noMemory, "address:\(shortage.address)")
+            code = .noMemory
+            subject = "address:\(shortage.address)"
             if shortage.outcome == .evictsImported { override = "allow_eviction" }
-        case .notEmpty: (code, subject, override) = (.holdsKeys, "cluster:-", "merge")
-        case .leavesOut, .lacksDatabase: (code, override) = (.unsupportedData, "partial")
+        case .notEmpty:
+            code = .holdsKeys
+            subject = "cluster:-"
+            override = "merge"
+        case .leavesOut, .lacksDatabase:
+            code = .unsupportedData
+            override = "partial"
         case .rdb, .protocolBroken, .noFile, .refused, .interrupted, .busy, .emptied, .historyLost,
             .notTaken, .wrongKeyCount, .malformedValue:
             code = .sourceUnreadable

@@ -64,7 +64,8 @@ struct JSONQuestionCodec: QuestionCodec {
             if let database = filter.database { query.append(field("database", database)) }
         } else if case .archive(let question) = question {
             // A restore names a mark of each shard, which may be more than one field takes.
-            let (bytes, limit) = (question.bytes, ForwardedRequest.textByteLimit)
+            let bytes = question.bytes
+            let limit = ForwardedRequest.textByteLimit
             query = stride(from: 0, to: bytes.count, by: limit).map {
                 ForwardedField("question", bytes[$0...].prefix(limit))
             }

@@ -61,7 +61,8 @@ extension KeyOperationRequestDocument {
                 top_count: options.topCount,
                 delimiter: String(decoding: options.delimiter, as: UTF8.self), depth: options.depth)
         case .expire(let milliseconds, let rule):
-            (ttl_ms, condition) = (milliseconds, rule.name)
+            ttl_ms = milliseconds
+            condition = rule.name
         }
     }
 

@@ -22,7 +22,8 @@ final class LongPolls: Sendable {
     /// Gives a read `since`, `wait`, a version and an `ETag`.
     func polling(_ read: @escaping Route.Choosing) -> Route.Choosing {
         { [self] request throws(Problem) in
-            var (plain, own) = (request, request)
+            var plain = request
+            var own = request
             plain.queryItems.removeAll { $0.name == "since" || $0.name == "wait" }
             own.queryItems.removeAll { $0.name != "since" && $0.name != "wait" }
             let query = try own.query("since", "wait")
@@ -71,7 +72,8 @@ final class LongPolls: Sendable {
     /// leads at the time. So the wait outlasts a change of leader.
     func waitingForShape(_ read: @escaping Route.Choosing) -> Route.Choosing {
         { [self] request throws(Problem) in
-            var (plain, own) = (request, request)
+            var plain = request
+            var own = request
             plain.queryItems.removeAll { $0.name == "wait" }
             own.queryItems.removeAll { $0.name != "wait" }
             let wait = try own.query("wait").duration("wait", in: .zero...ControlHandlers.waitLimit)
@@ -118,7 +120,8 @@ final class LongPolls: Sendable {
     ///
     /// - Returns: False if the time was over already, the task is cancelled or the node stops.
     private func waitForChange(after generation: UInt64, until end: Instant) async -> Bool {
-        let (left, polls) = (service.now().duration(to: end), count.load(ordering: .relaxed))
+        let left = service.now().duration(to: end)
+        let polls = count.load(ordering: .relaxed)
         guard left > .zero else { return false }
         let content = service.published.content
         // Keys, files and the clock are not part of the view.

@@ -102,7 +102,8 @@ extension ControlHandlers {
 
 extension MaintenanceDocument {
     fileprivate init(_ maintenance: Maintenance, in state: ClusterState) {
-        let (job, order) = (maintenance.job, maintenance.order)
+        let job = maintenance.job
+        let order = maintenance.order
         let accepted = MaintenanceOrder.Tolerance.allCases.filter { $0 <= order.tolerance }
         self.init(
             id: job.id.description, status: maintenance.status.rawValue, owner: maintenance.owner,

@@ -147,7 +147,8 @@ extension NodeDocument {
             zone: node.zone, promotion_rule: node.promotion.name,
             boot_epoch: boot == .none ? nil : boot.epoch, revision: node.revision,
             voting: node.voting.name)
-        (resp_tls_port, http_tls_port) = (node.tls?.resp, node.tls?.http)
+        resp_tls_port = node.tls?.resp
+        http_tls_port = node.tls?.http
         host_label = node.host
         is_leaving = node.isLeaving
         maintenance_id = maintenance?.description

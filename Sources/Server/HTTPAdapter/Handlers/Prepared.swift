@@ -80,7 +80,8 @@ final class PreparedRead: Sendable {
     /// The reply to a request without a query. It does not touch the view while that has the same
     /// content. After an error it is nil, and ``response(_:_:)`` reports the error.
     func plainResponse() -> HTTPResponse? {
-        let (generation, now) = (service.published.content.generation, service.wallMilliseconds())
+        let generation = service.published.content.generation
+        let now = service.wallMilliseconds()
         let known = plain.withLock { plain -> HTTPResponse? in
             guard plain?.generation == generation, plain?.validity.contains(now) == true
             else { return nil }

@@ -29,7 +29,8 @@ extension ControlHandlers {
 
     func getRaftMember(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         _ = try request.query()
-        let (id, reading) = (try nodeID(in: request).description, localReading)
+        let id = try nodeID(in: request).description
+        let reading = localReading
         guard let member = members(in: reading.view).first(where: { $0.node_id == id }) else {
             throw missing("Node \(id) is neither a voter nor a learner.")
         }

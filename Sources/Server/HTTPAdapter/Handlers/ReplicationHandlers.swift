@@ -9,14 +9,16 @@ import HTTPServer
 extension ControlHandlers {
     func getShardReplication(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         _ = try request.query()
-        let (id, reading) = (try shardID(in: request), localReading)
+        let id = try shardID(in: request)
+        let reading = localReading
         let (shard, status) = try value(of: service.replication(of: id, in: reading.view))
         return try reply(ShardReplicationDocument(shard, status), from: reading)
     }
 
     func verifyShard(_ request: HTTPRequest) throws -> Change {
         _ = try request.query()
-        let (id, reading) = (try shardID(in: request), localReading)
+        let id = try shardID(in: request)
+        let reading = localReading
         return try service.compareReplicas(of: id, in: reading.view).replying { shard, comparison in
             try reply(ShardComparisonDocument(shard, comparison), from: reading)
         }

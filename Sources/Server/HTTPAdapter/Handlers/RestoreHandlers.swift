@@ -94,9 +94,12 @@ extension RestorePreviewDocument {
             backup_id: "\(preview.reading.backup)", is_complete: preview.slots == .all,
             slots_counted: preview.slots.count)
         let counts = preview.counts
-        (keys, byte_count) = (counts.keyCount, counts.byteCount)
-        (keys_created, keys_replaced) = (counts.createdCount, counts.replacedCount)
-        (keys_kept, keys_expired) = (counts.keptCount, counts.expiredCount)
+        keys = counts.keyCount
+        byte_count = counts.byteCount
+        keys_created = counts.createdCount
+        keys_replaced = counts.replacedCount
+        keys_kept = counts.keptCount
+        keys_expired = counts.expiredCount
     }
 }
 
@@ -106,9 +109,12 @@ extension ArchiveOperationDocument {
         let left = state.archiveJob(job.id)?.remaining ?? record.pending
         self.init(backup_id: "\(backup)", slots_left: job.status == .succeeded ? 0 : left.count)
         let counts = record.counts
-        (keys, byte_count) = (counts.keyCount, counts.byteCount)
-        (keys_created, keys_replaced) = (counts.createdCount, counts.replacedCount)
-        (keys_kept, keys_expired) = (counts.keptCount, counts.expiredCount)
+        keys = counts.keyCount
+        byte_count = counts.byteCount
+        keys_created = counts.createdCount
+        keys_replaced = counts.replacedCount
+        keys_kept = counts.keptCount
+        keys_expired = counts.expiredCount
     }
 }
 

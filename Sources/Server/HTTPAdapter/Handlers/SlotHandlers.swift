@@ -12,7 +12,8 @@ extension ControlHandlers {
         let query = try request.listQuery("consistency", "state", "shard_id")
         let wanted = try query.choice("state", of: SlotStateName.self)?.rawValue
         let shard = try shardID(ifGiven: query.text("shard_id"), at: "shard_id", from: reading)
-        let (state, owner) = (reading.view.state, shard?.description)
+        let state = reading.view.state
+        let owner = shard?.description
         let ranges = (SlotListDocument.assigned(state) + SlotListDocument.unassigned(state))
             .filter { wanted.admits($0.state) && owner.admits($0.shard_id ?? "") }
         let page = try request.page(of: ranges) { PageKey(UInt64($0.start)) }

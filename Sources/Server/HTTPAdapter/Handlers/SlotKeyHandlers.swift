@@ -9,7 +9,8 @@ import HTTPServer
 extension ControlHandlers {
     func listSlotKeys(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let only = try request.listQuery("key").bytes("key")
-        let (limit, cursor) = (try request.pageSize, try request.pageStart?.number ?? 0)
+        let limit = try request.pageSize
+        let cursor = try request.pageStart?.number ?? 0
         let slot = try slot(in: request)
         let reading = localReading
         let found = try await result(
@@ -28,7 +29,8 @@ extension ControlHandlers {
         let order = try query.choice("order_by", of: SlotOrder.self) ?? .keyCount
         // Bad parameters are refused before other nodes are asked.
         _ = (try request.pageSize, try request.pageStart)
-        let (reading, isOfNode) = (localReading, query.bytes("node_id") != nil)
+        let reading = localReading
+        let isOfNode = query.bytes("node_id") != nil
         let slots =
             if isOfNode {
                 try await result(of: await service.slotStatistics(in: reading.view))

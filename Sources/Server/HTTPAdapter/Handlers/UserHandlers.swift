@@ -13,7 +13,8 @@ extension ControlHandlers {
     func getIdentity(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         _ = try request.query()
         guard let login = request.login else { throw problem(.unauthenticated) }
-        var (credential, token) = ("none", Token?.none)
+        var credential = "none"
+        var token: Token?
         if login.credential == .certificate { credential = "certificate" }
         if case .token(let hash) = login.credential {
             token = service.published.access.table.token(withHash: hash)

@@ -53,7 +53,8 @@ extension HTTPRequest {
     /// The indices of the page. This is not generic, so that the program has one copy of the sort.
     @inline(never)
     private func page(ofKeys keys: [PageKey], descending: Bool) throws(Problem) -> Page<Int> {
-        let (size, start) = (try pageSize, try pageStart)
+        let size = try pageSize
+        let start = try pageStart
         func precedes(_ first: PageKey, _ second: PageKey) -> Bool {
             descending ? second < first : first < second
         }

@@ -143,7 +143,8 @@ final class Bus {
         at address: SocketAddress?, receiver: any BusReceiver
     ) -> EventLoopFuture<Void> {
         guard let address else { return loop.makeFailedFuture(ChannelError.unknownLocalAddress) }
-        let (`guard`, troubles) = (`guard`, troubles)
+        let `guard` = `guard`
+        let troubles = troubles
         let port = GossipPort(loop: loop) { GossipHandler(receiver: receiver, guard: `guard`) }
         port.changed = { isOpen, error in
             troubles.gossipSocket(isOpen: isOpen, error, at: address)

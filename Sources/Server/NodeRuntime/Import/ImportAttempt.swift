@@ -53,8 +53,10 @@ struct ImportAttempt {
         self.run = run
         self.loop = loop
         self.client = client
-        let (order, credentials, window, disk) =
-            (run.order, run.credentials.source, run.window, run.disk)
+        let order = run.order
+        let credentials = run.credentials.source
+        let window = run.window
+        let disk = run.disk
         let routes = run.service.importRoutes(run.service.view.state)
         var file: SourceFile?
         if case .file(let name) = order.source { file = try SourceFile(name, on: disk) }
@@ -161,7 +163,8 @@ struct ImportAttempt {
 
     private mutating func watch(_ advice: String?) async throws(ImportError) -> String? {
         var state = run.service.view.state
-        var (countedAt, renewAt) = (NodeClock.now(), Instant.zero)
+        var countedAt = NodeClock.now()
+        var renewAt = Instant.zero
         while run.isRunning {
             if renewAt <= NodeClock.now(), await renewLease() {
                 renewAt = NodeClock.now().advanced(by: Self.renewalInterval)
@@ -176,7 +179,8 @@ struct ImportAttempt {
                 loop.execute { [copy] in copy.value.follow(routes) }
             }
             state = latest
-            let (progress, end) = (run.window.value.progress, run.window.value.end)
+            let progress = run.window.value.progress
+            let end = run.window.value.end
             // The copy may have ended, so its last libraries are read after its end.
             try await writeLibraries()
             switch end {
@@ -237,7 +241,8 @@ struct ImportAttempt {
         await run.noteObstacle(nil)
         let paused = await onLoop { $0.sourceAddresses + ($0.topology?.candidates ?? []) }
         await client.resumeWriters(of: held.filter { !paused.contains($0) })
-        (held, heldSince) = (paused, NodeClock.now())
+        held = paused
+        heldSince = NodeClock.now()
         do throws(ImportError) {
             try await client.pauseWriters(of: paused, for: Self.pauseTime)
         } catch {
@@ -250,7 +255,8 @@ struct ImportAttempt {
 
     private mutating func resumeWriters() async {
         await client.resumeWriters(of: held)
-        (held, heldSince) = ([], nil)
+        held = []
+        heldSince = nil
     }
 
     private mutating func giveUpCutOver(_ reason: String) async {

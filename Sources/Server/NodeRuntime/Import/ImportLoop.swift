@@ -146,7 +146,10 @@ final class ImportLoop {
         waiting += actions
         guard !isCarryingOut else { return }
         isCarryingOut = true
-        defer { (waiting, isCarryingOut) = ([], false) }
+        defer {
+            waiting = []
+            isCarryingOut = false
+        }
         var next = 0
         while next < waiting.count {
             let action = waiting[next]

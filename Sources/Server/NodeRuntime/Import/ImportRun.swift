@@ -113,7 +113,9 @@ struct ImportRun: Sendable {
     private func copy(from seeds: SourceTopology?, on loop: any EventLoop) async throws(ImportError)
     {
         let client = SourceClient(credentials, security, on: loop)
-        var (topology, failures, isFirst) = (seeds, 0, !isResumed)
+        var topology = seeds
+        var failures = 0
+        var isFirst = !isResumed
         var silentSince: Instant?
         var logged: ImportError?
         var advice = state?.phase == ImportOrder.resumeAfterCutOverPhase ? Self.cutOverAdvice : nil

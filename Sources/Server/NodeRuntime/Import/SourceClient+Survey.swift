@@ -105,7 +105,8 @@ extension SourceClient {
             for (name, (type, usage)) in zip(others, zip(types, usages)) {
                 survey.note(name, in: database, ofType: type.text, usage: usage)
             }
-            (cursor, seen) = (next, seen + names.count)
+            cursor = next
+            seen += names.count
         } while cursor != "0" && NodeClock.now() < end
         return cursor == "0"
     }

@@ -168,7 +168,8 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
     }
 
     private func logChanges(from old: KeyDiskState, to state: KeyDiskState) {
-        let (before, now) = (old.admission, state.admission)
+        let before = old.admission
+        let now = state.admission
         if now.isStalled, !before.isStalled {
             log.error("writes are refused: the disk takes no more of them")
         } else if now.refusesWrites, !before.refusesWrites {
@@ -230,9 +231,8 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
     func fail(_ message: String) { ports.fail(message) }
 
     var writingSince: Instant? {
-        let (write, flush) = (
-            writeBegan.load(ordering: .relaxed), flushBegan.load(ordering: .relaxed)
-        )
+        let write = writeBegan.load(ordering: .relaxed)
+        let flush = flushBegan.load(ordering: .relaxed)
         guard write != 0 || flush != 0 else { return nil }
         return [write, flush].filter { $0 != 0 }.min().map(Instant.init(nanoseconds:))
     }

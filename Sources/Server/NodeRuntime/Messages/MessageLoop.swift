@@ -34,7 +34,8 @@ final class MessageLoop: @unchecked Sendable {
     private var steppedAt = Instant.zero
 
     init(_ relay: MessageRelay, log: Logger) {
-        (self.relay, self.log) = (relay, log)
+        self.relay = relay
+        self.log = log
         loop = group.next()
     }
 
@@ -71,7 +72,8 @@ final class MessageLoop: @unchecked Sendable {
             self.plan = nil
             self.timer?.task.cancel()
             for connection in self.connections.values { connection.close() }
-            (self.connections, self.planned) = ([:], [])
+            self.connections = [:]
+            self.planned = []
         }
         isStopped.withLock { $0 = true }
         try? await group.shutdownGracefully()

@@ -52,7 +52,8 @@ final class PollPauses {
             // The work keeps half of the time, so that it ends.
             let owed = min(takeLockWait(), start.duration(to: end), Self.workLimit)
             guard worked >= Self.workLimit || owed >= Self.pause else { continue }
-            (worked, pauseEnd) = (.zero, end.advanced(by: max(owed, Self.pause)))
+            worked = .zero
+            pauseEnd = end.advanced(by: max(owed, Self.pause))
         }
     }
 }

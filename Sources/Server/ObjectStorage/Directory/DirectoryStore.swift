@@ -182,7 +182,9 @@ private final class Upload: ObjectUpload {
     private var byteCount = 0
 
     init(of name: String, as file: TemporaryFile, in store: DirectoryStore) {
-        (action, self.file, self.store) = ("write \(name)", file, store)
+        action = "write \(name)"
+        self.file = file
+        self.store = store
     }
 
     func append(_ part: [UInt8]) async throws(ArchiveError) {

@@ -16,7 +16,8 @@ struct TemporaryFile: Sendable {
 
     init(for object: String) {
         let words = object.split(separator: "/").map(String.init)
-        (folders, self.object) = (words.dropLast(), words.last ?? "")
+        folders = words.dropLast()
+        self.object = words.last ?? ""
     }
 
     /// Removes the entry if it is an old temporary file.

@@ -58,7 +58,8 @@ struct AWSEnvironment: Sendable {
     }
 
     private static func section(_ titles: [String], of text: String) -> [String: String] {
-        var (values, isInside) = ([String: String](), false)
+        var values: [String: String] = [:]
+        var isInside = false
         for line in text.split(whereSeparator: \.isNewline).map(\.trimmed) {
             if line.first == "[" {
                 isInside = titles.contains(line.dropFirst().prefix { $0 != "]" }.trimmed)

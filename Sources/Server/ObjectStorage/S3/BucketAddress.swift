@@ -25,13 +25,15 @@ struct BucketAddress: Sendable {
                 "write s3://BUCKET/PREFIX with letters, digits, '-', '_' and '.'; the server goes "
                     + "into --archive-endpoint, and credentials into the variables of AWS")
         }
-        (self.bucket, prefix) = (bucket, words.dropFirst().map { $0 + "/" }.joined())
+        self.bucket = bucket
+        prefix = words.dropFirst().map { $0 + "/" }.joined()
         let region = try Self.region(options.region, in: environment)
         let caFile = options.caFile ?? environment["AWS_CA_BUNDLE"]
         if let caFile, access(caFile, R_OK) != 0 {
             throw .refused("\(caFile): \(String(cString: strerror(errno))); give a PEM file")
         }
-        (self.region, self.caFile) = (region, caFile)
+        self.region = region
+        self.caFile = caFile
         let ownService = try environment.endpoint(of: "STS")
         let serviceOfAWS = try Self.server(at: Self.urlAtAWS(of: "sts", in: region))
         tokenService = ownService.map { ($0, caFile) } ?? (serviceOfAWS, nil)

@@ -17,7 +17,8 @@ struct AccessKeys: Equatable, Sendable {
 
     init?(id: String?, secret: String?, token: String?, expiry: String? = nil) {
         guard let id, let secret else { return nil }
-        (self.id, self.secret) = (id, secret)
+        self.id = id
+        self.secret = secret
         self.token = token?.isEmpty == true ? nil : token
         self.expiry = expiry.flatMap(RFC3339.milliseconds)
     }
@@ -100,9 +101,8 @@ final class CredentialChain: Sendable {
 
     private func find(for call: BlockingCalls.Call) throws(ArchiveError) -> AccessKeys {
         if let id = environment["AWS_ACCESS_KEY_ID"] {
-            let (secret, token) = (
-                environment["AWS_SECRET_ACCESS_KEY"], environment["AWS_SESSION_TOKEN"]
-            )
+            let secret = environment["AWS_SECRET_ACCESS_KEY"]
+            let token = environment["AWS_SESSION_TOKEN"]
             guard let keys = AccessKeys(id: id, secret: secret, token: token) else {
                 throw .unavailable("AWS_ACCESS_KEY_ID needs AWS_SECRET_ACCESS_KEY")
             }

@@ -195,7 +195,9 @@ private final class Upload: ObjectUpload {
     private var tags: [String] = []
 
     init(of name: String, id: String, by client: S3Client) {
-        (self.name, self.id, self.client) = (name, id, client)
+        self.name = name
+        self.id = id
+        self.client = client
     }
 
     func append(_ part: [UInt8]) async throws(ArchiveError) {

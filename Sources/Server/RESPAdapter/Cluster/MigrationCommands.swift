@@ -15,8 +15,10 @@ enum MigrationCommands {
     /// `CLUSTER MIGRATESLOTS SLOTSRANGE start end [start end ...] NODE id [SLOTSRANGE ...]`: slots
     /// of this node go to other ones. OK means that the job has begun.
     static func migrateSlots(_ request: Request) throws(CommandError) -> PendingReply {
-        let (view, author) = (request.view, request.author)
-        let (state, source) = (view.state, try view.ledShard())
+        let view = request.view
+        let author = request.author
+        let state = view.state
+        let source = try view.ledShard()
         var moves: [SlotMove] = []
         var next = 2
         while next < request.count {
@@ -48,7 +50,8 @@ enum MigrationCommands {
         let reports = view.ownMoves
         reply.array(reports.count)
         for report in reports {
-            let (job, move) = (report.job, report.move)
+            let job = report.job
+            let move = report.move
             reply.map(9)
             reply.field("name", report.name)
             reply.field("operation", report.isLeaving ? "EXPORT" : "IMPORT")
@@ -106,7 +109,8 @@ enum MigrationCommands {
     /// Slots of other nodes come to this one. The reply names the job.
     private static func importSlots(_ request: Request) throws(CommandError) -> PendingReply {
         let slots = try request.slots(at: 3..<request.count)
-        let (view, author) = (request.view, request.author)
+        let view = request.view
+        let author = request.author
         let shard = try view.ledShard()
         if let own = view.state.slots.slots(of: shard).intersection(slots).ranges.first {
             throw .line("ERR This node has slot \(own.start) already")
@@ -126,7 +130,8 @@ enum MigrationCommands {
     ) {
         reply.array(reports.count)
         for report in reports {
-            let (job, move) = (report.job, report.move)
+            let job = report.job
+            let move = report.move
             reply.map(10)
             reply.field("id", job.id.description)
             reply.field("slots", move.slots.text)

@@ -16,7 +16,8 @@ enum NodeCommands {
         guard let given = request.count == 5 ? parseDecimal(request.frame[4]) : 0 else {
             throw .quoting("ERR Invalid TCP bus port specified: ", Array(request.frame[4]))
         }
-        let (host, busPort) = (request.text(at: 2), given == 0 ? nil : Int(given))
+        let host = request.text(at: 2)
+        let busPort = given == 0 ? nil : Int(given)
         guard (1...65_535).contains(port),
             (try? request.server.service.joinTarget(
                 host: host, respPort: Int(port), busPort: busPort ?? 1)) != nil

@@ -50,7 +50,8 @@ enum ReplicationCommands {
         guard let count = parseDecimal(request.frame[2]), count >= 0 else {
             throw .line("ERR value is out of range, must be positive")
         }
-        let (deadline, view) = (try Self.deadline(of: request, client), request.view)
+        let deadline = try Self.deadline(of: request, client)
+        let view = request.view
         guard view.state.role(of: view.selfID) != .replica else {
             throw .line(
                 """
@@ -96,7 +97,8 @@ enum ReplicationCommands {
         } else if request.count != 2 {
             throw .syntax
         }
-        let (view, author) = (request.view, request.author)
+        let view = request.view
+        let author = request.author
         guard let node = view.selfNode, view.state.role(of: node.id) == .replica else {
             throw .line("ERR You should send CLUSTER FAILOVER to a replica")
         }

@@ -47,7 +47,8 @@ enum SlotCommands {
     /// `MIGRATE` until `GETKEYSINSLOT` finds no key, then `NODE` at all primaries. Here the first
     /// of the two opens both ends, and the first `NODE` closes both. The others are repeats.
     static func setSlot(_ request: Request) throws(CommandError) -> PendingReply {
-        let (view, author) = (request.view, request.author)
+        let view = request.view
+        let author = request.author
         guard view.state.role(of: view.selfID) != .replica else {
             throw .line("ERR Please use SETSLOT only with masters.")
         }
@@ -94,7 +95,8 @@ enum SlotCommands {
     static func execute(
         _ transaction: Transaction, _ makeRequest: (CommandID, CommandFrame) -> Request
     ) throws(CommandError) -> PendingReply {
-        var (changes, author) = ([SlotChange](), "")
+        var changes: [SlotChange] = []
+        var author = ""
         var failure: CommandError?
         transaction.forEach { id, frame in
             guard failure == nil, let parse = ServerCommand.all[id.serverIndex].slotChange else {

@@ -46,7 +46,8 @@ enum ACLCommands {
 
     /// `ACL DELUSER name [name ...]`
     static func deleteUsers(_ request: Request) -> PendingReply {
-        let (names, logger) = ((2..<request.count).map(request.text), request.server.logger)
+        let names = (2..<request.count).map(request.text)
+        let logger = request.server.logger
         return PendingReply { service throws(ClusterError) in
             let outcome = try await service.deleteUsers(names).commit()
             report(outcome, to: logger)
@@ -94,7 +95,8 @@ enum ACLCommands {
         guard let known = request.server.access.gate.table.user(named: request.text(at: 2)) else {
             return reply.null()
         }
-        let (user, rules) = (visible(known, to: client), RuleSet(stored: known.rules))
+        let user = visible(known, to: client)
+        let rules = RuleSet(stored: known.rules)
         reply.map(6)
         reply.bulk("flags")
         reply.set(user.flags.count)
@@ -133,7 +135,8 @@ enum ACLCommands {
         guard let user = request.server.access.gate.table.user(named: request.text(at: 2)) else {
             throw .line("ERR User '\(request.excerpt(at: 2))' not found")
         }
-        let (table, frame) = (ServerCommand.table, request.frame.dropFirst(3))
+        let table = ServerCommand.table
+        let frame = request.frame.dropFirst(3)
         guard let spec = table.command(for: frame) else {
             throw .line("ERR Command '\(request.excerpt(at: 3))' not found")
         }
@@ -192,7 +195,8 @@ enum ACLCommands {
         }
         let count = request.count == 3 ? max(0, try request.integer(at: 2)) : 10
         let entries = request.server.access.log.withLock { $0.entries.suffix(count) }
-        let (now, wall) = (NodeClock.now(), NodeClock.wallMilliseconds())
+        let now = NodeClock.now()
+        let wall = NodeClock.wallMilliseconds()
         func unixTime(_ time: Instant) -> Int64 {
             wall - Int64(time.duration(to: now).wholeMilliseconds)
         }

@@ -68,7 +68,8 @@ enum AdminCommands {
         else { throw .syntax }
         try client.authorize(.operator)
         client.recordChange("stop_node")
-        let (server, address) = (request.server, request.sender.address)
+        let server = request.server
+        let address = request.sender.address
         client.answerLater(
             PendingReply { service in
                 let isSaved = options.contains("save") ? await save(service) : true

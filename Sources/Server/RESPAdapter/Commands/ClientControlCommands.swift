@@ -27,7 +27,8 @@ enum ClientControlCommands {
             filters.allSatisfy { $0(other) }
         }
         if isOldForm, found.isEmpty { throw .line("ERR No such client") }
-        let (others, count) = (found.filter { $0 !== request.sender }.map(\.channel), found.count)
+        let others = found.filter { $0 !== request.sender }.map(\.channel)
+        let count = found.count
         if !others.isEmpty { client.recordChange("kill_clients", "count=\(others.count)") }
         for channel in others { channel.close(promise: nil) }
         if others.count < count { client.close() }
@@ -56,7 +57,8 @@ enum ClientControlCommands {
     private static func filter(
         _ name: String, _ request: Request, at position: Int
     ) throws(CommandError) -> Filter {
-        let (text, sender) = (request.text(at: position), request.sender)
+        let text = request.text(at: position)
+        let sender = request.sender
         switch name {
         case "id":
             guard let id = parseDecimal(request.frame[position]), id > 0 else {

@@ -97,7 +97,8 @@ enum ConfigCommands {
     private static func change(
         of parameter: ConfigParameter, at position: Int, of request: Request
     ) throws(CommandError) -> Change {
-        let (name, text) = (request.text(at: position), request.text(at: position + 1))
+        let name = request.text(at: position)
+        let text = request.text(at: position + 1)
         switch parameter.kind {
         case .variable(let parse, let set):
             do throws(ParameterError) {

@@ -102,7 +102,8 @@ enum ConnectionCommands {
     ) throws(CommandError) {
         let (version, name, userPosition) = try helloOptions(request)
         if let position = userPosition {
-            let (user, password) = (request.text(at: position), request.frame[position + 1])
+            let user = request.text(at: position)
+            let password = request.frame[position + 1]
             guard try client.logIn(as: user, password: password) else { return }
         }
         guard client.isLoggedIn else {
@@ -142,7 +143,9 @@ enum ConnectionCommands {
         guard let version = RESPVersion(rawValue: Int(number)) else {
             throw .line("NOPROTO unsupported protocol version")
         }
-        var (name, userPosition, position): (String?, Int?, Int) = (nil, nil, 2)
+        var name: String?
+        var userPosition: Int?
+        var position = 2
         while position < request.count {
             let left = request.count - position - 1
             if request.has("auth", at: position), left >= 2 {

@@ -100,7 +100,8 @@ enum FunctionCommands {
 
     /// `FUNCTION LIST [LIBRARYNAME pattern] [WITHCODE]`
     static func list(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
-        var (pattern, showsCode) = (String?.none, false)
+        var pattern: String?
+        var showsCode = false
         var positions = (2..<request.count).makeIterator()
         while let position = positions.next() {
             if !showsCode, request.has("withcode", at: position) {

@@ -127,7 +127,8 @@ struct InfoCommand {
         info.field("connected_clients", server.registry.count)
         info.field("maxclients", server.settings.connectionLimit)
         info.field("client_query_buffer_limit", server.settings.queryBufferLimit)
-        let (statistics, now) = (server.statistics, NodeClock.now())
+        let statistics = server.statistics
+        let now = NodeClock.now()
         info.field("client_recent_max_input_buffer", statistics.recentMax(.input, at: now))
         info.field("client_recent_max_output_buffer", statistics.recentMax(.output, at: now))
         let blocked = statistics.blockedClients.load(ordering: .relaxed)
@@ -177,7 +178,8 @@ struct InfoCommand {
     /// `db0` is there only when keys are: `redis-cli --cluster create` concludes from it that a
     /// node is in use.
     private func writeKeyspace(to info: inout InfoText) {
-        let (keyspace, now) = (server.keyspace, NodeClock.wallMilliseconds())
+        let keyspace = server.keyspace
+        let now = NodeClock.wallMilliseconds()
         func write(_ index: Int, keys: Int, expiring: Int, ttl: Int64) {
             info.field("db", number: index, text: "keys=\(keys),expires=\(expiring),avg_ttl=\(ttl)")
         }

@@ -74,9 +74,11 @@ enum LatencyCommands {
         guard let history = namedHistory(request) else {
             throw .line("ERR No samples available for event '\(name)'")
         }
-        let (samples, width) = (history.samples.suffix(20), Int64(50))
+        let samples = history.samples.suffix(20)
+        let width = Int64(50)
         let times = samples.map(\.milliseconds)
-        let (low, high) = (times.min() ?? 0, times.max() ?? 0)
+        let low = times.min() ?? 0
+        let high = times.max() ?? 0
         let now = NodeClock.wallMilliseconds() / 1_000
         var text = """
             \(name) - high \(high) ms, low \(low) ms (all time high \(history.maxMilliseconds) ms)

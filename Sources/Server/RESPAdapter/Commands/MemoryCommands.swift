@@ -65,7 +65,8 @@ struct MemoryReport {
     }
 
     private func writeAllocator(to info: inout InfoText) {
-        let (allocated, active) = (max(1, allocator.allocated), max(1, allocator.active))
+        let allocated = max(1, allocator.allocated)
+        let active = max(1, allocator.active)
         info.field("allocator_allocated", allocated)
         info.field("allocator_active", active)
         info.field("allocator_resident", allocator.resident)
@@ -87,7 +88,8 @@ enum MemoryCommands {
 
     static func stats(_ request: Request, into reply: inout ReplyWriter) {
         let report = MemoryReport(request.server)
-        let (store, keyCount) = (report.store, request.server.keyspace.storedKeyCount())
+        let store = report.store
+        let keyCount = request.server.keyspace.storedKeyCount()
         let grown = store.used - store.tables
         reply.map(14)
         reply.field("peak.allocated", report.peak)
@@ -123,7 +125,8 @@ enum MemoryCommands {
 
     static func doctor(_ request: Request, into reply: inout ReplyWriter) {
         let report = MemoryReport(request.server)
-        let (used, settings) = (report.store.used, report.settings)
+        let used = report.store.used
+        let settings = report.settings
         var findings: [String] = []
         if let limit = report.limit, used > limit / 10 * 9, !request.server.keyspace.isCache {
             findings.append(

@@ -55,7 +55,8 @@ enum MigrateCommand {
         }
         var transfer = KeyTransfer(
             of: order.keys, in: route.id, opening: route.opening, timeout: order.delivery.timeout)
-        (transfer.copies, transfer.replaces) = (order.copies, order.replaces)
+        transfer.copies = order.copies
+        transfer.replaces = order.replaces
         return switch await service.replicas.transfer(transfer) {
         case .done: .ok
         case .noKey: .text("NOKEY")

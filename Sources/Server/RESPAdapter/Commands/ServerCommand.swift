@@ -66,8 +66,11 @@ struct ServerCommand: Sendable {
         spec = CommandSpec(name, arity, flags, keys: keys, categories, tips: tips)
         spec.inTransaction = slotChange == nil ? inTransaction : .slotChange
         spec.isListed = isListed
-        (spec.channels, spec.script) = (channels, script)
-        (self.handler, self.slotChange, self.carriesData) = (handler, slotChange, carriesData)
+        spec.channels = channels
+        spec.script = script
+        self.handler = handler
+        self.slotChange = slotChange
+        self.carriesData = carriesData
     }
 
     func asSubcommand(of container: StaticString) -> ServerCommand {

@@ -34,7 +34,8 @@ enum TrackingCommands {
             return reply.ok()
         }
         guard request.has("on", at: 2) else { throw .syntax }
-        let (server, sender) = (request.server, request.sender)
+        let server = request.server
+        let sender = request.sender
         let former = sender.details.withLock { $0.tracking }
         try checkModes(options, after: former)
         let added = try newPrefixes(options, beside: former?.prefixes ?? [])
@@ -66,7 +67,8 @@ enum TrackingCommands {
     }
 
     private static func readOptions(_ request: Request) throws(CommandError) -> TrackingOptions {
-        var (options, position) = (TrackingOptions(), 3)
+        var options = TrackingOptions()
+        var position = 3
         while position < request.count {
             let hasValue = position + 1 < request.count
             if hasValue, request.has("redirect", at: position) {

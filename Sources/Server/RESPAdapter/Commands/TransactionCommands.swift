@@ -12,7 +12,8 @@ enum TransactionCommands {
     static func exec(_ request: Request, _ client: Client, into reply: inout ReplyWriter) {
         client.withSession { session in
             let hasWrites = session.transaction?.hasWrites == true
-            let (mark, routing) = (reply.count, session.transaction?.routing)
+            let mark = reply.count
+            let routing = session.transaction?.routing
             let limit = request.server.settings.transactionTimeLimit
             let end = client.gate.refreshedAt.advanced(by: limit)
             client.renewPublishBudgets()

@@ -105,7 +105,8 @@ extension RESPConnection {
     /// meanwhile.
     @inline(never)
     private func adopt(_ login: Login?) {
-        let (generation, former) = (server.access.gate.generation, access.permissions)
+        let generation = server.access.gate.generation
+        let former = access.permissions
         let user = access.renew(
             login, certificateName: info.details.withLock { $0.certificateName },
             in: server.access.gate.table, generation: generation,

@@ -84,7 +84,8 @@ extension RESPConnection {
         guard let context, inbound.isOutputFull else { return stall.stop() }
         let wasPaused = inbound.isReadingPaused
         if !inbound.isClosing { finishBatch(context) }
-        let (sample, now) = (sample(context), NodeClock.now())
+        let sample = sample(context)
+        let now = NodeClock.now()
         if inbound.isReadingPaused != wasPaused {
             stall.start(with: sample, at: now)
         } else if let time = stall.check(sample, at: now), time >= server.settings.stallLimit,

@@ -74,7 +74,8 @@ extension RESPConnection {
         let waiter = keyWait?.waiter ?? makeWaiter()
         info.blockingGeneration.store(access.generation, ordering: .relaxed)
         let isNew = waiter.request == nil
-        let (mark, depended) = (reply.count, thread.dependencies.hasKeys)
+        let mark = reply.count
+        let depended = thread.dependencies.hasKeys
         if let request = waiter.request {
             guard !hasClientLeft else { return abandonWait() }
             request.withFrame { executeKeyed(id, $0, into: &reply) }
@@ -94,7 +95,8 @@ extension RESPConnection {
     }
 
     private func makeWaiter() -> Waiter {
-        let (peer, executor) = (SocketProbe(info.channel), thread.executor)
+        let peer = SocketProbe(info.channel)
+        let executor = thread.executor
         let connection = NIOLoopBound(self, eventLoop: thread.eventLoop)
         let waiter = Waiter(
             isConnected: { peer.isConnected },

@@ -129,7 +129,8 @@ extension RESPConnection {
         guard self.context != nil, !inbound.isClosing else { return }
         let queued = socket.isQueueing ? unreadBytes(context) ?? 0 : 0
         let hasRead = unreadPushes.shrink(to: queued + outbound.heldByteCount)
-        let (unread, limits) = (unreadPushes.byteCount, server.pushLimits)
+        let unread = unreadPushes.byteCount
+        let limits = server.pushLimits
         let isBehind = unread > server.settings.outputPauseBytes
         let total = isBehind ? server.memory.unreadBytes.load(ordering: .relaxed) : 0
         let totalLimit = server.settings.totalHeldInputLimit

@@ -250,7 +250,8 @@ extension RESPConnection {
         if id.mayTakeLong || !id.isKeyed { thread.gate.nextRefresh = 0 }
         // This way is compiled for the locks of the node.
         if case .serve = verdict { return executeInKeyspace(call, into: &reply) }
-        let (gate, mark) = (thread.gate, reply.count)
+        let gate = thread.gate
+        let mark = reply.count
         let reason = gate.execute(
             call, by: verdict, asking: options.asking, in: server.keyspace, into: &reply)
         if let reason { return wait(for: reason) }

@@ -26,7 +26,9 @@ extension RESPConnection {
     func awaitsAnnouncement() -> Bool {
         let step = outbound.nextAnnouncementStep(isClosing: inbound.isClosing)
         guard step == .announce else { return step == .wait }
-        let (queue, id, now) = (thread.pushes, info.id, NodeClock.now())
+        let queue = thread.pushes
+        let id = info.id
+        let now = NodeClock.now()
         let isPending = server.broker(of: info).relay?.awaitAnnouncement(at: now) {
             queue.withConnection(id) { $0.endAnnouncement(since: now) }
         }

@@ -97,7 +97,8 @@ extension RESPConnection {
     func answerLater(_ pending: PendingReply) -> Task<Void, Never>? {
         guard let context, !isInExec else { return nil }
         inbound.beginWait(keepsRequest: false)
-        let (executor, service) = (thread.executor, service)
+        let executor = thread.executor
+        let service = service
         let connection = NIOLoopBound(self, eventLoop: context.eventLoop)
         return Task(executorPreference: executor) {
             let result: Result<LateReply, ClusterError>

@@ -11,7 +11,9 @@ struct PublishBudgets {
 
     init(steps: Int) {
         let budget = PatternBudget(steps: steps)
-        (counting, delivering, forwarding) = (budget, budget, budget)
+        counting = budget
+        delivering = budget
+        forwarding = budget
     }
 
     /// Whether a message may have missed subscribers.
@@ -53,10 +55,12 @@ final class Broker: Sendable {
     private let state = Mutex(State())
 
     init(_ relay: MessageRelay?, limits: PushLimits, logger: Logger) {
-        (self.relay, self.limits) = (relay, limits)
+        self.relay = relay
+        self.limits = limits
         relay?.deliver { [weak self] batch in
             guard let self else { return true }
-            var (isCongested, budget) = (false, PatternBudget(steps: Self.batchSteps))
+            var isCongested = false
+            var budget = PatternBudget(steps: Self.batchSteps)
             batch.forEach { message in
                 let receipt = budget.spend(atMost: PatternBudget.usualSteps) {
                     self.deliver(message, within: &$0)

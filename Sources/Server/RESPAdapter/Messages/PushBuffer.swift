@@ -159,7 +159,8 @@ final class PushBuffer: Sendable {
             state.share.update(to: 0, in: limits.bufferedBytes)
         }
         isDue.store(false, ordering: .relaxed)
-        (state.memoryByteCount, state.nextCheck) = (0, Self.checkInterval)
+        state.memoryByteCount = 0
+        state.nextCheck = Self.checkInterval
         let batch = state.batch
         state.batch = Batch()
         return batch

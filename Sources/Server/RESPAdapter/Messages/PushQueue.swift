@@ -29,7 +29,9 @@ final class PushQueue: @unchecked Sendable {
     private var moved: [(client: UInt64, channels: ArraySlice<Topic>)] = []
 
     init(_ limits: PushLimits, on eventLoop: any EventLoop, executor: EventLoopExecutor) {
-        (self.limits, self.eventLoop, self.executor) = (limits, eventLoop, executor)
+        self.limits = limits
+        self.eventLoop = eventLoop
+        self.executor = executor
     }
 
     func add(_ connection: RESPConnection) {

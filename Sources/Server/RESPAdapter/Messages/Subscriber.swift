@@ -180,7 +180,8 @@ struct Subscriber {
         Topic.Kind.allCases.allSatisfy { kind in
             guard subscribed.count(of: kind) > 0 else { return true }
             let name = Self.command(for: kind).description
-            let (id, word) = (CommandID.named(name), Array(name.utf8))
+            let id = CommandID.named(name)
+            let word = Array(name.utf8)
             return topics(of: kind).allSatisfy { permissions.allows(id, [word, $0.name]) }
         }
     }

@@ -129,7 +129,8 @@ enum ScriptCommands {
     private static func stats(
         _ request: Request, into reply: inout ReplyWriter
     ) throws(CommandError) {
-        let (scripts, now) = (request.server.scripts, NodeClock.now())
+        let scripts = request.server.scripts
+        let now = NodeClock.now()
         if let busy = scripts.slow.busy(at: now, scripts.settings), !busy.isFunction {
             throw .line(busy.busyError)
         }
@@ -156,7 +157,8 @@ enum ScriptCommands {
 
     /// The fields of `INFO memory`.
     static func writeMemory(of server: ServerContext, to info: inout InfoText) {
-        let (lua, cache) = (server.scripts.luaMemory, server.scripts.cache.usage)
+        let lua = server.scripts.luaMemory
+        let cache = server.scripts.cache.usage
         let table = server.serving.functions.table
         let functionBytes = table.libraries.reduce(0) { $0 + $1.byteCount }
         info.field("used_memory_lua", lua.scripts)

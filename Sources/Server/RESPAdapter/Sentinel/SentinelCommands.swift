@@ -194,7 +194,8 @@ enum SentinelCommands {
             throw .syntax
         }
         let shard = try request.namedView().requiredPrimary().shard
-        let (order, author) = (FailoverOrder(shard: shard.id, mode: .graceful), request.author)
+        let order = FailoverOrder(shard: shard.id, mode: .graceful)
+        let author = request.author
         return .ok { service throws(ClusterError) in
             do throws(ClusterError) {
                 _ = try await service.startFailover(order, createdBy: author, idempotencyKey: nil)

@@ -105,7 +105,8 @@ struct SentinelView {
     func replicas(of primary: Primary) -> [Fields] {
         let source = address(of: primary.node)
         return replicaNodes(of: primary).map { node in
-            let (health, own) = (view.health(of: node.id), address(of: node))
+            let health = view.health(of: node.id)
+            let own = address(of: node)
             let isUp = health == .alive && view.isInSync(node.id, in: primary.shard)
             let flags = isUp ? "slave" : "s_down,slave" + (health.isPresent ? "" : ",disconnected")
             let priority = node.promotion == .mustNot ? 0 : 50 + 50 * node.promotion.rank

@@ -108,7 +108,8 @@ extension ConfigParameter {
     /// lower one after it. So nothing is evicted in between that both settings would keep.
     func rank(of newValue: String, on server: ServerContext) -> Int {
         guard "\(names[0])" == "maxmemory" else { return 0 }
-        let (old, new) = (Int(value(server)) ?? 0, Int(newValue) ?? 0)
+        let old = Int(value(server)) ?? 0
+        let new = Int(newValue) ?? 0
         return new != 0 && (old == 0 || new < old) ? 1 : -1
     }
 }

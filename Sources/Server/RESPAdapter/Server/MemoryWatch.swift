@@ -33,7 +33,8 @@ struct MemoryWatch {
             level = .roomy
             return
         }
-        let (room, percent) = (limit - byteCount, limit / 100)
+        let room = limit - byteCount
+        let percent = limit / 100
         // Each level ends a hundredth below its start, so that it does not come and go.
         let threshold = NodeMemory.fullPercent - (level == .roomy ? 0 : 1)
         let isNearlyFull = byteCount > percent * threshold
@@ -52,7 +53,8 @@ struct MemoryWatch {
 extension RESPServer {
     /// The memory of this node's keys. It locks each partition for a moment.
     package var memory: NodeMemory {
-        let (keyspace, names) = (context.keyspace, NodeMemory.Limit.parameters)
+        let keyspace = context.keyspace
+        let names = NodeMemory.Limit.parameters
         let limit = NodeMemory.Limit(
             byteCount: keyspace.memoryLimit ?? 0, policy: keyspace.eviction.policy.rawValue)
         var memory = NodeMemory(byteCount: keyspace.bytesUsed(), limit: limit)

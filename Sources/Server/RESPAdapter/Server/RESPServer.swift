@@ -261,7 +261,8 @@ package final class RESPServer: Sendable {
         statistics.connectionsReceived.wrappingAdd(1, ordering: .relaxed)
         let pipeline = channel.pipeline.syncOperations
         if let tls = kind.tls { try pipeline.addHandler(TLSHandler(accepting: channel, tls)) }
-        let (registry, now) = (context.registry, NodeClock.now())
+        let registry = context.registry
+        let now = NodeClock.now()
         var info = registry.admit(channel, of: kind, at: now)
         // Nobody is refused while an anonymous client holds a connection.
         if info == nil, let unauthenticated = context.access.removeOldestUnauthenticated() {

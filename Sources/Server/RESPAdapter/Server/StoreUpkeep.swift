@@ -37,7 +37,8 @@ final class StoreUpkeep: @unchecked Sendable {
         loop.execute {
             self.next?.cancel()
             self.nextDrop?.cancel()
-            (self.next, self.nextDrop) = (nil, nil)
+            self.next = nil
+            self.nextDrop = nil
         }
     }
 

@@ -104,7 +104,8 @@ final class WaitQueues {
     }
 
     private func pollPause(on thread: IOThread) {
-        let (scope, routing) = (thread.pause, thread.gate.routing)
+        let scope = thread.pause
+        let routing = thread.gate.routing
         eventLoop.run(after: Self.pauseInterval) {
             thread.refresh()
             let isSame = thread.pause == scope && thread.gate.routing === routing

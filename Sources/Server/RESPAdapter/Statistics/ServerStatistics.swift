@@ -131,7 +131,8 @@ final class ServerStatistics: Sendable {
             func sum(_ field: ThreadCounters.Field) -> UInt64 {
                 threads.reduce(0) { $0 &+ $1[spec.id, field] }
             }
-            let (calls, rejected) = (sum(.calls), sum(.rejected))
+            let calls = sum(.calls)
+            let rejected = sum(.rejected)
             guard calls > 0 || rejected > 0 else { return nil }
             var command = CommandStatistics(
                 id: spec.id, calls: calls, nanoseconds: sum(.nanoseconds), rejected: rejected,

@@ -73,7 +73,8 @@ final class SlowLog: Sendable {
     ) {
         guard nanoseconds >= threshold, !ServerCommand.table[id].flags.contains(.skipSlowlog)
         else { return }
-        let (arguments, name) = (arguments(), client.details.withLock { $0.name })
+        let arguments = arguments()
+        let name = client.details.withLock { $0.name }
         let now = NodeClock.wallMilliseconds() / 1_000
         state.withLock { state in
             state.entries.prepend(

@@ -14,11 +14,13 @@ struct FounderName: CustomStringConvertible {
         var rest = text
         if let mark = rest.lastIndex(of: "@") {
             guard let number = UInt16(rest[mark...].dropFirst()), number > 0 else { return nil }
-            (busPort, rest) = (number, rest[..<mark])
+            busPort = number
+            rest = rest[..<mark]
         }
         if NodeAddress.host(String(rest)) == nil, let mark = rest.lastIndex(of: ":") {
             guard let number = UInt16(rest[mark...].dropFirst()), number > 0 else { return nil }
-            (port, rest) = (number, rest[..<mark])
+            port = number
+            rest = rest[..<mark]
         }
         guard let host = NodeAddress.host(String(rest)) else { return nil }
         self.host = host.lowercased()

@@ -171,7 +171,8 @@ struct SettingsReader {
             }
             targets.append(target)
         }
-        let (count, size) = (settings.founders.count, settings.engine.forming.replicasPerShard + 1)
+        let count = settings.founders.count
+        let size = settings.engine.forming.replicasPerShard + 1
         if count > FormationStep.founderLimit {
             found.append("name at most \(FormationStep.founderLimit); further nodes join them")
         }

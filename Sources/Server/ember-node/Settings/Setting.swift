@@ -26,7 +26,10 @@ struct Setting {
         default defaultText: String? = nil,
         onlyIf applies: @escaping (NodeSettings) -> Bool = { _ in true }, help: String
     ) {
-        (self.name, unit, limits, self.help) = (name, type.unit, type.limits, help)
+        self.name = name
+        unit = type.unit
+        limits = type.limits
+        self.help = help
         self.defaultText = defaultText ?? type.show(NodeSettings()[keyPath: field])
         read = { text, settings in
             var problems: [String] = []

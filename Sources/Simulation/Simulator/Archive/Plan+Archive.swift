@@ -153,8 +153,11 @@ extension Plan {
     /// The first primary goes on without its only replica, and dies. The archive may have more of
     /// its stream than the successor then.
     mutating func addLostTail(_ random: inout SplitMix64) {
-        (spareCount, replicaCount, promisingShare) = (1, 1, 100)
-        let (at, length) = (drawMoment(&random) / 2, Self.time(500 + random.below(2_500)))
+        spareCount = 1
+        replicaCount = 1
+        promisingShare = 100
+        let at = drawMoment(&random) / 2
+        let length = Self.time(500 + random.below(2_500))
         schedule.add(Fault(at: at, .split(1, 1 << nodeCount), for: length + Self.time(100)))
         schedule.add(Fault(at: at + length, .kill(0), for: Self.time(3_000)))
     }

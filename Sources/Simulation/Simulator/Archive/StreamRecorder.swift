@@ -112,7 +112,8 @@ final class StreamRecorder {
     }
 
     private func capture(_ batch: Batch, in world: World) {
-        let (stream, units) = (batch.stream, batch.units)
+        let stream = batch.stream
+        let units = batch.units
         // For each slot, the units that may have changed it.
         let changes = world.plan.keyspace.watchedSlots.map { slot in
             units.indices.filter { units[$0].mark == nil && units[$0].slot ?? slot == slot }

@@ -59,7 +59,8 @@ extension Plan {
 
     private static func piloted(movesSlots: Bool, _ random: inout SplitMix64) -> Plan {
         // Faults choose among `nodeCount` nodes, so all count as such until the faults are drawn.
-        let (all, shardCount) = (6 + random.below(4), 2 + random.below(2))
+        let all = 6 + random.below(4)
+        let shardCount = 2 + random.below(2)
         var plan = varied(nodeCount: all, &random)
         plan.drawReplicas(&random)
         plan.spareCount = 0

@@ -149,7 +149,8 @@ struct SpecCensus {
     }
 
     private func differences(of shard: Shard) -> [Difference] {
-        let (members, staying) = (members(of: shard), staying(in: shard))
+        let members = members(of: shard)
+        let staying = staying(in: shard)
         var found: [Difference] = []
         func add(_ text: String, _ blocker: ClusterPlan.Obstacle.Code? = nil) {
             found.append(Difference(text: "shard \(shard.id.short) \(text)", blocker: blocker))

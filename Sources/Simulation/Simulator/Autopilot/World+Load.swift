@@ -21,7 +21,9 @@ extension Plan {
         var plan = varied(nodeCount: 3 + random.below(3), &random)
         plan.drawReplicas(&random)
         // The planner makes a spare of the replica. With it, the checkers follow the moved keys.
-        (plan.spareCount, plan.replicaCount, plan.promisingShare) = (1, 1, 0)
+        plan.spareCount = 1
+        plan.replicaCount = 1
+        plan.promisingShare = 0
         plan.clients.data = 1
         plan.clients.thinkTime = 500_000_000
         plan.workload.hasLargeBatches = true

@@ -47,7 +47,8 @@ extension World {
         enter("reach the spec")
         let restTime = autopilot.spec.repairWait.wholeNanoseconds + 2_000_000_000
         let end = time + Self.specLimit
-        var (restsSince, servedAt) = (time, time)
+        var restsSince = time
+        var servedAt = time
         var revision = reference?.state.revision
         var open: [String] = []
         while time - restsSince < restTime {

@@ -154,7 +154,8 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
     }
 
     func ended(_ node: SimNode, in world: World) {
-        (unmarkedSince[node.index], heldUpSince[node.index]) = (nil, nil)
+        unmarkedSince[node.index] = nil
+        heldUpSince[node.index] = nil
     }
 
     /// The node has written a mark in this event.
@@ -243,7 +244,8 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         }
         let copy = SimBucket(random: SplitMix64(seed: 0))
         copy.objects = run.bucket.objects
-        let (store, lost) = (SimObjectStore(world: world, bucket: copy), run.damage?.object)
+        let store = SimObjectStore(world: world, bucket: copy)
+        let lost = run.damage?.object
         let location = ArchiveLocation(store, codec: PlainCodec(), sizes: run.plan.sizes)
         world.spawn { [self] in
             do throws(ArchiveError) {
@@ -377,7 +379,8 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
     }
 
     private func checkOrder(at point: RestorePoint, in world: World) {
-        var (lastBegin, firstEnd) = (Int64.min, Int64.max)
+        var lastBegin = Int64.min
+        var firstEnd = Int64.max
         for write in writes {
             guard let cut = point.cuts.first(where: { $0.history == write.position.history }) else {
                 continue

@@ -69,7 +69,8 @@ final class FeedChecker: Checker {
         // replica's clock may run a little fast.
         let timeout: Int64 = 45_000_000
         for follower in followers.removeValue(forKey: node.index) ?? [] {
-            let (end, way) = (follower.link[.opener], follower.way)
+            let end = follower.link[.opener]
+            let way = follower.way
             guard !follower.link.isSilent, !way.isUnread, way.blockedSince == nil,
                 way.lastArrival < world.time + timeout,
                 world.process(end.process)?.replicator.isPaused == false

@@ -40,7 +40,8 @@ final class FunctionChecker: Checker {
 
     func stepped(_ node: SimNode, in world: World) {
         guard world.plan.clients.functions > 0, let process = node.process else { return }
-        let (engine, published) = (process.engine, process.published)
+        let engine = process.engine
+        let published = process.published
         let progress = (engine.applied, published.viewGeneration)
         if let last = checked.updateValue(progress, forKey: node.index), last == progress { return }
         let table = engine.state.functions

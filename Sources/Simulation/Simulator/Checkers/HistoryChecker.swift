@@ -93,7 +93,8 @@ final class HistoryChecker: Checker {
             groups[scope, default: []].append(record)
         }
         for (position, scope) in order.enumerated() {
-            let (records, open) = (groups[scope] ?? [], unanswered[scope.key] ?? [])
+            let records = groups[scope] ?? []
+            let open = unanswered[scope.key] ?? []
             guard let found = violation(of: Register(), in: records + open) else { continue }
             // A node that joins another cluster brings its keys into a new generation.
             let earlier = order[..<position].last {

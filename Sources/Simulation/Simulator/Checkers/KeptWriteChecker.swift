@@ -75,7 +75,8 @@ final class KeptWriteChecker: Checker {
             let histories = replicator.store.histories
         else { return }
         let current = Origin(shard: histories.current.shard, since: histories.current.since)
-        let (offset, last) = (replicator.store.offset, arrivals[node.index]?.last)
+        let offset = replicator.store.offset
+        let last = arrivals[node.index]?.last
         if last?.histories.current != histories.current || last?.end.offset != offset {
             let end = Write(offset: offset, time: world.time)
             arrivals[node.index, default: []].append((histories, end))

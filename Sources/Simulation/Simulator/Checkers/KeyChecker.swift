@@ -173,7 +173,8 @@ final class KeyChecker: Checker {
                 noteFlush(
                     of: step.name == "FLUSHDB" ? database : nil, by: process, in: origin, at: offset
                 )
-                (contents, isFlushed) = ([:], true)
+                contents = [:]
+                isFlushed = true
             }
             guard let key = step.key.map(stay) else { continue }
             let read = step.source.map(stay) ?? key

@@ -145,13 +145,16 @@ final class KeyFileChecker: Checker {
     private func files(of node: SimNode, cutTo sizes: [String: Int]? = nil) -> Files {
         let volume = SimVolume()
         let disk = node.volume.keys.snapshot(on: volume, cutTo: sizes ?? node.volume.keys.sizes)
-        var (files, histories, offset) = (Files(), HistoryChain?.none, 0 as UInt64)
+        var files = Files()
+        var histories: HistoryChain?
+        var offset: UInt64 = 0
         _ = try? KeyLog.recover(on: disk, acceptsLoss: true) {
             kind, body throws(LinkEnd) in
             if kind == .effects { offset += UInt64(body.count) }
             guard kind != .effects, kind != .copy else { return }
             let position = try JournalPosition(body)
-            (histories, offset) = (position.histories, position.offset)
+            histories = position.histories
+            offset = position.offset
             if position.setAsideNumber != nil { files.setsAside = true }
         }
         withExtendedLifetime(volume) {}

@@ -68,7 +68,8 @@ final class KeyJobChecker: Checker {
                 "J1", "job \(record.id) has succeeded, and n\(node.index) has \(text)")
         }
         present[record.id, default: []].formUnion(persistent)
-        let (least, most) = (present[record.id]?.count ?? 0, keys.names(in: world.plan).count)
+        let least = present[record.id]?.count ?? 0
+        let most = keys.names(in: world.plan).count
         let count = Int(record.result.matchedCount)
         guard count < least || count > most else { return }
         world.fail("J2", "job \(record.id) has counted \(count) of \(least) to \(most) keys")

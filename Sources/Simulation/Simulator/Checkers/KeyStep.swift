@@ -37,7 +37,8 @@ struct KeyStep {
         else { return nil }
         var steps: [KeyStep] = []
         for (command, reply) in zip(commands, replies) where reply.first != UInt8(ascii: "-") {
-            let (name, words) = (String(decoding: command[0], as: UTF8.self), Array(command[1...]))
+            let name = String(decoding: command[0], as: UTF8.self)
+            let words = Array(command[1...])
             switch name {
             case "MSET":
                 steps += stride(from: 0, to: words.count, by: 2).map {
@@ -90,8 +91,12 @@ struct KeyStep {
     private func outcome(
         on content: KeyContent, now: Int64
     ) -> (reply: [UInt8], content: KeyContent) {
-        var (text, expiry): ([UInt8]?, Int64?) = (nil, nil)
-        if case .text(let bytes, let time) = content { (text, expiry) = (bytes, time) }
+        var text: [UInt8]?
+        var expiry: Int64?
+        if case .text(let bytes, let time) = content {
+            text = bytes
+            expiry = time
+        }
         switch name {
         case "SET":
             let expiry = arguments.count > 1 ? now + Self.number(arguments[2]) : nil
@@ -157,7 +162,8 @@ struct KeyStep {
         guard reply.first == UInt8(ascii: "*"), let line = reply.firstIndex(of: 10) else {
             return nil
         }
-        var (elements, start) = ([[UInt8]](), line + 1)
+        var elements: [[UInt8]] = []
+        var start = line + 1
         while start < reply.count {
             guard let end = end(ofValueAt: start, in: reply) else { return nil }
             elements.append(Array(reply[start..<end]))

@@ -23,7 +23,8 @@ final class LeaseChecker: Checker {
     func stepped(_ node: SimNode, in world: World) {
         guard let process = node.process else { return }
         let published = process.published
-        let (deadline, generation) = (published.leaseDeadline, published.serving.routingGeneration)
+        let deadline = published.leaseDeadline
+        let generation = published.serving.routingGeneration
         if var grant = grants[node.index], grant.generation == generation {
             let wasHeld = node.clock.now(at: world.time) < grant.until
             guard deadline != grant.until else { return }

@@ -21,7 +21,10 @@ struct LogReplay {
     mutating func advance(to process: SimProcess) -> [Entry]? {
         guard process.summary.applied > applied else { return nil }
         let engine = process.engine
-        defer { (state, applied) = (engine.state, engine.applied) }
+        defer {
+            state = engine.state
+            applied = engine.applied
+        }
         guard var after = state else { return [] }
         var entries: [Entry] = []
         for entry in engine.logEntries(from: applied.next, through: engine.applied) {

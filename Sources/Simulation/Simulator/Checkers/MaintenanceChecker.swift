@@ -84,7 +84,8 @@ final class MaintenanceChecker: Checker {
 
     private func judge(grantOf maintenance: Maintenance, _ entry: LogReplay.Entry, in world: World)
     {
-        let (state, tolerance) = (entry.after, maintenance.order.tolerance)
+        let state = entry.after
+        let tolerance = maintenance.order.tolerance
         let covered = state.nodesUnderMaintenance
         for id in maintenance.nodes {
             func fail(_ rule: String, _ problem: String) {

@@ -46,7 +46,8 @@ final class MemoryChecker: Checker {
     private func checkCandidates(
         for size: Int, at node: SimNode, _ process: SimProcess, in world: World
     ) {
-        let (keyspace, policy) = (process.keyspace, world.plan.workload.evictionPolicy)
+        let keyspace = process.keyspace
+        let policy = world.plan.workload.evictionPolicy
         guard policy.evicts, size <= (process.memoryLimit ?? 0) - keyspace.memory().tables else {
             return
         }
@@ -77,7 +78,8 @@ final class MemoryChecker: Checker {
 
     func evicted(_ key: [UInt8], by node: SimNode, in world: World) {
         guard let process = node.process else { return }
-        let (slot, now) = (keySlot(key), node.clock.now(at: world.time))
+        let slot = keySlot(key)
+        let now = node.clock.now(at: world.time)
         // The I/O thread may be behind the routing that is published, and the data thread is not.
         let gates = [process.gate, ServingGate(process.published.serving, at: now)]
         if gates.contains(where: { $0.holdsLease(at: now) && $0.routing.isOwnedHere(slot) }) {

@@ -202,7 +202,12 @@ package final class SimDisk: Disk {
         return "\(name) cut at \(offset)"
     }
 
-    func removeAll() { (names, durableNames, unflushedChanges, byteCount) = ([:], [:], [], 0) }
+    func removeAll() {
+        names = [:]
+        durableNames = [:]
+        unflushedChanges = []
+        byteCount = 0
+    }
 
     /// Bytes of each file, as a process finds them.
     var sizes: [String: Int] { names.mapValues { $0.cached.count } }

@@ -58,9 +58,13 @@ extension Plan {
 
     /// Clients write much while a replica takes slow copies, so their effects spill to the disk.
     private mutating func addSpills(_ random: inout SplitMix64) {
-        (keepingShare, backlogByteLimit, connectionRoom) = (1_000, 1, 2_000)
-        (workload.largeValueShare, workload.largeUnitByteLimit) = (300, 5_000)
-        (workload.flushShare, workload.partByteLimit) = (random.pick([0, 3]), random.pick([1, 2]))
+        keepingShare = 1_000
+        backlogByteLimit = 1
+        connectionRoom = 2_000
+        workload.largeValueShare = 300
+        workload.largeUnitByteLimit = 5_000
+        workload.flushShare = random.pick([0, 3])
+        workload.partByteLimit = random.pick([1, 2])
         clients.thinkTime = 30_000_000
         for at: Int64 in [1_000_000_000, 4_500_000_000] {
             schedule.add(Fault(at: at, .kill(nodeCount + spareCount - 1), for: 300_000_000))

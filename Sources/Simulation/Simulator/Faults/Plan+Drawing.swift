@@ -227,7 +227,8 @@ extension Plan {
     /// dies. In half of the runs the two have changed roles before: the primary dies just as its
     /// replica comes back.
     mutating func addLateReplica(_ random: inout SplitMix64) {
-        (spareCount, replicaCount) = (1, 1)
+        spareCount = 1
+        replicaCount = 1
         func time(_ milliseconds: Int) -> Int64 { Int64(milliseconds) * 1_000_000 }
         let (primary, replica) = random.chance(500) ? (nodeCount, 0) : (0, nodeCount)
         let death = time(9_500 + random.below(1_000))
@@ -333,7 +334,8 @@ extension Plan {
     mutating func addVersions(_ random: inout SplitMix64) {
         startsOld = true
         settings.levelDelay = .milliseconds(400 + random.below(1_600))
-        let (old, new) = (FeatureLevel.oldest.number, FeatureLevel.highest.number)
+        let old = FeatureLevel.oldest.number
+        let new = FeatureLevel.highest.number
         let last = random.below(nodeCount)
         func install(_ node: Int, _ level: Int, at milliseconds: Int) {
             schedule.add(

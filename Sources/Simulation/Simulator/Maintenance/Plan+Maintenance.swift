@@ -31,7 +31,8 @@ extension Plan {
         var plan = varied(nodeCount: shardCount, &random)
         plan.drawReplicas(&random)
         // The planner makes the other replicas.
-        (plan.spareCount, plan.replicaCount) = (all - shardCount, 1)
+        plan.spareCount = all - shardCount
+        plan.replicaCount = 1
         plan.promisingShare = isSynchronous ? 1_000 : 0
         plan.hasWitness = random.chance(400)
         plan.clients.thinkTime = 150_000_000

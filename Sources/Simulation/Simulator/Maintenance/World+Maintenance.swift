@@ -55,7 +55,8 @@ extension World {
         }
         guard plan.hasOnlyMaintenances, violation == nil else { return }
         enter("finish the maintenances")
-        var (queue, changedAt) = ([Maintenance](), time)
+        var queue: [Maintenance] = []
+        var changedAt = time
         while violation == nil {
             run(for: 500_000_000)
             let view = leader?.process?.published.view
@@ -90,7 +91,8 @@ extension ClusterView {
         }
         let needed = state.settings.requiresReplicas ? 2 : 1
         let spec = state.automation.spec
-        var (lack, surplus) = (0, others.count { state.isSpare($0.id) })
+        var lack = 0
+        var surplus = others.count { state.isSpare($0.id) }
         for shard in state.shards where state.holdsKeys(shard.id) {
             let left = others.count { $0.shard == shard.id }
             if left <= shard.replicas.count {

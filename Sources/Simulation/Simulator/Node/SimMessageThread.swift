@@ -42,7 +42,8 @@ final class SimMessageThread: @unchecked Sendable {
     private var answers: [() -> Void] = []
 
     init(of node: SimNode, _ process: SimProcess, in world: World) {
-        (self.world, self.node) = (world, node)
+        self.world = world
+        self.node = node
         relay = process.published.serving.messages
         relay.onWork { [unowned self] in requestStep() }
         relay.deliver { [unowned self] batch in

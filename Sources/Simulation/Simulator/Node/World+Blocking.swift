@@ -35,7 +35,8 @@ final class SimWait {
     var served: (reply: [UInt8], written: HistoryPosition?)?
 
     init(at process: ProcessID, _ counter: Counter) {
-        (number, self.process) = (counter.next(), process)
+        number = counter.next()
+        self.process = process
         waiter = Waiter(
             isConnected: { [connection] in connection.isOpen },
             wake: { [connection] in connection.wakeNumber = counter.next() })

@@ -181,7 +181,9 @@ extension World {
     private func hold(
         _ composed: WrittenReply, since: Revision, at node: SimNode, _ process: SimProcess
     ) {
-        let (request, reply, written) = (composed.request, composed.reply, composed.written)
+        let request = composed.request
+        let reply = composed.reply
+        let written = composed.written
         let effects = process.published.effects
         // The thread's turn ends.
         effects.sendAll()

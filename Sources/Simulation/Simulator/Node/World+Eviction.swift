@@ -33,7 +33,8 @@ extension World {
     func evictExcess(at node: SimNode, _ process: SimProcess) {
         guard plan.workload.evictionPolicy.evicts else { return }
         refresh(node, process)
-        let (offset, now) = (process.replicator.store.offset, node.clock.now(at: time))
+        let offset = process.replicator.store.offset
+        let now = node.clock.now(at: time)
         _ = process.gate.evictExcess(
             of: process.keyspace, now: node.clock.wallMilliseconds(at: time)
         ) { now.advanced(by: .milliseconds(1)) }

@@ -106,7 +106,8 @@ extension World {
         _ request: ForwardedRequest, for origin: QueryOrigin, at node: SimNode,
         _ process: SimProcess
     ) {
-        let (published, id) = (process.published, node.processID)
+        let published = process.published
+        let id = node.processID
         spawn { [self] in
             let reply = await published.answer(request)
             if !published.isClosed { schedule(.process(id, .served(reply, for: origin)), at: time) }

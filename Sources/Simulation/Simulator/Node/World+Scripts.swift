@@ -112,7 +112,8 @@ private final class SimScriptThread: ScriptThread {
     private static let table: CommandTable = {
         var eval = CommandSpec(
             "eval", -3, .noScript, keys: [.counted(at: 2, .readWrite)], .scripting)
-        (eval.script, eval.inTransaction) = (.source, .inUnit)
+        eval.script = .source
+        eval.inTransaction = .inUnit
         let containers = CommandTable.standard.all.filter { !$0.id.isExecutedByKeyspace }
         return CommandTable(serverCommands: containers + [eval])
     }()
@@ -131,7 +132,8 @@ private final class SimScriptThread: ScriptThread {
         of process: SimProcess, wallMilliseconds: Int64, database: Database?, readsCopies: Bool,
         asking: Asking?, isSlow: Bool
     ) {
-        (self.process, self.wallMilliseconds) = (process, wallMilliseconds)
+        self.process = process
+        self.wallMilliseconds = wallMilliseconds
         self.database = database
         self.readsCopies = readsCopies
         self.asking = asking

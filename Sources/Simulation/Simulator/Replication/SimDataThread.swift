@@ -243,7 +243,8 @@ extension World {
 
     private func began(_ assignment: ReplicationAssignment, at node: SimNode, _ process: SimProcess)
     {
-        let (role, since) = (assignment.role, assignment.since)
+        let role = assignment.role
+        let since = assignment.since
         trace(.replication, node, since) { "\(role) since \(since)" }
         // A run without real replicas sends the effects to pretended ones.
         guard role == .primary(isFollowed: false), let replicas = process.replicas else { return }

@@ -50,8 +50,14 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
         _ flushing: PersistenceStatus.Flushing, for store: SimStore, of node: SimNode,
         in world: World
     ) throws(KeyLogError) {
-        (self.flushing, self.store, self.node, self.world) = (flushing, store, node, world)
-        (disk, journal, id, flushedTime) = (node.volume.keys, store.log, node.processID, world.time)
+        self.flushing = flushing
+        self.store = store
+        self.node = node
+        self.world = world
+        disk = node.volume.keys
+        journal = store.log
+        id = node.processID
+        flushedTime = world.time
         signature = JournalWriter(place: node.place, flushesFirst: flushing == .always)
         store.keyspace.takeRecovered(in: nil)
         let log = try Self.recover(store, from: disk, as: signature, node.acceptsKeyLoss)
@@ -128,7 +134,8 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
     func commit() -> Bool {
         guard process != nil else { return false }
         if store.histories == nil || copyCount != store.copyCount {
-            (flushedTime, copyCount) = (0, store.copyCount)
+            flushedTime = 0
+            copyCount = store.copyCount
             flush?.covers = 0
         }
         return writeJournal()
@@ -185,7 +192,8 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
         guard let work = beginFlush() else { return false }
         // A stalled writer has not got the latest effects.
         let covers = store.histories == nil ? 0 : admission.isStalled ? flushedTime : world.time
-        (flush, flushingSizes) = ((work, world.time, covers), disk.sizes)
+        flush = (work, world.time, covers)
+        flushingSizes = disk.sizes
         flushNumber += 1
         return true
     }
@@ -195,7 +203,8 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
         guard let (work, _, covers) = flush.take() else { return }
         complete(work)
         guard process != nil else { return }
-        (flushedTime, flushedSizes) = (covers, flushingSizes)
+        flushedTime = covers
+        flushedSizes = flushingSizes
     }
 
     /// When the flush began that clients wait for.

@@ -155,7 +155,8 @@ extension World {
     /// Bytes are due at one side, or the end of the connection.
     func deliver(_ link: SimDataLink, to side: SimDataLink.Side) {
         link.update(to: side) { $0.isWakeScheduled = false }
-        let (end, sender) = (link[side], link[side.other])
+        let end = link[side]
+        let sender = link[side.other]
         let node = nodes[end.node]
         let isOff = link.isSilent && node.process == nil
         if isOff || network.isBlocked(sender.node, end.node) {
@@ -205,7 +206,10 @@ extension World {
 
     private func retransmit(_ link: SimDataLink, to side: SimDataLink.Side) {
         let since = link.way(to: side).blockedSince ?? time
-        link.update(to: side) { ($0.blockedSince, $0.disturbedAt) = (since, time) }
+        link.update(to: side) {
+            $0.blockedSince = since
+            $0.disturbedAt = time
+        }
         if time - since >= SimDataLink.userTimeout {
             link.update(to: side) { $0.isUnread = true }
             return reset(link, for: side.other)
@@ -237,7 +241,9 @@ extension SimProcess {
 
 extension SimDataLink.Way {
     fileprivate mutating func drop(at time: Int64) {
-        (inFlight, byteCount, disturbedAt) = ([], 0, time)
+        inFlight = []
+        byteCount = 0
+        disturbedAt = time
     }
 
     fileprivate mutating func delay(until time: Int64) {

@@ -30,7 +30,8 @@ extension World {
 
     /// It answers as a node that is no primary once the process has ended.
     func primaryStream(of process: SimProcess, on node: SimNode) -> DriverStream {
-        let (id, index) = (process.dataThread.id, node.index)
+        let id = process.dataThread.id
+        let index = node.index
         let reader: DriverStream.KeyLogReader = { [unowned self] history, offset, byteLimit in
             await sleep(Self.streamReadTime, in: id)
             return self.process(id)?.keyDisk?

@@ -60,7 +60,8 @@ extension World {
             var delay = Int64(random.below(Int(plan.faultDuration / 1_500_000))) * 1_000_000
             // A slow deletion is half done when the primary dies.
             if keys == .deleted, let takeOver = plan.takeOverTime {
-                (order.rateLimit, delay) = (25, max(0, takeOver - 4_500_000_000))
+                order.rateLimit = 25
+                delay = max(0, takeOver - 4_500_000_000)
             }
             let job = Job(
                 id: JobID(at: nodes[0].clock.wallMilliseconds(at: time), using: &random),
@@ -135,7 +136,9 @@ extension Plan {
     /// not in sync any more, and only an operator can promote it.
     private static func laggingReplicas(_ random: inout SplitMix64) -> Plan {
         var plan = keepingKeys(&random)
-        (plan.spareCount, plan.replicaCount, plan.promisingShare) = (1, 1, 100)
+        plan.spareCount = 1
+        plan.replicaCount = 1
+        plan.promisingShare = 100
         func time(_ milliseconds: Int) -> Int64 { Int64(milliseconds) * 1_000_000 }
         let replica = plan.nodeCount
         let death = random.pick([4_000, 14_000]) + random.below(2_000)

@@ -119,7 +119,8 @@ extension Plan {
         plan.spareCount = 3
         plan.replicaCount = 2
         plan.clients.data = 0
-        (plan.promisingShare, plan.keepingShare) = (0, 0)
+        plan.promisingShare = 0
+        plan.keepingShare = 0
         plan.clients.hasMessages = true
         plan.hasWitness = random.chance(500)
         plan.clients.thinkTime = 25_000_000

@@ -80,7 +80,8 @@ final class OpenSlotClient: @unchecked Sendable {
 
     private func send(_ call: OpenSlotCall, to node: Int) {
         let request = DataRequest(client: base, key: call.keyIndex, commands: call.commands)
-        (request.openSlotCall, request.script) = (call, call.script)
+        request.openSlotCall = call
+        request.script = call.script
         world.schedule(
             .request(request, node: node), at: world.time + world.drawClientLatency(base))
     }

@@ -28,9 +28,8 @@ final class OpenSlotScript: @unchecked Sendable {
                 await self.open(in: state)
                 continue
             }
-            let (source, target) = (
-                primary(of: open.source, state), primary(of: open.target, state)
-            )
+            let source = primary(of: open.source, state)
+            let target = primary(of: open.target, state)
             let draw = random.below(100)
             if draw < 90 { ambush(random.pick([source, target])) }
             switch draw {

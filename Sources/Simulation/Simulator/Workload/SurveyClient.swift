@@ -38,7 +38,8 @@ final class SurveyClient: @unchecked Sendable {
     func survey() async {
         await poll(for: .survey) { _, api in
             let service = api.service
-            let (view, begin) = (service.localReading.view, world.time)
+            let view = service.localReading.view
+            let begin = world.time
             let members = view.state.nodes.map(\.id)
             let usage = await service.usage(of: members, in: view)
             let memory = await service.memory(of: members, in: view)
@@ -59,7 +60,8 @@ final class SurveyClient: @unchecked Sendable {
             guard let shard = view.selfNode.flatMap({ view.state.shards[$0.shard] }),
                 let primary = world.nodes.first(where: { $0.identity?.node == shard.primary })
             else { return false }
-            let (asked, end) = (primary.processID, primary.process?.replicator.store.position)
+            let asked = primary.processID
+            let end = primary.process?.replicator.store.position
             let export = try? await api.service.exportKeys(
                 of: shard.id, slots: nil, openRevision: nil)
             // Another primary, or another process of this one, may have lost writes.
@@ -80,7 +82,8 @@ final class SurveyClient: @unchecked Sendable {
         let order = ImportOrder(from: .file("dump.rdb"), by: view.selfID, boot: view.boot)
         let wanted = world.makeJob(.keyImport(order), at: runner, using: &random)
         await poll(for: .importStatus) { node, api in
-            let (state, begin) = (api.service.view.state, world.time)
+            let state = api.service.view.state
+            let begin = world.time
             guard let job = state.jobs[wanted.id] else {
                 if state.id == world.cluster { world.propose(.createJob(wanted), at: node) }
                 return false

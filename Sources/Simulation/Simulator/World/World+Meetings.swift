@@ -95,7 +95,8 @@ extension World {
     /// `CLUSTER MEET`
     func letMeet(_ first: SimNode, _ second: SimNode) {
         let target = JoinTarget(second.address)
-        let (left, right) = (first.index, second.index)
+        let left = first.index
+        let right = second.index
         spawn(on: first) { [self] api in
             guard case .met? = try? await api.control.call(.meet(target, .meet)) else { return }
             meetings.append(Meeting(first: left, second: right))

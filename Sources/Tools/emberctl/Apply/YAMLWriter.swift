@@ -14,12 +14,14 @@ enum YAMLWriter {
         var lines = comments[path].map { ["# \($0)"] } ?? []
         for (key, schema) in fields {
             guard let value = members[key] else { continue }
-            var (head, body) = (" " + inline(value), [String]())
+            var head = " " + inline(value)
+            var body: [String] = []
             if !value.members.isEmpty {
                 head = ""
                 body = self.lines(of: value, as: schema, at: path + [key], comments: comments)
             } else if let block = value.text.flatMap(block) {
-                (head, body) = (" " + block.header, block.lines)
+                head = " " + block.header
+                body = block.lines
             }
             lines += [scalar(key) + ":" + head] + body.map { $0.isEmpty ? "" : "  " + $0 }
         }

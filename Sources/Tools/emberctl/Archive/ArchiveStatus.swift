@@ -76,7 +76,8 @@ struct ArchiveStatus {
             first < last
         else { return [] }
         let count = max(width - Self.labelWidth - 1, first.count + last.count + 1)
-        let (start, length) = (Self.time(first), max(Self.time(last) - Self.time(first), 1))
+        let start = Self.time(first)
+        let length = max(Self.time(last) - Self.time(first), 1)
         func column(_ text: String) -> Int {
             let share = Double(Self.time(text) - start) / Double(length)
             return min(Int(max(share, 0) * Double(count)), count - 1)

@@ -65,7 +65,9 @@ extension Backup {
             -> [BackupManifest.File]
         {
             var files: [BackupManifest.File] = []
-            var (upload, pending, end) = ((any ObjectUpload)?.none, [UInt8](), [UInt8]())
+            var upload: (any ObjectUpload)?
+            var pending: [UInt8] = []
+            var end: [UInt8] = []
             try source.verify(as: "exporting") { _ in
             } copy: { file, piece in
                 if files.last?.name != file.name {

@@ -107,7 +107,8 @@ struct Backup: ParsableCommand {
                 parallel: parallel,
                 timeout: stallTimeout.duration)
             index.parts = try collector.run()
-            (index.startedAt, index.finishedAt) = (start, NodeClock.wallMilliseconds())
+            index.startedAt = start
+            index.finishedAt = NodeClock.wallMilliseconds()
             return index
         }
 
@@ -203,10 +204,14 @@ struct BackupSummary: Encodable {
     init(_ manifest: BackupManifest, in directory: String) {
         self.directory = directory
         keyspace = manifest.keyspace
-        (cluster_id, revision) = (manifest.cluster_id, manifest.revision)
-        (started_at, finished_at) = (manifest.started_at, manifest.finished_at)
-        (key_count, byte_count) = (manifest.key_count, manifest.byte_count)
-        (users, unassigned_slots) = (manifest.users, manifest.unassigned_slots)
+        cluster_id = manifest.cluster_id
+        revision = manifest.revision
+        started_at = manifest.started_at
+        finished_at = manifest.finished_at
+        key_count = manifest.key_count
+        byte_count = manifest.byte_count
+        users = manifest.users
+        unassigned_slots = manifest.unassigned_slots
         shards = manifest.files.map {
             Shard(
                 shard_id: $0.shard_id, slots: $0.slots, key_count: $0.key_count,

@@ -84,7 +84,8 @@ enum BackupWriter {
 
     private static func removeLeftovers(in path: String) throws {
         guard let names = Directory.list(path) else { throw error("read", path) }
-        let (keys, found) = (names.filter(hasKeys), names.filter(markers.contains))
+        let keys = names.filter(hasKeys)
+        let found = names.filter(markers.contains)
         let isWhole = [BackupFolder().index, BackupManifest.fileName].contains(
             where: names.contains)
         guard !isWhole, !found.isEmpty || keys.isEmpty else {

@@ -105,7 +105,8 @@ struct KeyCollector {
             let before = plan.missing.count
             plan.end(download.fetch, confirmed: outcome.parts.first?.slots ?? SlotSet())
             if plan.missing.count < before {
-                (stalledSince, nextRound) = (nil, .now)
+                stalledSince = nil
+                nextRound = .now
             } else {
                 stalledSince = stalledSince ?? .now
                 nextRound = nextRound ?? .now + Self.retryPause

@@ -22,7 +22,8 @@ struct PartsBackup: SavedBackup {
         named name: String
     ) throws {
         let state = try index.state.decoded()
-        var (files, parts) = ([BackupManifest.File](), [String: [BackupPart]]())
+        var files: [BackupManifest.File] = []
+        var parts: [String: [BackupPart]] = [:]
         for (shard, own) in index.partsByShard {
             let halves = RDBGenerator(
                 own.filter { $0.half != .whole }, of: folder, in: location, at: 0)

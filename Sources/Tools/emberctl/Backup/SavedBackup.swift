@@ -31,7 +31,8 @@ extension SavedBackup {
         copy: (BackupManifest.File, [UInt8]) throws -> Void = { _, _ in }
     ) throws {
         let bar = ProgressBar()
-        var (keyCount, faults) = (0, [String]())
+        var keyCount = 0
+        var faults: [String] = []
         for file in manifest.files {
             let input = open(file)
             var check = FileCheck(

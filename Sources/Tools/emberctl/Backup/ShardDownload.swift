@@ -76,11 +76,15 @@ final class ShardDownload: Sendable {
         var request = APIRequest("GET", "/v1/shards/\(shard)/rdb")
         request.query["slots"] = fetch.slots.ranges.map(\.description).joined(separator: ",")
         request.query["open_revision"] = fetch.openRevision.map { "\($0)" }
-        (request.timeout, request.isRetried) = (Self.stallTimeout, false)
+        request.timeout = Self.stallTimeout
+        request.isRetried = false
         var uploadedCount = 0
         let receive = { [self] (bytes: UnsafeRawBufferPointer) throws in
             try stream.receive(bytes)
-            state.withLock { ($0.byteCount, $0.keyCount) = (stream.byteCount, stream.keyCount) }
+            state.withLock {
+                $0.byteCount = stream.byteCount
+                $0.keyCount = stream.keyCount
+            }
             guard stream.byteCount - uploadedCount > sizes.partByteCount else { return }
             uploadedCount = stream.byteCount
             try write { try await stream.upload() }

@@ -88,7 +88,8 @@ struct OperationFollower {
         defer { bar.clear() }
         var operation = first
         var shown: OperationProgress?
-        var (lastNote, lastNoteTime) = ("", start)
+        var lastNote = ""
+        var lastNoteTime = start
         while operation.isRunning, !(stopsAtCutOver && operation.awaitsCutOver) {
             if let timeout, ContinuousClock.now - start >= timeout {
                 throw CommandError(
@@ -102,7 +103,8 @@ struct OperationFollower {
             if !Terminal.isInteractive(STDERR_FILENO), progress.summary != lastNote,
                 ContinuousClock.now - lastNoteTime >= .seconds(10)
             {
-                (lastNote, lastNoteTime) = (progress.summary, .now)
+                lastNote = progress.summary
+                lastNoteTime = .now
                 Terminal.note("progress: \(lastNote)")
             }
             operation = try read(operation.id)

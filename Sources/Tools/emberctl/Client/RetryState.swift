@@ -73,7 +73,8 @@ struct RetryState {
         if let refusal { Terminal.showTransientLine("\(refusal.message); trying again") }
         defer {
             pause = min(pause * 2, .seconds(1))
-            (refusal, denial) = (nil, nil)
+            refusal = nil
+            denial = nil
             failures = []
         }
         return max(pause, asked)

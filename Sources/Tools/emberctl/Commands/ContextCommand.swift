@@ -55,7 +55,8 @@ struct ContextCommand: ParsableCommand {
         func run() throws {
             var given = options.given
             if given.token_file == "-" {
-                (given.token, given.token_file) = (try TextFile.secret("-"), nil)
+                given.token = try TextFile.secret("-")
+                given.token_file = nil
             }
             try ContextFile.update { file in
                 var context = given.completed(by: file.contexts[name] ?? Context())

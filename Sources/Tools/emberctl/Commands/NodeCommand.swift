@@ -101,7 +101,8 @@ struct NodeCommand: ParsableCommand {
 
         /// One plan and one question cover both steps.
         private func add(by join: Change, then replication: Replication) throws {
-            let (client, primary) = (replication.client, replication.primary.address)
+            let client = replication.client
+            let primary = replication.primary.address
             var join = join
             if takeOverAddress { join.unplannedSteps.append("make it a replica of \(primary)") }
             join.describe = { plan, topology in

@@ -163,7 +163,8 @@ extension Change {
     ) throws {
         guard let reply = try apply(with: client, options, output: output) else { return }
         let result: AssignedSlotsDocument = try reply.decode()
-        let (assigned, all) = (Format.count(result.slots_assigned), Format.count(HashSlot.count))
+        let assigned = Format.count(result.slots_assigned)
+        let all = Format.count(HashSlot.count)
         try output.print(result) { ["\(assigned) of \(all) slots have an owner."] }
     }
 }

@@ -49,7 +49,8 @@ struct UserCommand: ParsableCommand {
         @OptionGroup var options: GlobalOptions
 
         func run() throws {
-            let (client, document) = (try options.client(), try fields.document())
+            let client = try options.client()
+            let document = try fields.document()
             try refuseExistingUser(client)
             var creation = Change(try APIRequest("PUT", UserCommand.path(name), json: document))
             creation.describe = { _, _ in ["create the user \(name)"] + document.lines }

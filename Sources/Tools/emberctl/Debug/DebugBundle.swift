@@ -36,7 +36,8 @@ final class DebugBundle: Sendable {
     ]
 
     private static func files(of node: TopologyNodeDocument) -> [(String, String)] {
-        let (own, asked) = ("/v1/nodes/\(node.id)", "node_id=\(node.id)")
+        let own = "/v1/nodes/\(node.id)"
+        let asked = "node_id=\(node.id)"
         let shard = [("replication", "/v1/shards/\(node.shard_id)/replication")]
         return [
             ("health", "\(own)/health"), ("cluster", "/v1/cluster?\(asked)"),
@@ -65,7 +66,10 @@ final class DebugBundle: Sendable {
 
     func collect() throws -> Report {
         let nodes = try client.topology().nodes
-        state.withLock { ($0.waiting, $0.report.node_count) = (nodes, nodes.count) }
+        state.withLock {
+            $0.waiting = nodes
+            $0.report.node_count = nodes.count
+        }
         let threads = (0..<min(nodes.count, Self.threadLimit)).map { _ in
             startThread { self.collectNodes() }
         }
@@ -143,7 +147,8 @@ final class DebugBundle: Sendable {
         do { text = Self.redacted(try read()) } catch { return note(name, error) }
         state.withLock { state in
             do { try archive.add("ember-debug/\(name)", text) } catch {
-                (state.failure, state.waiting) = (error, [])
+                state.failure = error
+                state.waiting = []
             }
         }
     }

@@ -23,7 +23,9 @@ final class TarArchive: Sendable {
         let partialPath = "\(path).\(getpid()).partial"
         let descriptor = open(partialPath, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw TextFile.error("write", path) }
-        (self.path, self.partialPath, self.descriptor) = (path, partialPath, descriptor)
+        self.path = path
+        self.partialPath = partialPath
+        self.descriptor = descriptor
     }
 
     deinit {

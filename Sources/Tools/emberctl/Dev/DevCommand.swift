@@ -145,8 +145,10 @@ struct DevCommand: ParsableCommand {
         }
 
         private func suggestions(for cluster: DevCluster) -> [StyledText] {
-            let (first, url) = (cluster.nodes[0], cluster.url(of: cluster.nodes[0]))
-            let (trust, token) = ("--cacert \(cluster.file("node.crt"))", cluster.file("token"))
+            let first = cluster.nodes[0]
+            let url = cluster.url(of: cluster.nodes[0])
+            let trust = "--cacert \(cluster.file("node.crt"))"
+            let token = cluster.file("token")
             let isSecure = cluster.shape.isSecure
             // Every user of the machine can read the arguments of a process.
             let (password, header) =

@@ -94,7 +94,8 @@ struct DevLauncher {
         func lacksReplica(_ shard: ShardDocument) -> Bool {
             shard.slot_count > 0 && shard.replica_ids.count < cluster.shape.replicas
         }
-        let (nodes, shardCount) = (cluster.nodes, cluster.shape.shardCount)
+        let nodes = cluster.nodes
+        let shardCount = cluster.shape.shardCount
         for (index, node) in nodes.enumerated() {
             guard let own = shard(of: node) else {
                 if var spec, spec.replicas_per_shard < cluster.shape.replicas {

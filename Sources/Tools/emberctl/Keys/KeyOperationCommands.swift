@@ -97,7 +97,8 @@ struct KeysExpire: ParsableCommand {
 
     func run() throws {
         var body = keys.request(.expire)
-        (body.ttl_ms, body.condition) = (Int64(ttl.duration.milliseconds), condition?.rawValue)
+        body.ttl_ms = Int64(ttl.duration.milliseconds)
+        body.condition = condition?.rawValue
         try keys.start(body, options)
     }
 }

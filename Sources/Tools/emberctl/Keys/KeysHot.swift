@@ -37,7 +37,8 @@ struct KeysHot: ParsableCommand {
         let numbers = ["READS/S", "WRITES/S", "SHARE", hot.database == nil ? "SLOT" : "DATABASE"]
         var table = Table(numbers + ["KEY"], rightAligned: Set(numbers))
         for key in hot.keys {
-            let (reads, writes) = (key.reads_per_second, key.writes_per_second)
+            let reads = key.reads_per_second
+            let writes = key.writes_per_second
             table.add([
                 "\(rate(reads))", "\(rate(writes))",
                 "\(Format.share(reads + writes, of: hot.commands_per_second))", "\(key.slot)",

@@ -161,7 +161,8 @@ final class RollingRestart {
     // MARK: Running
 
     func run() throws {
-        let (start, planned) = (ContinuousClock.now, report.waves)
+        let start = ContinuousClock.now
+        let planned = report.waves
         report.waves = []
         var used: MaintenanceDocument?
         do {

@@ -12,8 +12,12 @@ enum Format {
     /// `9,999`, `12.3k`, `123M`: at most five columns.
     static func short(_ number: Int) -> String {
         guard number >= 10_000 else { return count(number) }
-        var (tenths, units) = (number / 100, ["k", "M", "G", "T", "P", "E"][...])
-        while tenths >= 10_000 { (tenths, units) = (tenths / 1_000, units.dropFirst()) }
+        var tenths = number / 100
+        var units = ["k", "M", "G", "T", "P", "E"][...]
+        while tenths >= 10_000 {
+            tenths /= 1_000
+            units = units.dropFirst()
+        }
         return "\(tenths / 10)\(tenths < 1_000 ? ".\(tenths % 10)" : "")\(units[units.startIndex])"
     }
 

@@ -35,7 +35,9 @@ enum JSONText {
     static func indented(_ compact: [UInt8]) -> String {
         var text = ""
         var depth = 0
-        var (isInString, isEscaped, hasJustOpened) = (false, false, false)
+        var isInString = false
+        var isEscaped = false
+        var hasJustOpened = false
         func breakLine() { text += "\n" + String(repeating: "  ", count: max(depth, 0)) }
         for scalar in String(decoding: compact, as: UTF8.self).unicodeScalars {
             if isInString {

@@ -32,10 +32,12 @@ final class BackupUpload {
             throw CommandError("no shard had these slots when the backup was made")
         }
         var keyCount = chosen.reduce(0) { $0 + $1.key_count }
-        var (used, converted) = (SlotSet(), MappedFile(by: mapping))
+        var used = SlotSet()
+        var converted = MappedFile(by: mapping)
         var values = ValueCheck()
         var memory = [UInt64](repeating: 0, count: HashSlot.count)
-        var (isDamaged, sizes) = (false, [String: Int]())
+        var isDamaged = false
+        var sizes: [String: Int] = [:]
         let now = NodeClock.wallMilliseconds()
         var tally = KeyTally(at: now)
         try backup.verify { found in

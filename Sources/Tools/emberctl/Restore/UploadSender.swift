@@ -116,7 +116,8 @@ private struct Receiver {
         let client =
             client
             ?? APIClient(endpoints: [endpoints[0]], credentials: credentials, retryTimeout: .zero)
-        (self.client, failure) = (client, nil)
+        self.client = client
+        failure = nil
         do {
             let response = try client.send(request)
             deliveredAt = .now
@@ -125,7 +126,8 @@ private struct Receiver {
             if error.code == .operationEnded { return nil }
             guard error.code == .wrongNode || error.status == .unavailable else { throw error }
             // Behind a load balancer, a new connection may lead to the right node.
-            (self.client, failure) = (nil, error)
+            self.client = nil
+            failure = error
             endpoints.append(endpoints.removeFirst())
             return nil
         }
@@ -152,7 +154,8 @@ private struct UploadProgress {
                 bar = ProgressBar()
             }
             if (next, report.keys_copied) != (offset, keyCount) { changedAt = .now }
-            (offset, keyCount) = (next, report.keys_copied)
+            offset = next
+            keyCount = report.keys_copied
         }
         let progress = OperationProgress(
             label: "restoring", fraction: operation.progress.fraction,

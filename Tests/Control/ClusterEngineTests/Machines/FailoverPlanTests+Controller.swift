@@ -115,7 +115,8 @@ extension FailoverPlanTests {
         var controller = FailoverController(restartWait: .seconds(10))
         controller.returned(to: shard, hasProof: true, at: .zero)
         var next = shard
-        (next.primary, next.primarySince) = (Self.node(2), 30)
+        next.primary = Self.node(2)
+        next.primarySince = 30
         #expect(controller.nextSteps(for: view(next), at: .zero).isEmpty)
         #expect(!controller.isDeciding(shard.id, since: 20))
     }
@@ -178,7 +179,8 @@ extension FailoverPlanTests {
 
     @Test func `a silent replica is waited for if the successor takes no writes without it`() {
         var view = view(shard, leaseEnd: .zero, ready: [2, 3].map(Self.node))
-        (view.isSynchronous, view.requiresReplicas) = (true, true)
+        view.isSynchronous = true
+        view.requiresReplicas = true
         #expect(wait(in: view, answers: [answer(2, 5)]) == .seconds(1))
         // Node 4 is not in sync.
         #expect(wait(in: view, answers: [answer(2, 5), answer(4, 5)]) == .seconds(1))

@@ -60,7 +60,8 @@ import WireCodec
         func verdicts(age: UInt64, digest: UInt64, by rule: CatchUpRule?) -> [FailoverCandidate
             .Verdict]
         {
-            let (process, known) = (answer(4, 125).process, answer(4, 125).report)
+            let process = answer(4, 125).process
+            let known = answer(4, 125).report
             var report = known
             report.freshness = Freshness(ageMilliseconds: age, generationDigest: digest)
             return self.verdicts(plan([.init(process: process, report: report)], catchUp: rule))
@@ -357,7 +358,9 @@ import WireCodec
             #expect(behind.inSync == [1, 2].map { InSyncMember(node: Self.node($0), boot: 1) })
             // The successor stops before the survivor has caught up.
             var next = shard
-            (next.primary, next.primarySince, next.inSync) = (Self.node(2), 30, behind.inSync)
+            next.primary = Self.node(2)
+            next.primarySince = 30
+            next.inSync = behind.inSync
             next.replicas = [1, 3, 4].map(Self.node)
             let again = FailoverPlan(
                 FailoverPlan.Situation(

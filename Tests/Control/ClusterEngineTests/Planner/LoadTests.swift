@@ -127,7 +127,8 @@ private func zipf(stride: Int) -> [Int: Double] {
 
     @Test func `two heavy slots part although no shard lacks as much as one`() {
         var load = spread(0, 85, 85, 85)
-        (load[0], load[1]) = (75, 70)
+        load[0] = 75
+        load[1] = 70
         var test = LoadedCluster(load)
         test.watch()
         test.balance()
@@ -212,7 +213,8 @@ private func zipf(stride: Int) -> [Int: Double] {
     @Test func `slots stay where an operator has put them`() {
         var test = LoadedCluster(spread(100, 100, 100, 100))
         let slots = SlotSet([SlotRange(indexes: 4_096..<4_146)])
-        let (source, target) = (test.cluster.shard(of: 1).id, test.cluster.shard(of: 0).id)
+        let source = test.cluster.shard(of: 1).id
+        let target = test.cluster.shard(of: 0).id
         test.cluster.start(.migration(MigrationPlan([SlotMove(slots, from: source, to: target)])))
         test.cluster.finish()
         test.watch()

@@ -18,7 +18,8 @@ import Testing
 
     @Test func `a replica may stop at once, and a primary after its handover`() {
         var cluster = cluster("ab ab")
-        let (replica, primary) = (cluster.ask(.of(1)), cluster.ask(.of(2)))
+        let replica = cluster.ask(.of(1))
+        let primary = cluster.ask(.of(2))
         #expect(cluster.plan(of: replica).isGrantable)
         #expect(!cluster.plan(of: primary).isGrantable)
         cluster.serve()
@@ -93,7 +94,8 @@ import Testing
 
     @Test func `a node counts as gone if it is down, silent or another process`() {
         var cluster = cluster("ab")
-        let (id, primary) = (cluster.ask(.of(1)), PlannedCluster.id(0))
+        let id = cluster.ask(.of(1))
+        let primary = PlannedCluster.id(0)
         var readings = MaintenanceReadings()
         for (boot, isGrantable) in [(Boot?.some(.none), true), (nil, false), (7, false)] {
             readings.boots = boot.map { [primary: $0] } ?? [:]
@@ -273,7 +275,8 @@ import Testing
         var cluster = cluster("ab ab", spares: "c")
         let id = cluster.ask(.of(1, 4))
         cluster.serve()
-        let (own, other) = (cluster.shard(of: 0).id, cluster.shard(of: 2).id)
+        let own = cluster.shard(of: 0).id
+        let other = cluster.shard(of: 2).id
         let slots = cluster.state.slots.slots(of: other)
         let kinds: [Job.Kind] = [
             .migration(MigrationPlan([SlotMove(slots, from: other, to: cluster.shard(of: 4).id)])),
@@ -307,7 +310,8 @@ import Testing
 
     @Test func `the log refuses a grant that has missed another one, or a handover`() {
         var cluster = cluster("abc")
-        let (first, second) = (cluster.ask(.of(1)), cluster.ask(.of(2)))
+        let first = cluster.ask(.of(1))
+        let second = cluster.ask(.of(2))
         let seen = cluster.state.revision
         #expect(cluster.grant(first, at: seen) == .changed)
         let failure = ClusterError.preconditionFailed(
@@ -338,7 +342,8 @@ import Testing
     }
 
     @Test func `the time to live begins again with the grant and with each renewal`() {
-        var (cluster, timers) = (cluster("ab"), MaintenanceTimers())
+        var cluster = cluster("ab")
+        var timers = MaintenanceTimers()
         let id = cluster.ask(.of(1))
         func hasExpired(after seconds: Int) -> Bool {
             _ = timers.expired(among: cluster.state.openMaintenances, at: cluster.now)

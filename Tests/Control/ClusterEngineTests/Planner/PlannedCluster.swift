@@ -133,7 +133,8 @@ struct PlannedCluster {
 
     /// A replica takes over from a primary. The log goes on listing the node as in sync.
     mutating func kill(_ number: Int) {
-        let (id, shard) = (Self.id(number), shard(of: number))
+        let id = Self.id(number)
+        let shard = shard(of: number)
         reports[id] = MemberReport(id: id, health: .dead, since: now)
         if shard.primary == id, let heir = shard.inSync.first(where: { isUp($0.node) }) {
             failOver(shard.id, to: heir.node)

@@ -95,7 +95,8 @@ import Testing
 
     @Test func `a pause stops all steps until it runs out`() {
         var cluster = PlannedCluster("a bc ca", spares: "b", Self.spec)
-        let (now, end) = (cluster.wallTime, cluster.wallTime + 10_000)
+        let now = cluster.wallTime
+        let end = cluster.wallTime + 10_000
         let pause = AutomationPause(
             .autopilot, reason: "test", createdBy: "", createdAt: now, expiresAt: end)
         cluster.apply(.automate(.pause(pause)))

@@ -85,7 +85,8 @@ import Testing
 
     @Test func `a migration that waits for its operator is a blocker`() {
         var cluster = PlannedCluster("ab ba", spares: "ab", spec(3, 1))
-        let (source, target) = (cluster.shard(of: 0).id, cluster.shard(of: 2).id)
+        let source = cluster.shard(of: 0).id
+        let target = cluster.shard(of: 2).id
         var moves = MigrationPlan([
             SlotMove(cluster.state.slots.slots(of: source), from: source, to: target)
         ])
@@ -179,7 +180,8 @@ import Testing
         let shards = (0..<draw(1...5)).map { _ in word(draw(1...3)) }.joined(separator: " ")
         let spares = word(draw(0...7))
         var cluster = PlannedCluster(shards, spares: spares, spec)
-        let (leaving, dead) = (draw(0...20), draw(0...20))
+        let leaving = draw(0...20)
+        let dead = draw(0...20)
         let count = cluster.state.nodes.count
         if leaving < count { cluster.describe(leaving) { $0.isLeaving = true } }
         for _ in 0..<draw(0...3) { cluster.step() }

@@ -42,13 +42,15 @@ package final class ServerConnection: ComparedServer {
 
     /// Sends all requests in one pipeline, each blocking one in a transaction of its own.
     package func replies(to requests: [Request]) throws -> [Reply] {
-        let (multi, exec) = (Request(words: "MULTI"), Request(words: "EXEC"))
+        let multi = Request(words: "MULTI")
+        let exec = Request(words: "EXEC")
         try write(requests.flatMap { $0.mayBlock ? [multi, $0, exec] : [$0] })
         return try requests.map { request in
             do {
                 let first = try reader.next()
                 guard request.mayBlock else { return first }
-                let (queued, executed) = (try reader.next(), try reader.next())
+                let queued = try reader.next()
+                let executed = try reader.next()
                 return queued.isError ? queued : executed.elements.first ?? executed
             } catch {
                 throw ComparisonFailure(description: "\(error), at or after \(request.commandLine)")

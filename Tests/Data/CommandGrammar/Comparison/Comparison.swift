@@ -113,9 +113,8 @@ package struct Comparison {
         let sent = zip(requests, ourReplies).map(steps)
         var theirReplies = try theirs.replies(to: sent.flatMap(\.requests))[...]
         for (index, request) in requests.enumerated() {
-            let (our, replies) = (
-                ourReplies[index], Array(theirReplies.prefix(sent[index].requests.count))
-            )
+            let our = ourReplies[index]
+            let replies = Array(theirReplies.prefix(sent[index].requests.count))
             theirReplies = theirReplies.dropFirst(replies.count)
             let their = sent[index].position.map { replies[$0] } ?? our
             var difference = Difference(request, our, their, of: version)

@@ -8,7 +8,8 @@ extension ComparedServer {
         let version = try PeerVersion(of: other)
         var difference: Difference?
         func ask(_ requests: [Request]) throws -> [Reply] {
-            let (ours, theirs) = (try replies(to: requests), try other.replies(to: requests))
+            let ours = try replies(to: requests)
+            let theirs = try other.replies(to: requests)
             for (index, request) in requests.enumerated() where difference == nil {
                 guard ours[index] != theirs[index] else { continue }
                 let pair = (ours[index].without(ignoring), theirs[index].without(ignoring))

@@ -70,7 +70,8 @@ package enum PeerVersion: Sendable {
             return [create + request[1...3]]
         }
         guard request.name == "xreadgroup" else { return [] }
-        var (position, names) = (1, Request())
+        var position = 1
+        var names = Request()
         while request.word(position) != "streams" {
             let word = request.word(position)
             if word == "group" { names = Array(request[position + 1...position + 2]) }

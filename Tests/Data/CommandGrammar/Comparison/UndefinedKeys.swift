@@ -16,7 +16,8 @@ struct UndefinedKeys {
     func concern(_ request: Request) -> Bool { !undefined.isDisjoint(with: request) }
 
     private mutating func add(_ request: Request) {
-        let (name, keys) = (request.name, Keys(request.filter { $0.first == UInt8(ascii: "{") }))
+        let name = request.name
+        let keys = Keys(request.filter { $0.first == UInt8(ascii: "{") })
         let stores = name.hasSuffix("store") || request.has("store") || request.has("storedist")
         if ["setrange", "setbit", "append", "bitfield", "bitop"].contains(name) {
             edited.formUnion(keys)

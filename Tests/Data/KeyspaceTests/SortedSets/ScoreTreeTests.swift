@@ -24,7 +24,8 @@ private struct TreeModel {
     var members: [Member] = []
 
     mutating func insert(_ member: Member) {
-        var (low, high) = (0, members.count)
+        var low = 0
+        var high = members.count
         while low < high {
             let middle = (low + high) / 2
             if members[middle] < member { low = middle + 1 } else { high = middle }
@@ -129,7 +130,8 @@ private struct TreeModel {
             return found
         }
         model.insert(.init(score: 1, name: name(1, padding: 100_000)))
-        let (snapshot, before) = (model, address())
+        let snapshot = model
+        let before = address()
         for number in [0, 2] { model.insert(.init(score: Double(number), name: [])) }
         model.removeMember(at: 2)
         #expect(address() == before)

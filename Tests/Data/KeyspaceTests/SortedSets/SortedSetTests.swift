@@ -115,10 +115,12 @@ import Testing
         func found(_ words: [String]) -> Set<[String]> {
             Set(stride(from: 0, to: words.count, by: 2).map { Array(words[$0...$0 + 1]) })
         }
-        var (cursor, scanned) = ("0", [String]())
+        var cursor = "0"
+        var scanned: [String] = []
         for _ in 0..<300 where cursor != "0" || scanned.isEmpty {
             let reply = bulks(store.send("ZSCAN", "z", cursor))
-            (cursor, scanned) = (reply[0], scanned + reply.dropFirst())
+            cursor = reply[0]
+            scanned += reply.dropFirst()
         }
         #expect(found(scanned) == Set(pairs))
         let sample = found(bulks(store.send(line: "ZRANDMEMBER z 50 WITHSCORES")))

@@ -47,7 +47,8 @@ import Testing
         var reader = EffectReader()
         _ = try reader.apply(tape.bytes, to: replica)
         let line = "XINFO STREAM 06S FULL"
-        let (found, expected) = (replica.send(line: line), store.send(line: line))
+        let found = replica.send(line: line)
+        let expected = store.send(line: line)
         #expect(found == expected)
     }
 

@@ -122,7 +122,8 @@ import Testing
     @Test func `a damaged payload is refused, or is a stream that works and travels`() throws {
         let store = StoreHarness()
         let valid = bytes(Self.version5)
-        var (random, acceptedCount) = (SplitMix64(seed: 3), 0)
+        var random = SplitMix64(seed: 3)
+        var acceptedCount = 0
         for index in valid.indices {
             #expect(restore(Array(valid[..<index]), as: .stream5, into: store) == refusal)
             var damaged = valid
@@ -180,7 +181,8 @@ import Testing
                 }
             }
         }
-        let (found, expected) = (contents(copy), contents(store))
+        let found = contents(copy)
+        let expected = contents(store)
         #expect(found == expected)
         let digests = (digest(copy), digest(store))
         #expect(digests.0 == digests.1)

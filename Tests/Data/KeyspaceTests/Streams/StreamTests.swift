@@ -87,9 +87,8 @@ import Testing
             let call = KeyspaceCall(command, frame, slot: keySlot(frame[5]), now: store.now)
             store.keyspace.execute(call, into: &reply)
         }
-        let (hasOverflowed, text) = (
-            reply.hasOverflowed, String(decoding: reply.bytes, as: UTF8.self)
-        )
+        let hasOverflowed = reply.hasOverflowed
+        let text = String(decoding: reply.bytes, as: UTF8.self)
         let delivered = bulks(text).count { $0 == "f" }
         #expect(!hasOverflowed && 1..<50 ~= delivered)
         #expect(store.send("XPENDING", "s", "g").hasPrefix("*4\r\n:\(delivered)\r\n"))

@@ -38,7 +38,8 @@ struct Baseline: Equatable {
     }
 
     private mutating func add(_ operation: Contract.Operation, of contract: Contract) {
-        let (location, definition) = ("\(operation.method) \(operation.path)", operation.definition)
+        let location = "\(operation.method) \(operation.path)"
+        let definition = operation.definition
         let statuses = contract.statuses(of: operation).sorted()
         locations[location] = [
             "id": .string(operation.id), "role": definition["x-ember-role"] ?? .string("anybody"),

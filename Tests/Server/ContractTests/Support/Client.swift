@@ -102,7 +102,8 @@ enum Client {
 
     /// The chunks of a streamed body (RFC 9112, section 7.1) as one.
     private static func joined(_ chunks: ArraySlice<UInt8>) throws -> [UInt8] {
-        var (rest, body) = (chunks, [UInt8]())
+        var rest = chunks
+        var body: [UInt8] = []
         while let end = rest.firstRange(of: [13, 10]),
             let count = Int(String(decoding: rest[..<end.lowerBound], as: UTF8.self), radix: 16)
         {

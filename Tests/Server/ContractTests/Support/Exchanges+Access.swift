@@ -10,7 +10,8 @@ extension StubCluster {
         published.access.configure(hasClusterSecret: true)
         for role in [nil] + AccessRole.allCases {
             var user = User(name: role?.name ?? "none")
-            (user.isEnabled, user.role) = (true, role)
+            user.isEnabled = true
+            user.role = role
             apply(.changeAccess(.putUsers([user])))
             let token = Token(
                 name: user.name, user: user.name, role: role ?? .viewer,
@@ -29,8 +30,10 @@ extension StubCluster {
 
 extension Exchanges {
     static let access: [Exchange] = {
-        let (user, token) = ("/v1/users/viewer", "/v1/tokens/viewer")
-        let (role, stale) = (#"{"role":"operator"}"#, ["If-Match": "\"1\""])
+        let user = "/v1/users/viewer"
+        let token = "/v1/tokens/viewer"
+        let role = #"{"role":"operator"}"#
+        let stale = ["If-Match": "\"1\""]
         let new = #"{"name":"ci","user":"operator","expires_at":"2099-01-01T00:00:00Z"}"#
         let application = #"{"passwords":["pw"],"rules":["~app:*","+@read"]}"#
         let rows: [(String, Int, Request)] = [

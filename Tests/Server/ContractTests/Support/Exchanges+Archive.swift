@@ -4,10 +4,14 @@ import EmberCluster
 
 extension Exchanges {
     static let archive: [Exchange] = {
-        let (first, second) = ("/v1/backups/\(StubArchive.backups[0])", StubArchive.backups[1])
-        let (backup, none) = ("/v1/backups/\(second)", "/v1/backups/\(job)")
-        let (schedules, points) = ("/v1/backup_schedules", "/v1/restore_points")
-        let (nightly, cron) = (schedules + "/nightly", #"{"cron":"@hourly","keep_count":24}"#)
+        let first = "/v1/backups/\(StubArchive.backups[0])"
+        let second = StubArchive.backups[1]
+        let backup = "/v1/backups/\(second)"
+        let none = "/v1/backups/\(job)"
+        let schedules = "/v1/backup_schedules"
+        let points = "/v1/restore_points"
+        let nightly = schedules + "/nightly"
+        let cron = #"{"cron":"@hourly","keep_count":24}"#
         let keys = #"{"backup_id":"\#(second)","pattern":"a:*","on_conflict":"keep"}"#
         let changes: [(String, Int, Request)] = [
             ("startBackup", 202, .post("/v1/backups", "{}")),

@@ -5,7 +5,8 @@ import EmberCluster
 
 extension Exchanges {
     static let functions: [Exchange] = {
-        let (path, stale) = ("/v1/functions/queue", ["If-Match": "\"1\""])
+        let path = "/v1/functions/queue"
+        let stale = ["If-Match": "\"1\""]
         let rows: [(String, Int, Request)] = [
             ("listLibraries", 200, .get("/v1/functions")),
             ("listLibraries", 304, .get("/v1/functions", ["If-None-Match": "*"])),

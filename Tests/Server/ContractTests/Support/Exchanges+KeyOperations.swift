@@ -4,8 +4,10 @@ import EmberCluster
 
 extension Exchanges {
     static let keyOperations: [Exchange] = {
-        let (path, one) = ("/v1/key_operations", "/v1/key_operations/\(job)")
-        let (body, rate) = (#"{"action":"delete","pattern":"a:*"}"#, #"{"keys_per_second":5}"#)
+        let path = "/v1/key_operations"
+        let one = "/v1/key_operations/\(job)"
+        let body = #"{"action":"delete","pattern":"a:*"}"#
+        let rate = #"{"keys_per_second":5}"#
         return readsOfJob("KeyOperation", path, runKeyJob) + [
             Exchange("startKeyOperation", 202, .post(path, body), setUp: allowKeyJobs),
             Exchange(
@@ -61,7 +63,9 @@ extension StubCluster {
     /// The primaries have found two keys in the first slot.
     static var preview: KeyJobPreview {
         var result = KeyJobResult()
-        (result.visitedCount, result.matchedCount, result.memoryBytes) = (5, 2, 128)
+        result.visitedCount = 5
+        result.matchedCount = 2
+        result.memoryBytes = 128
         result.samples = [Array("a:1".utf8), [0xFF]]
         return KeyJobPreview(SlotSet.all.first(1), result)
     }

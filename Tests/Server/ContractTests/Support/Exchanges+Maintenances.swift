@@ -6,8 +6,10 @@ extension Exchanges {
     static let replicaMaintenance = #"{"nodes":["127.0.0.1:7004"],"owner":"ann"}"#
 
     static let maintenances: [Exchange] = {
-        let (path, body) = ("/v1/maintenances", "{\"nodes\":[\"\(node)\"]}")
-        let (own, cached) = ("\(path)/\(job)", ["If-None-Match": "*"])
+        let path = "/v1/maintenances"
+        let body = "{\"nodes\":[\"\(node)\"]}"
+        let own = "\(path)/\(job)"
+        let cached = ["If-None-Match": "*"]
         let without: [(String, Int, Request)] = [
             ("startMaintenance", 202, .post(path, body)),
             ("startMaintenance", 200, .post(path + "?dry_run", body)),

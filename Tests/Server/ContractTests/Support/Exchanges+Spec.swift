@@ -3,7 +3,8 @@ import EmberCluster
 
 extension Exchanges {
     static let spec: [Exchange] = {
-        let (path, plan) = ("/v1/cluster/spec", "/v1/cluster/plan")
+        let path = "/v1/cluster/spec"
+        let plan = "/v1/cluster/plan"
         let body = #"{"shards":3,"replicas_per_shard":1,"modes":{"load":"off"}}"#
         let without: [(String, Int, Request)] = [
             ("putSpec", 200, .put(path, body)), ("putSpec", 200, .put(path + "?dry_run", body)),

@@ -42,17 +42,6 @@ enum Exchanges {
     static let manifest =
         #"{"nodes":[{"address":"127.0.0.1:7001"},{"address":"127.0.0.1:7002","bus_port":17002}]}"#
 
-    /// The stub's own state, on as many nodes as it has shards with slots.
-    static let restore: String = {
-        let snapshot = SnapshotDocument(ClusterBackup(StubCluster.initialState))
-        let nodes = (7_001...7_003).map { "{\"address\":\"127.0.0.1:\($0)\"}" }
-        return """
-            {"snapshot":{"cluster_id":"\(snapshot.cluster_id)","revision":\(snapshot.revision),\
-            "byte_count":\(snapshot.byte_count),"crc32c":"\(snapshot.crc32c)",\
-            "state":"\(snapshot.state)"},"nodes":[\(nodes.joined(separator: ","))]}
-            """
-    }()
-
     static func assignment(_ ranges: String, shard: String = shard, epoch: Int? = nil) -> String {
         let epoch = epoch.map { ",\"expected_shard_epoch\":\($0)" } ?? ""
         return "{\"assignments\":[{\"shard_id\":\"\(shard)\",\"slots\":\(ranges)\(epoch)}]}"
@@ -63,7 +52,6 @@ enum Exchanges {
             \.self)
         + starts("addNode", "/v1/nodes", joinBody)
         + starts("bootstrapCluster", "/v1/cluster/bootstrap", manifest)
-        + starts("restoreCluster", "/v1/cluster/restore", restore)
         + failovers + automation + migrations + imports + keyOperations + restores + setAside
         + audit + tagged + spec + maintenances + archive
 
@@ -111,7 +99,8 @@ enum Exchanges {
     }
 
     private static let failovers: [Exchange] = {
-        let (path, order) = ("/v1/failovers", "{\"shard_id\":\"\(shard)\"}")
+        let path = "/v1/failovers"
+        let order = "{\"shard_id\":\"\(shard)\"}"
         let running: @Sendable (StubCluster) -> Void = { cluster in
             replicate(cluster)
             start(.failover(FailoverOrder(shard: StubCluster.shardIDs[0], mode: .forced)), cluster)

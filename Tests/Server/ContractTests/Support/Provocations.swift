@@ -25,7 +25,9 @@ struct Provocation {
     /// - Returns: The subject of the finding, and whether its commands end it at once.
     func provoke(_ code: Finding.Code) -> (subject: String, isFixed: Bool) {
         let whole = "cluster:\(state.id)"
-        let (shard, peer, replica) = ("shard:\(shards[0])", "node:\(nodes[1])", "node:\(nodes[3])")
+        let shard = "shard:\(shards[0])"
+        let peer = "node:\(nodes[1])"
+        let replica = "node:\(nodes[3])"
         switch code {
         case .noLeader: cluster.publish { $0.with { $0.leader = nil } }
         case .secondLeader:
@@ -42,9 +44,7 @@ struct Provocation {
             if code != .lowFailureTolerance {
                 return (code == .nodeDown ? peer : "shard:\(shards[1])", false)
             }
-        case .domainDown:
-            for node in [nodes[1], nodes[2]] { cluster.apply(.labelNode(node, zone: "b")) }
-            cluster.publish { $0.losing(StubCluster.nodeIDs[1]).losing(StubCluster.nodeIDs[2]) }
+        case .domainDown: loseZone()
         case .underMaintenance, .maintenanceExpired:
             stopReplica(isExpired: code == .maintenanceExpired)
             return ("operation:\(Exchanges.job)", false)
@@ -92,6 +92,11 @@ struct Provocation {
         case .reportsMissing: cluster.follow { $0.reports[StubCluster.address(1)] = .some(nil) }
         }
         return (whole, false)
+    }
+
+    private func loseZone() {
+        for node in [nodes[1], nodes[2]] { cluster.apply(.labelNode(node, zone: "b")) }
+        cluster.publish { $0.losing(StubCluster.nodeIDs[1]).losing(StubCluster.nodeIDs[2]) }
     }
 
     private func changeCondition(_ change: @escaping @Sendable (inout OwnCondition) -> Void) {

@@ -28,14 +28,16 @@ struct RunningAPI: Sendable {
         hasPublicMetrics: Bool = false, hasLocation: Bool = true,
         _ body: (RunningAPI) async throws -> Void
     ) async throws {
-        let (persistence, uploads) = (StubPersistence(), StubUploads())
+        let persistence = StubPersistence()
+        let uploads = StubUploads()
         let service = ClusterService(
             control: cluster, keys: StubKeys(), replicas: StubReplicas(),
             persistence: persistence, imports: imports ?? uploads,
             exports: KeyExports(StubStore()), store: StubInspection(),
             archive: hasLocation ? cluster.archive.node : nil)
         var settings = ControlAPI.Settings(about: about)
-        (settings.allowedHosts, settings.ownHosts) = (["Ember.example"], ["node-1.internal"])
+        settings.allowedHosts = ["Ember.example"]
+        settings.ownHosts = ["node-1.internal"]
         settings.hasPublicMetrics = hasPublicMetrics
         for line in ["node started", "leader elected"] { settings.log.append(line.utf8) }
         let api = ControlAPI(settings)

@@ -40,8 +40,11 @@ final class StubArchive: Sendable {
     /// The keys of each shard in a dry run.
     static let counts = {
         var counts = ArchiveCounts()
-        (counts.keyCount, counts.byteCount) = (10, 520)
-        (counts.createdCount, counts.keptCount, counts.expiredCount) = (7, 2, 1)
+        counts.keyCount = 10
+        counts.byteCount = 520
+        counts.createdCount = 7
+        counts.keptCount = 2
+        counts.expiredCount = 1
         return counts
     }()
 
@@ -66,7 +69,8 @@ final class StubArchive: Sendable {
     func fill(_ cluster: StubCluster, until end: Int64 = StubCluster.created) {
         cluster.follow { $0.holdsJobs = true }
         cluster.apply(.raiseLevel(.highest, seen: 6))
-        let (shards, first) = (StubCluster.shardIDs, StubCluster.assignment(1, 0, 5_460))
+        let shards = StubCluster.shardIDs
+        let first = StubCluster.assignment(1, 0, 5_460)
         cluster.apply(.unassignSlots(first.slots, from: shards[0]))
         cluster.apply(.releaseSlots(shards[0], upTo: .max))
         cluster.apply(.assignSlots([first, StubCluster.assignment(2, 16_000, 16_383)]))
@@ -127,7 +131,8 @@ final class StubArchive: Sendable {
         guard let job = known.archiveJob(id) else { preconditionFailure("no backup has started") }
         let saved = SavedState(bytes: ClusterBackup(known).bytes, wasClosed: false)
         var index = BackupIndex(id, of: known.id, state: saved)
-        (index.startedAt, index.finishedAt) = (state.time, state.time)
+        index.startedAt = state.time
+        index.finishedAt = state.time
         index.parts = Self.saveParts(of: id, in: cluster)
         let folder = state.catalog.names.backup(id, after: job.record.manifest)
         state.writes.append { [index] in try await $0.write(index, to: folder) }
@@ -142,8 +147,10 @@ final class StubArchive: Sendable {
         let known = cluster.published.view.state
         return StubCluster.shardIDs[1...2].map { shard in
             var part = BackupPart(1, in: cut(of: shard, in: known, at: 0).history)
-            (part.slots, part.offset) = (known.slots.slots(of: shard), 100)
-            (part.keyCount, part.byteCount) = (10, 400)
+            part.slots = known.slots.slots(of: shard)
+            part.offset = 100
+            part.keyCount = 10
+            part.byteCount = 400
             cluster.apply(.steerArchiveJob(id, .saved(part)))
             return part
         }
@@ -154,15 +161,20 @@ final class StubArchive: Sendable {
         let runs = StubCluster.shardIDs[1...2].map { shard in
             let cut = Self.cut(of: shard, in: known, at: state.time)
             var run = StreamRun(1, in: cut.history, after: 0, basis: 0)
-            (run.origin, run.segmentCount, run.last) = (.empty, 1, cut.mark)
-            (run.end, run.knownEnd, run.knownTime) = (cut.offset, cut.offset, state.time)
+            run.origin = .empty
+            run.segmentCount = 1
+            run.last = cut.mark
+            run.end = cut.offset
+            run.knownEnd = cut.offset
+            run.knownTime = state.time
             if shard == StubCluster.shardIDs[1], state.time > Self.flushTime {
                 run.flushes = [Self.flushTime]
             }
             return run
         }
         state.catalog.advance(to: known, with: runs)
-        (state.catalog.writer, state.catalog.time) = (1, state.time)
+        state.catalog.writer = 1
+        state.catalog.time = state.time
         let catalog = state.catalog
         state.writes.append { try await $0.write(catalog) }
         cluster.apply(.archive(.record(catalog.summary, through: catalog.appliedIndex, by: 1)))

@@ -44,7 +44,8 @@ final class StubCluster: ControlPlane {
     static let moveStatuses = {
         var status = MoveStatus(of: Exchanges.job, from: shardIDs[0], to: shardIDs[1])
         status.phase = .copying
-        (status.copiedBytes, status.remainingBytes) = (2_500_000, 7_500_000)
+        status.copiedBytes = 2_500_000
+        status.remainingBytes = 7_500_000
         status.bytesPerSecond = 5_000_000
         return [status]
     }()
@@ -228,7 +229,8 @@ extension StubCluster {
     /// The report of a node that is well, and open to all. The zones are `a` and `b`, by turns.
     static func answer(from address: NodeAddress) -> ReportAnswer {
         var report = NodeReport()
-        (report.release, report.wallTime) = ("1.2.3", created)
+        report.release = "1.2.3"
+        report.wallTime = created
         report.zone = address.respPort.isMultiple(of: 2) ? "b" : "a"
         report.failures = [NodeReport.Failure(check: "credentials", message: "", since: created)]
         let node = nodeIDs[(Int(address.respPort) + 3) % nodeIDs.count]

@@ -113,7 +113,8 @@ final class FakeServer: Sendable {
             let words = String(decoding: bytes, as: UTF8.self).split(separator: " ", maxSplits: 1)
             guard words.count == 2 else { break }
             if request.method.isEmpty {
-                (request.method, request.target) = ("\(words[0])", "\(words[1].dropLast(9))")
+                request.method = "\(words[0])"
+                request.target = "\(words[1].dropLast(9))"
             } else {
                 request.headers[words[0].dropLast().lowercased()] = String(words[1])
             }

@@ -45,7 +45,8 @@ enum TestBucket {
     private static let input = Pipe()
 
     private static let endpoint = Result {
-        let (process, output) = (Process(), Pipe())
+        let process = Process()
+        let output = Pipe()
         process.executableURL = Repository.url(".build/venv-moto/bin/python3")
         process.arguments = ["-c", script]
         process.standardInput = input

@@ -101,13 +101,15 @@ final class RouterNetwork {
     func restart(_ node: Int) {
         for wire in wires where wire.from.node == node { cut(wire.from) }
         broken.removeAll { $0.node == node }
-        (routers[node], confirmed[node]) = (MessageRouter(), 0)
+        routers[node] = MessageRouter()
+        confirmed[node] = 0
         follow(on: node)
     }
 
     /// Hands the first bytes of a wire to its end.
     func move(_ index: Int, byteCount: Int = .max) {
-        let (end, bytes) = (wires[index].to, Array(wires[index].bytes.prefix(byteCount)))
+        let end = wires[index].to
+        let bytes = Array(wires[index].bytes.prefix(byteCount))
         wires[index].bytes.removeFirst(bytes.count)
         receive(bytes, at: end)
     }

@@ -114,7 +114,8 @@ struct ElementBucket {
     static func appending(
         tag: UInt8, size: Int, to old: ElementBucket?
     ) -> (bucket: ElementBucket, record: ElementRecord) {
-        let (count, recordBytes) = (old?.count ?? 0, old?.recordBytes ?? 0)
+        let count = old?.count ?? 0
+        let recordBytes = old?.recordBytes ?? 0
         let new = ElementBucket(count: count &+ 1, recordBytes: recordBytes &+ size)
         if let old { new.take(old, atIndex: 0, offset: 0) }
         new.describe(count, tag: tag, size: size)
@@ -123,7 +124,8 @@ struct ElementBucket {
 
     func removing(_ position: Position) -> ElementBucket? {
         defer { deallocateBlock(base) }
-        let (index, record) = (position.index, position.record)
+        let index = position.index
+        let record = position.record
         record.blob?.release()
         guard count > 1 else { return nil }
         let new = ElementBucket(count: count &- 1, recordBytes: recordBytes &- record.size)
@@ -140,7 +142,8 @@ struct ElementBucket {
 
     static func merging(_ first: ElementBucket?, _ second: ElementBucket?) -> ElementBucket? {
         guard let first, let second else { return first ?? second }
-        let (index, offset) = (first.count, first.recordBytes)
+        let index = first.count
+        let offset = first.recordBytes
         let new = ElementBucket(
             count: index + second.count, recordBytes: offset + second.recordBytes)
         new.take(first, atIndex: 0, offset: 0)
@@ -161,14 +164,16 @@ struct ElementBucket {
     /// A new block with the elements at some indices. It takes over their blobs.
     @inline(__always)
     private func selecting(_ includes: (Int) -> Bool) -> ElementBucket? {
-        var (selected, bytes) = (0, 0)
+        var selected = 0
+        var bytes = 0
         for index in 0..<count where includes(index) {
             selected &+= 1
             bytes &+= size(at: index)
         }
         guard selected > 0 else { return nil }
         let new = ElementBucket(count: selected, recordBytes: bytes)
-        var (index, target) = (0, new.records)
+        var index = 0
+        var target = new.records
         forEach { old in
             guard includes(old.index) else { return }
             new.describe(index, tag: tag(at: old.index), size: old.record.size)
@@ -266,7 +271,8 @@ final class ElementBlob: ManagedBuffer<ElementBlob.Header, UInt8> {
 
     var pair: ElementPair {
         withUnsafeMutablePointers { header, bytes in
-            let (nameCount, valueCount) = (header.pointee.nameCount, header.pointee.valueCount)
+            let nameCount = header.pointee.nameCount
+            let valueCount = header.pointee.valueCount
             return (
                 UnsafeRawBufferPointer(start: bytes, count: Int(nameCount)),
                 UnsafeRawBufferPointer(start: bytes + Int(nameCount), count: Int(valueCount))

@@ -167,7 +167,8 @@ struct ElementTable {
         overhead: Int = 0,
         _ body: (_ name: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Void
     ) -> Bool {
-        var (bytes, visited) = (0, 0)
+        var bytes = 0
+        var visited = 0
         while visited < count, bytes < Self.drainByteLimit {
             bucketCount -= 1
             visit(bucketCount) { name, value in
@@ -195,7 +196,8 @@ struct ElementTable {
 
     /// For tests: each element is found in its bucket, and the sums are right.
     func checkInvariants() {
-        var (found, bytes) = (0, 0)
+        var found = 0
+        var bytes = 0
         for index in 0..<bucketCount {
             bytes += bucket(index)?.byteCount ?? 0
             bucket(index)?.forEach { position in
@@ -272,14 +274,16 @@ struct ElementTable {
         }
         bucketCount += 1
         let bit = Self.topBit(of: new)
-        let (source, target) = (writableBucket(new ^ bit), writableBucket(new))
+        let source = writableBucket(new ^ bit)
+        let target = writableBucket(new)
         guard let old = source.pointee else { return }
         elementBytes -= old.byteCount
         let (kept, moved) = old.splitting { [seed] record in
             let stored = record.blob?.takeUnretainedValue().header.hash
             return (stored ?? SipHash.hash(record.pair.name, seed: seed)) & UInt64(bit) != 0
         }
-        (source.pointee, target.pointee) = (kept, moved)
+        source.pointee = kept
+        target.pointee = moved
         elementBytes += (kept?.byteCount ?? 0) + (moved?.byteCount ?? 0)
     }
 
@@ -291,7 +295,8 @@ struct ElementTable {
             let kept = bucket(origin)
             guard moved.count + (kept?.count ?? 0) <= Self.mergedCountLimit else { return false }
             elementBytes -= moved.byteCount + (kept?.byteCount ?? 0)
-            let (source, target) = (writableBucket(last), writableBucket(origin))
+            let source = writableBucket(last)
+            let target = writableBucket(origin)
             target.pointee = ElementBucket.merging(target.pointee, source.pointee)
             source.pointee = nil
             elementBytes += target.pointee!.byteCount

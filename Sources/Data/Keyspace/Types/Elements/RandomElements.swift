@@ -41,7 +41,8 @@ extension ElementSource {
             return
         }
         // Selection sampling (Knuth, TAOCP 3.4.2, algorithm S).
-        var (missing, left) = (wanted, count)
+        var missing = wanted
+        var left = count
         forEach { name, value in
             if missing >= left || Int.random(in: 0..<left, using: &generator) < missing {
                 body((name, value))

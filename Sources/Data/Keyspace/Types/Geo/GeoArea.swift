@@ -64,7 +64,8 @@ struct GeoArea {
 
     /// The bounding box. It is widest on the side of the nearer pole.
     private var corners: (southWest: GeoPoint, northEast: GeoPoint) {
-        let (radius, unit) = (GeoPoint.earthRadius, GeoPoint.radiansPerDegree)
+        let radius = GeoPoint.earthRadius
+        let unit = GeoPoint.radiansPerDegree
         let height = shape.metresPerUnit * shape.halfHeight / radius / unit
         let edge = centre.latitude < 0 ? centre.latitude - height : centre.latitude + height
         let width = shape.metresPerUnit * shape.halfWidth / radius / ember_cos(edge * unit) / unit
@@ -76,9 +77,11 @@ struct GeoArea {
 
     /// A level whose cells are somewhat larger than the distance to the farthest point.
     private var estimatedLevel: Int {
-        let (width, height) = (shape.halfWidth, shape.halfHeight)
+        let width = shape.halfWidth
+        let height = shape.halfHeight
         let radius = shape.isBox ? (width * width + height * height).squareRoot() : width
-        var (reach, level) = (radius * shape.metresPerUnit, -1)
+        var reach = radius * shape.metresPerUnit
+        var level = -1
         // Cells are narrower near the poles.
         if abs(centre.latitude) > 66 { level -= abs(centre.latitude) > 80 ? 2 : 1 }
         while reach < Self.mercatorLimit, level < GeoCell.finestLevel {

@@ -49,7 +49,8 @@ extension GeoPoint {
     /// The centre of the cell that a score names. `ZADD` can store any score, and each is a point.
     init(score: Double) {
         let cell = GeoCell(hash: Self.hash(of: score))
-        let (low, high) = (cell.southWest, cell.northEast)
+        let low = cell.southWest
+        let high = cell.northEast
         func middle(_ low: Double, _ high: Double, in range: ClosedRange<Double>) -> Double {
             min(max((low + high) / 2, range.lowerBound), range.upperBound)
         }

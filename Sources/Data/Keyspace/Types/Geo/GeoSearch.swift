@@ -37,7 +37,9 @@ struct GeoSearch {
     private(set) var storesDistance = false
 
     init(_ call: KeyspaceCall, _ form: Form, in set: SortedSet) throws(ArgumentError) {
-        (self.call, self.form, self.set) = (call, form, set)
+        self.call = call
+        self.form = form
+        self.set = set
         if form == .searchAndStore { destination = 1 }
         var position = try readFixedArguments()
         while position < call.arguments.count { position += try readOption(at: position) }
@@ -119,7 +121,8 @@ struct GeoSearch {
         } else if call.command.isKeyspaceWrite,
             isOption("store", arguments: 1) || isOption("storedist", arguments: 1)
         {
-            (destination, storesDistance) = (next, isOption("storedist"))
+            destination = next
+            storesDistance = isOption("storedist")
             return 2
         }
         throw .syntax

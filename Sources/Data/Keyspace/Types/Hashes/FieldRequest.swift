@@ -92,7 +92,8 @@ struct FieldRequest {
         guard number == rest else {
             throw ArgumentError("ERR The `numfields` parameter must match the number of arguments")
         }
-        (names, count) = (stride(from: position, to: position + rest, by: 1), rest)
+        names = stride(from: position, to: position + rest, by: 1)
+        count = rest
     }
 
     private mutating func readExpire(_ unit: TimeUnit, isAbsolute: Bool) throws(ArgumentError) {

@@ -65,7 +65,8 @@ struct HashView {
 
     /// The names of up to `limit` expired fields, as a ``Pack``.
     func expiredNames(limit: Int) -> [UInt8] {
-        var (names, count) = ([UInt8](), 0)
+        var names: [UInt8] = []
+        var count = 0
         if !entry.isObject {
             packed.forEach { field in
                 guard count < limit, !isLive(field.expiry) else { return }

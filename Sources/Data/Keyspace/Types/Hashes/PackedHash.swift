@@ -51,7 +51,8 @@ struct PackedHash {
     func first(
         where matches: (Element) -> Bool
     ) -> (field: Element?, range: Range<Int>, passed: Int) {
-        var (pack, passed) = (Pack(bytes), 0)
+        var pack = Pack(bytes)
+        var passed = 0
         pack.position = 1
         let hasExpiries = hasExpiries
         while !pack.isAtEnd {
@@ -106,7 +107,8 @@ struct PackedHash {
 
     /// Appends a field to the bytes of a hash.
     static func append(_ field: Element, to bytes: inout [UInt8]) {
-        let (start, withExpiry) = (bytes.count, bytes[0] != 0)
+        let start = bytes.count
+        let withExpiry = bytes[0] != 0
         bytes += repeatElement(0, count: byteCount(of: field, withExpiry: withExpiry))
         bytes.withUnsafeMutableBytes {
             write(field, withExpiry: withExpiry, to: $0.baseAddress! + start)

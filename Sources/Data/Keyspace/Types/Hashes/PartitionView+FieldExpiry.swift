@@ -214,7 +214,8 @@ extension PartitionView {
     ) -> Entry {
         let view = HashView(entry, now: call.time)
         guard view.mayHaveExpiries else { return entry }
-        var (hash, expired) = (entry, [UInt8]())
+        var hash = entry
+        var expired: [UInt8] = []
         for position in names where view.hasExpiredField(call.arguments[position]) {
             Pack.append(call.arguments[position], to: &expired)
         }

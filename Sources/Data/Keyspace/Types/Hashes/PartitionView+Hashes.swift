@@ -56,7 +56,9 @@ extension PartitionView {
     }
 
     mutating func hincrbyfloat(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        let (key, name, amount) = (call.arguments[1], call.arguments[2], call.arguments[3])
+        let key = call.arguments[1]
+        let name = call.arguments[2]
+        let amount = call.arguments[3]
         // Redis checks the increment before the key.
         let alone = addFloats(nil, amount)
         guard alone != .invalidIncrement else {

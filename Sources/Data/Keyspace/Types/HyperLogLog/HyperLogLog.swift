@@ -63,10 +63,12 @@ struct HyperLogLog {
             }
             return true
         }
-        var (offset, start) = (Self.headerByteCount, 0)
+        var offset = Self.headerByteCount
+        var start = 0
         while let run = SparseRun(bytes, at: offset), start + run.count <= Self.registerCount {
             body(start..<start + run.count, run.value)
-            (offset, start) = (offset + run.byteCount, start + run.count)
+            offset += run.byteCount
+            start += run.count
         }
         return offset == bytes.count && start == Self.registerCount
     }
@@ -147,7 +149,8 @@ struct HyperLogLog {
     /// algorithm 6. Registers that no elements can give may have no finite estimate. Redis answers
     /// `Int64.min` then.
     private static func estimate(_ histogram: [Int]) -> Int64 {
-        let (total, rankBits) = (Double(registerCount), 64 - indexBits)
+        let total = Double(registerCount)
+        let rankBits = 64 - indexBits
         var sum = total * tau((total - Double(histogram[rankBits + 1])) / total)
         for count in histogram[1...rankBits].reversed() { sum = (sum + Double(count)) * 0.5 }
         sum += total * sigma(Double(histogram[0]) / total)
@@ -157,20 +160,30 @@ struct HyperLogLog {
 
     private static func sigma(_ share: Double) -> Double {
         guard share < 1 else { return .infinity }
-        var (power, weight, sum, previous) = (share, 1.0, share, Double.nan)
+        var power = share
+        var weight = 1.0
+        var sum = share
+        var previous = Double.nan
         while sum != previous {
             power *= power
-            (previous, sum, weight) = (sum, sum + power * weight, weight * 2)
+            previous = sum
+            sum += power * weight
+            weight *= 2
         }
         return sum
     }
 
     private static func tau(_ share: Double) -> Double {
         guard share > 0, share < 1 else { return 0 }
-        var (root, weight, sum, previous) = (share, 1.0, 1 - share, Double.nan)
+        var root = share
+        var weight = 1.0
+        var sum = 1 - share
+        var previous = Double.nan
         while sum != previous {
-            (root, weight) = (root.squareRoot(), weight * 0.5)
-            (previous, sum) = (sum, sum - (1 - root) * (1 - root) * weight)
+            root = root.squareRoot()
+            weight *= 0.5
+            previous = sum
+            sum -= (1 - root) * (1 - root) * weight
         }
         return sum / 3
     }
@@ -192,18 +205,26 @@ struct SparseRun {
         guard offset < bytes.count else { return nil }
         let code = bytes[offset]
         if code >= 0x80 {
-            (value, count, byteCount) = ((code >> 2) & 31 &+ 1, Int(code & 3) &+ 1, 1)
+            value = (code >> 2) & 31 &+ 1
+            count = Int(code & 3) &+ 1
+            byteCount = 1
         } else if code < 0x40 {
-            (value, count, byteCount) = (0, Int(code) &+ 1, 1)
+            value = 0
+            count = Int(code) &+ 1
+            byteCount = 1
         } else {
             guard offset &+ 1 < bytes.count else { return nil }
-            (value, count, byteCount) = (0, Int(code & 63) << 8 &+ Int(bytes[offset &+ 1]) &+ 1, 2)
+            value = 0
+            count = Int(code & 63) << 8 &+ Int(bytes[offset &+ 1]) &+ 1
+            byteCount = 2
         }
     }
 
     /// The shortest form of the run. It has no bytes if the count is 0.
     init(value: UInt8, count: Int) {
-        (self.value, self.count, byteCount) = (value, count, count > 64 ? 2 : min(count, 1))
+        self.value = value
+        self.count = count
+        byteCount = count > 64 ? 2 : min(count, 1)
     }
 
     /// Returns the end of the bytes.

@@ -87,11 +87,14 @@ struct HyperLogLogEditor {
     /// The run with the register, its first register, its offset, and the offset of the run before.
     private func findRun(of index: Int) -> (SparseRun, Int, Int, Int)? {
         bytes.withUnsafeBytes { bytes in
-            var (start, offset) = (0, HyperLogLog.headerByteCount)
+            var start = 0
+            var offset = HyperLogLog.headerByteCount
             var previous = offset
             while let run = SparseRun(bytes, at: offset) {
                 if index < start &+ run.count { return (run, start, offset, previous) }
-                (start, previous, offset) = (start &+ run.count, offset, offset &+ run.byteCount)
+                start &+= run.count
+                previous = offset
+                offset &+= run.byteCount
             }
             return nil
         }

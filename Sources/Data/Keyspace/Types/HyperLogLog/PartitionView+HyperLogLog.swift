@@ -32,7 +32,8 @@ extension PartitionView {
 
     /// Changes the value in place. Returns whether a register has changed.
     private mutating func add(_ call: KeyspaceCall, toDense entry: Entry) -> Bool {
-        var (entry, isChanged) = (entry, false)
+        var entry = entry
+        var isChanged = false
         for position in 2..<call.arguments.count {
             let register = HyperLogLog.register(for: call.arguments[position])
             guard let raised = HyperLogLog.densePatch(raising: register, in: entry.value) else {
@@ -174,7 +175,8 @@ extension PartitionView {
 
     /// Shows a corrupt value too, but no more runs than a valid one can have.
     private func describeRuns(of value: HyperLogLog) -> String {
-        var (words, offset): ([String], Int) = ([], HyperLogLog.headerByteCount)
+        var words: [String] = []
+        var offset = HyperLogLog.headerByteCount
         while words.count < HyperLogLog.registerCount, let run = SparseRun(value.bytes, at: offset)
         {
             let kind = run.value > 0 ? "v:\(run.value)," : run.byteCount == 1 ? "z:" : "Z:"

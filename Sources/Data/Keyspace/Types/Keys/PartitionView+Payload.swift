@@ -23,7 +23,8 @@ private struct RestoreOptions {
                 guard value >= 0 else {
                     throw ArgumentError("ERR Invalid IDLETIME value, must be >= 0")
                 }
-                (hasIdleTime, idleSeconds) = (true, value)
+                hasIdleTime = true
+                idleSeconds = value
                 position += 1
             } else if equalsIgnoringCase(option, "freq"), !hasIdleTime, let following {
                 let value = try integerArgument(following)

@@ -73,7 +73,8 @@ private struct CopyOptions {
     /// As in Redis 8, a cluster with slots has one database.
     init(_ frame: CommandFrame, in own: Database?) throws(ArgumentError) {
         let ownIndex = Int64(own?.index ?? 0)
-        var (position, database) = (3, ownIndex)
+        var position = 3
+        var database = ownIndex
         while position < frame.count {
             if equalsIgnoringCase(frame[position], "replace") {
                 replaces = true

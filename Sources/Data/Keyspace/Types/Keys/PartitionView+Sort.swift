@@ -207,8 +207,10 @@ extension PartitionView {
     ) {
         let key = call.arguments[position]
         let isOwnEffect = options.weights == nil && options.gets.isEmpty && !elements.hasTinyWeight
-        var (builder, items) = (ListBuilder(context), [UInt8]())
-        var (count, byteCount) = (0, 0)
+        var builder = ListBuilder(context)
+        var items: [UInt8] = []
+        var count = 0
+        var byteCount = 0
         if !isOwnEffect {
             // Patterns can repeat a large value, so the list is measured before it is built.
             forEachResult(of: elements, options, call) { value in

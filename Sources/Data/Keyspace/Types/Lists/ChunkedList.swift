@@ -110,7 +110,8 @@ struct ChunkedList {
         let limit = limits.chunkByteCount
         if chunkCount > 0 {
             let slot = slot(at: end)
-            let (used, capacity) = (ring[slot]!.used, ring[slot]!.capacity)
+            let used = ring[slot]!.used
+            let capacity = ring[slot]!.capacity
             // A chunk that is nearly full is not moved, or it would be moved for every item.
             if used + size <= limit - limit / 8, ring[slot]!.count < limits.chunkItemCount {
                 let spare = min((used + size) / 2 + 32, limit - used - size)
@@ -141,7 +142,8 @@ struct ChunkedList {
     mutating func replace(_ range: Range<Int>, with item: UnsafeRawBufferPointer) {
         guard range.lowerBound < count else { return push(item, at: .tail) }
         let index = chunkIndex(of: range.lowerBound)
-        let (slot, start) = (slot(index), range.lowerBound - indices(ofChunk: index).lowerBound)
+        let slot = slot(index)
+        let start = range.lowerBound - indices(ofChunk: index).lowerBound
         let local = start..<start + range.count
         let bytes = ring[slot]!.items.byteRange(of: local)
         let used = ring[slot]!.used - bytes.count + Pack.byteCount(of: item.count)
@@ -166,7 +168,8 @@ struct ChunkedList {
     ) -> [ListChunk] {
         let limit = limits.chunkByteCount
         if item.count > limit / 2 || chunk.count == 1 {
-            let (before, behind) = (0..<range.lowerBound, range.upperBound..<chunk.count)
+            let before = 0..<range.lowerBound
+            let behind = range.upperBound..<chunk.count
             return [chunk.slice(before), ListChunk(item), chunk.slice(behind)]
         }
         var chunk = chunk
@@ -177,7 +180,8 @@ struct ChunkedList {
 
     /// Removes the copies of an item that are nearest to one end. The list must have so many.
     mutating func remove(_ removed: Int, copiesOf item: UnsafeRawBufferPointer, from end: ListEnd) {
-        var (taken, rest) = ([ListChunk](), removed)
+        var taken: [ListChunk] = []
+        var rest = removed
         while rest > 0 {
             var chunk = popChunk(at: end)
             if let kept = chunk.withItems({ $0.removing(item, limit: rest, from: end) }) {
@@ -264,6 +268,7 @@ struct ChunkedList {
     private mutating func resizeRing(to size: Int) {
         var resized = [ListChunk?](repeating: nil, count: size)
         for index in 0..<chunkCount { resized[index] = ring[slot(index)].take() }
-        (ring, first) = (resized, 0)
+        ring = resized
+        first = 0
     }
 }

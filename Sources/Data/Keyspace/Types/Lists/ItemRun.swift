@@ -48,13 +48,15 @@ struct ItemRun {
     func removing(
         _ item: UnsafeRawBufferPointer, limit: Int, from end: ListEnd
     ) -> (bytes: [UInt8], removedCount: Int)? {
-        var (pack, matches) = (Pack(bytes), [Range<Int>]())
+        var pack = Pack(bytes)
+        var matches: [Range<Int>] = []
         while !pack.isAtEnd {
             let start = pack.position
             if pack.next().hasSameBytes(as: item) { matches.append(start..<pack.position) }
         }
         guard !matches.isEmpty else { return nil }
-        var (kept, start) = ([UInt8](), 0)
+        var kept: [UInt8] = []
+        var start = 0
         for match in end == .head ? matches.prefix(limit) : matches.suffix(limit) {
             kept += UnsafeRawBufferPointer(rebasing: bytes[start..<match.lowerBound])
             start = match.upperBound

@@ -90,7 +90,8 @@ struct ListChunk {
     mutating func reallocate(before: Int, behind: Int) {
         let old = self
         buffer = Buffer(capacity: before + used + behind)
-        (start, end) = (before, before)
+        start = before
+        end = before
         old.withItems { append($0.bytes[...]) }
     }
 
@@ -114,7 +115,8 @@ struct ListChunk {
         }
         let old = self
         buffer = Buffer(capacity: used - range.count + size)
-        (start, end) = (0, 0)
+        start = 0
+        end = 0
         old.withItems { run in
             append(run.bytes[..<range.lowerBound])
             push(item, at: .tail)

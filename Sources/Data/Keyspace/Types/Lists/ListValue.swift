@@ -185,7 +185,8 @@ extension PartitionView {
     private mutating func replacePacked(
         _ bytes: Range<Int>, with item: UnsafeRawBufferPointer, in entry: inout Entry
     ) -> Bool {
-        let (limits, packed) = (ListLimits(context.limits), entry.value)
+        let limits = ListLimits(context.limits)
+        let packed = entry.value
         let size = Pack.byteCount(of: item.count)
         let fits = limits.allowsPacked(
             byteCount: packed.count - bytes.count + size,

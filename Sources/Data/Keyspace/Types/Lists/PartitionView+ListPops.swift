@@ -80,7 +80,8 @@ extension PartitionView {
         for position in readyKeys(among: keys) {
             guard let lookup = find(call, position, as: .list, into: &reply) else { return true }
             guard let entry = lookup.entry else { continue }
-            let (key, count) = (call.arguments[position], limit.map { min($0, entry.itemCount) })
+            let key = call.arguments[position]
+            let count = limit.map { min($0, entry.itemCount) }
             reply.array(2)
             reply.bulk(key)
             if let count { reply.array(count) }
@@ -131,7 +132,8 @@ extension PartitionView {
         at to: ListEnd, into reply: inout ReplyWriter
     ) {
         let isRotation = source == target
-        var (source, copy) = (source, [UInt8]())
+        var source = source
+        var copy: [UInt8] = []
         pop(1, at: from, ofList: &source) { copy = Array($0) }
         copy.withUnsafeBytes { item in
             var entry = isRotation ? source : target ?? createList(call, 2, for: item)

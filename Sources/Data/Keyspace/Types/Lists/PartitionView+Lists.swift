@@ -152,8 +152,10 @@ extension PartitionView {
         guard let options = reply.parse(try PositionOptions(call.arguments)),
             let lookup = find(call, 1, as: .list, into: &reply)
         else { return }
-        let (mark, end) = (reply.count, options.rank < 0 ? ListEnd.tail : .head)
-        var (matchCount, count) = (0, 0)
+        let mark = reply.count
+        let end = options.rank < 0 ? ListEnd.tail : .head
+        var matchCount = 0
+        var count = 0
         lookup.entry?.forEachIndex(of: call.arguments[2], from: end, within: options.scanLimit) {
             matchCount += 1
             guard matchCount >= options.rank.magnitude else { return true }
@@ -182,7 +184,8 @@ private struct PositionOptions {
     init(_ arguments: CommandFrame) throws(ArgumentError) {
         for position in stride(from: 3, to: arguments.count, by: 2) {
             guard position + 1 < arguments.count else { throw .syntax }
-            let (name, number) = (arguments[position], parseDecimal(arguments[position + 1]))
+            let name = arguments[position]
+            let number = parseDecimal(arguments[position + 1])
             if equalsIgnoringCase(name, "rank") {
                 guard let number else { throw .notInteger }
                 guard number != .min else { throw .notNegatable }

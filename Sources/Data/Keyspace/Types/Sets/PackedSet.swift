@@ -166,7 +166,8 @@ struct PackedSet {
 
     /// Where the string is, and how many the search has passed.
     private func search(_ name: UnsafeRawBufferPointer) -> (range: Range<Int>?, count: Int) {
-        var (pack, count) = (pack, 0)
+        var pack = pack
+        var count = 0
         while !pack.isAtEnd {
             let start = pack.position
             if pack.next().hasSameBytes(as: name) { return (start..<pack.position, count) }

@@ -110,7 +110,8 @@ private func intersect(
     let sorted = distinct(sets).map { (set: $0, count: setCount($0)) }.sorted {
         $0.count < $1.count
     }
-    var (cursor, count) = (0 as UInt64, 0)
+    var cursor: UInt64 = 0
+    var count = 0
     repeat {
         cursor = scanMembers(ofSet: sorted[0].set, from: cursor) { name in
             guard sorted.dropFirst().allSatisfy({ setContains($0.set, name) }) else { return }

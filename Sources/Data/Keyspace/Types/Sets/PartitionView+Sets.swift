@@ -38,7 +38,8 @@ extension PartitionView {
         guard let lookup = find(call, 1, as: .set, into: &reply) else { return }
         guard var source = lookup.entry else { return reply.integer(0) }
         guard let other = find(call, 2, as: .set, into: &reply) else { return }
-        let (existing, name) = (other.entry, call.arguments[3])
+        let existing = other.entry
+        let name = call.arguments[3]
         guard existing != source else { return reply.integer(setContains(source, name) ? 1 : 0) }
         let growth = existing == nil ? nameGrowth(to: call.arguments[2]) : 0
         guard admitGrowth(growth, call, into: &reply) else { return }

@@ -33,7 +33,8 @@ private struct Operand {
         guard let entry, entry.type == .set else {
             return SortedSet(entry).visit(0..<count) { weighted($0.name, $0.score) }
         }
-        var (cursor, goesOn) = (0 as UInt64, true)
+        var cursor: UInt64 = 0
+        var goesOn = true
         repeat {
             cursor = scanMembers(ofSet: entry, from: cursor) { goesOn = goesOn && weighted($0, 1) }
         } while cursor != 0 && goesOn
@@ -76,7 +77,8 @@ private struct Combination {
         let combinesScores = operation != .difference && output != .count
         var position = start
         while position < frame.count {
-            let (word, left) = (frame[position], frame.count - position - 1)
+            let word = frame[position]
+            let left = frame.count - position - 1
             position += 1
             if combinesScores, left >= operands.count, equalsIgnoringCase(word, "weights") {
                 for index in operands.indices {

@@ -133,7 +133,8 @@ private struct RangeRequest {
             return isReversed ? set.count - ranks.upperBound..<set.count - ranks.lowerBound : ranks
         }
         guard offset >= 0 else { return 0..<0 }
-        let (skipped, count) = (min(Int(offset), ranks.count), limit < 0 ? Int.max : Int(limit))
+        let skipped = min(Int(offset), ranks.count)
+        let count = limit < 0 ? Int.max : Int(limit)
         return isReversed
             ? ranks.dropLast(skipped).suffix(count) : ranks.dropFirst(skipped).prefix(count)
     }

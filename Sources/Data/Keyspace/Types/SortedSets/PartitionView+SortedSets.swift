@@ -110,7 +110,8 @@ extension PartitionView {
         }
         var entry =
             lookup.entry ?? createSortedSet(call, room: min(members[0].recordByteCount, 128))
-        var (added, changed) = (0, 0)
+        var added = 0
+        var changed = 0
         var result: Double?
         for member in members {
             updateMember(member.name, ofSortedSet: &entry) { present in
@@ -181,7 +182,8 @@ extension PartitionView {
 
     /// `ZRANK key member [WITHSCORE]`, and `ZREVRANK`.
     mutating func zrank(_ call: KeyspaceCall, reversed: Bool, into reply: inout ReplyWriter) {
-        let (frame, withScore) = (call.arguments, call.arguments.count > 3)
+        let frame = call.arguments
+        let withScore = call.arguments.count > 3
         guard frame.count <= 4 else {
             return CommandTable.standard.wrongArgumentCount(call.command, into: &reply)
         }

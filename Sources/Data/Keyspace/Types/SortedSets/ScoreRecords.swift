@@ -14,7 +14,8 @@ struct PackedScore {
     @inline(__always)
     init(_ score: Double) {
         guard score.magnitude < 0x1p47, score == Double(Int64(score)) else {
-            (bits, byteCount) = (score.bitPattern, 8)
+            bits = score.bitPattern
+            byteCount = 8
             return
         }
         bits = UInt64(truncatingIfNeeded: Int64(score))
@@ -159,11 +160,14 @@ struct ScoreRecords {
 
     /// The number of records in front of the bound, and the number of their bytes.
     func position(of bound: SortedSetBound) -> (rank: Int, offset: Int) {
-        var (rank, offset, next) = (0, 0, 0)
+        var rank = 0
+        var offset = 0
+        var next = 0
         while offset < bytes.count {
             let member = read(at: &next)
             guard bound.isBehind(score: member.score, name: member.name) else { break }
-            (rank, offset) = (rank &+ 1, next)
+            rank &+= 1
+            offset = next
         }
         return (rank, offset)
     }

@@ -166,7 +166,8 @@ private struct Node {
 
     /// The child that holds a rank, and the rank of its first member.
     private func child(atRank rank: Int) -> (index: Int, start: Int) {
-        var (index, start) = (0, 0)
+        var index = 0
+        var start = 0
         while start &+ children[index].count <= rank {
             start &+= children[index].count
             index &+= 1

@@ -147,7 +147,8 @@ extension PartitionView {
     }
 
     private mutating func insert(_ member: ScoredMember, intoPacked entry: inout Entry) {
-        let (records, byteCount) = (records(of: entry), member.recordByteCount)
+        let records = records(of: entry)
+        let byteCount = member.recordByteCount
         guard
             SortedSet.fits(
                 count: SortedSet(entry).count + 1, nameBytes: member.name.count,

@@ -103,7 +103,8 @@ struct PagedList<Element>: BidirectionalCollection, MutableCollection {
     }
 
     private mutating func compact(_ page: Int) {
-        let (used, half) = (pages[page].count, Self.pageLimit / 2)
+        let used = pages[page].count
+        let half = Self.pageLimit / 2
         if used == 0 {
             pages.remove(at: page)
         } else if page > 0, pages[page - 1].count + used <= half {

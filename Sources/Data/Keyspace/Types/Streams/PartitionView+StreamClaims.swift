@@ -25,8 +25,10 @@ private struct Claim {
         guard let time = parseDecimal(call.arguments[4]) else {
             throw ArgumentError("ERR Invalid min-idle-time argument for \(name)")
         }
-        (consumer, minIdleTime) = (call.arguments[3], max(0, time))
-        (now, deliveryTime) = (call.time, call.time)
+        consumer = call.arguments[3]
+        minIdleTime = max(0, time)
+        now = call.time
+        deliveryTime = call.time
     }
 
     /// Reads the arguments of `XCLAIM`.
@@ -35,7 +37,8 @@ private struct Claim {
         let frame = call.arguments
         var position = first
         while position < frame.count {
-            let (word, hasValue) = (frame[position], position + 1 < frame.count)
+            let word = frame[position]
+            let hasValue = position + 1 < frame.count
             position += 1
             func number(_ name: StaticString) throws(ArgumentError) -> Int64 {
                 defer { position += 1 }
@@ -67,7 +70,8 @@ private struct Claim {
     ///
     /// - Returns: Its count.
     mutating func readScanOptions(_ frame: CommandFrame) throws(ArgumentError) -> Int {
-        var (position, count) = (6, 100)
+        var position = 6
+        var count = 100
         while position < frame.count {
             if equalsIgnoringCase(frame[position], "count"), position + 1 < frame.count {
                 position += 1
@@ -113,7 +117,8 @@ private struct Claim {
         from start: StreamID, count: Int, _ entries: StreamEntries, _ group: inout ConsumerGroup,
         into reply: inout ReplyWriter
     ) -> StreamID {
-        var (index, attempts) = (group.pending.partitioningIndex { $0.id >= start }, 10 * count)
+        var index = group.pending.partitioningIndex { $0.id >= start }
+        var attempts = 10 * count
         while index != group.pending.endIndex {
             let id = group.pending[index].id
             guard attempts > 0, claimed.count + dropped.count < count else { return id }

@@ -14,7 +14,8 @@ private struct TrimOptions {
 
     init(_ frame: CommandFrame, isAdd: Bool, nodeEntries: Int) throws(ArgumentError) {
         while end < frame.count {
-            let (word, hasValue) = (frame[end], end + 1 < frame.count)
+            let word = frame[end]
+            let hasValue = end + 1 < frame.count
             if hasValue, equalsIgnoringCase(word, "maxlen") || equalsIgnoringCase(word, "minid") {
                 try readThreshold(frame)
             } else if hasValue, equalsIgnoringCase(word, "limit") {
@@ -66,7 +67,8 @@ private struct TrimOptions {
         let isPartial = dash == text.count - 2 && text.last == UInt8(ascii: "*")
         let chosen = UnsafeRawBufferPointer(rebasing: text.dropLast(isPartial ? 2 : 0))
         let id = try StreamID(argument: chosen)
-        (milliseconds, sequence) = (id.milliseconds, isPartial ? nil : id.sequence)
+        milliseconds = id.milliseconds
+        sequence = isPartial ? nil : id.sequence
     }
 
     private mutating func applyLimit(isAdd: Bool, nodeEntries: Int) throws(ArgumentError) {
@@ -116,7 +118,8 @@ extension PartitionView {
     }
 
     mutating func xadd(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        let (frame, limits) = (call.arguments, context.limits)
+        let frame = call.arguments
+        let limits = context.limits
         guard
             let options = reply.parse(
                 try TrimOptions(frame, isAdd: true, nodeEntries: limits.streamNodeEntries))

@@ -37,7 +37,8 @@ struct StreamReadOptions {
 
     fileprivate init(_ call: KeyspaceCall, isOfGroup: Bool) throws(ArgumentError) {
         let frame = call.arguments
-        var (position, count): (Int, Int64) = (1, 0)
+        var position = 1
+        var count: Int64 = 0
         while keys.isEmpty {
             let following = frame.count - position - 1
             func isOption(_ name: StaticString, values: Int) -> Bool {
@@ -90,7 +91,8 @@ extension PartitionView {
     mutating func xread(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let options = reply.parse(try StreamReadOptions(call, isOfGroup: false))
         else { return }
-        let (frame, keys) = (call.arguments, options.keys)
+        let frame = call.arguments
+        let keys = options.keys
         var sources: [(position: Int, entry: Entry?, after: StreamID)] = []
         for position in readyKeys(among: keys) {
             guard let source = readSource(call, position, id: position + keys.count, into: &reply)
@@ -164,7 +166,8 @@ extension PartitionView {
         guard let options = reply.parse(try StreamReadOptions(call, isOfGroup: true)),
             let group = options.group
         else { return }
-        let (frame, keys) = (call.arguments, options.keys)
+        let frame = call.arguments
+        let keys = options.keys
         var sources: [(handle: GroupHandle, after: StreamID)] = []
         for position in readyKeys(among: keys) {
             guard let handle = groupToRead(call, position, named: frame[group], into: &reply),

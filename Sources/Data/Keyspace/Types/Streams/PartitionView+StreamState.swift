@@ -123,7 +123,8 @@ extension PartitionView {
         _ pending: [PendingEntry], to name: UnsafeRawBufferPointer, in handle: GroupHandle
     ) {
         guard propagatesEffects else { return }
-        let (key, group) = (handle.entry.key, handle.group)
+        let key = handle.entry.key
+        let group = handle.group
         let consumer = group.consumers[group.consumers.lowerBound(named: name)]
         let isImplied = consumer.activeTime == consumer.seenTime
         let batchSize = CommandWriter.pendingEntryLimit(for: key)
@@ -221,7 +222,8 @@ extension PartitionView {
         else { return nil }
         // An empty stream admits everything.
         let entry = lookup.entry ?? createStream(call, 1)
-        let (stream, added) = (entry.stream, UInt64(bitPattern: number))
+        let stream = entry.stream
+        let added = UInt64(bitPattern: number)
         guard admits(lastID: lastID, entriesAdded: added, stream, into: &reply) else { return nil }
         stream.value.lastID = lastID
         stream.value.entriesAdded = added
@@ -288,7 +290,8 @@ private struct SetIDOptions {
 
     init(_ frame: CommandFrame, lastID: StreamID) throws(ArgumentError) {
         for position in stride(from: 3, to: frame.count, by: 2) {
-            let (word, hasValue) = (frame[position], position + 1 < frame.count)
+            let word = frame[position]
+            let hasValue = position + 1 < frame.count
             if hasValue, equalsIgnoringCase(word, "entriesadded") {
                 let added = try integerArgument(frame[position + 1])
                 guard added >= 0 else { throw ArgumentError("ERR entries_added must be positive") }

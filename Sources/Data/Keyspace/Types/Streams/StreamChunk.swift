@@ -62,7 +62,8 @@ struct StreamChunk {
 
     /// - Parameter capacity: The expected number of bytes.
     init(base: StreamID, names: some Sequence<UnsafeRawBufferPointer>, capacity: Int) {
-        var (count, nameBytes) = (0, 0)
+        var count = 0
+        var nameBytes = 0
         bytes.reserveCapacity(capacity)
         for name in names {
             Pack.append(name, to: &bytes)
@@ -98,7 +99,8 @@ struct StreamChunk {
     mutating func append(
         _ id: StreamID, body: some Sequence<UnsafeRawBufferPointer>, hasNames: Bool
     ) {
-        var (stringCount, bodyBytes): (Int64, Int) = (0, 0)
+        var stringCount: Int64 = 0
+        var bodyBytes = 0
         for string in body {
             stringCount += 1
             bodyBytes += Pack.byteCount(of: string.count)
@@ -198,7 +200,8 @@ struct StreamChunk {
 
         @inline(__always)
         private mutating func varint() -> UInt64 {
-            var (number, shift): (UInt64, UInt64) = (0, 0)
+            var number: UInt64 = 0
+            var shift: UInt64 = 0
             while true {
                 let byte = bytes[position]
                 position &+= 1

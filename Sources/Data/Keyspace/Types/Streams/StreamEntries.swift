@@ -65,7 +65,8 @@ struct StreamEntries {
         _ visit: (StreamEntry) -> Bool
     ) -> Int {
         var index = chunk(for: start) ?? chunks.startIndex
-        var (visited, continues) = (0, true)
+        var visited = 0
+        var continues = true
         while continues, index != chunks.endIndex {
             if chunks[index].lastAddedID >= start {
                 continues = chunks[index].read { reader in
@@ -184,7 +185,8 @@ struct StreamEntries {
 
     /// - Returns: The number of removed entries.
     mutating func trim(_ trim: StreamTrim) -> Int {
-        let (before, first) = (count, chunks.startIndex)
+        let before = count
+        let first = chunks.startIndex
         while !chunks.isEmpty, isFirstChunk(below: trim.threshold),
             before - count + chunks[first].count <= trim.limit
         {

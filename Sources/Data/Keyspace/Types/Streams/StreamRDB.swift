@@ -38,7 +38,8 @@ extension StreamChunk {
             for name in reader.names { node.add(name) }
             node.add(0)
             for entry in reader {
-                let (fieldCount, sharesNames) = (Int64(entry.fieldCount), entry.sharedNames != nil)
+                let fieldCount = Int64(entry.fieldCount)
+                let sharesNames = entry.sharedNames != nil
                 node.add(sharesNames ? StreamDecoder.sharesNamesFlag : 0)
                 node.add(Int64(bitPattern: entry.id.milliseconds &- base.milliseconds))
                 node.add(Int64(bitPattern: entry.id.sequence &- base.sequence))

@@ -17,7 +17,8 @@ private struct CommonSubsequence {
     private(set) var count = 0
 
     init(_ left: UnsafeRawBufferPointer, _ right: UnsafeRawBufferPointer) {
-        (self.left, self.right) = (left, right)
+        self.left = left
+        self.right = right
         rowByteCount = (min(left.count, right.count) + 7) / 8
         if rowByteCount > 0 { fillTable() }
     }
@@ -25,7 +26,8 @@ private struct CommonSubsequence {
     private var isRightShorter: Bool { right.count <= left.count }
 
     private mutating func fillTable() {
-        let (isRightShorter, rowByteCount) = (isRightShorter, rowByteCount)
+        let isRightShorter = isRightShorter
+        let rowByteCount = rowByteCount
         let (short, long) = isRightShorter ? (right, left) : (left, right)
         let wordCount = (short.count + 63) / 64
         // For each value of a byte, its positions in the shorter string.
@@ -60,10 +62,14 @@ private struct CommonSubsequence {
 
     /// Calls `body` with each unbroken part of the subsequence, from the last to the first.
     func forEachMatch(_ body: (_ leftStart: Int, _ rightStart: Int, _ count: Int) -> Void) {
-        var (leftEnd, rightEnd, count) = (left.count, right.count, 0)
+        var leftEnd = left.count
+        var rightEnd = right.count
+        var count = 0
         while leftEnd > 0, rightEnd > 0 {
             if left[leftEnd - 1] == right[rightEnd - 1] {
-                (leftEnd, rightEnd, count) = (leftEnd - 1, rightEnd - 1, count + 1)
+                leftEnd -= 1
+                rightEnd -= 1
+                count += 1
                 continue
             }
             if count > 0 { body(leftEnd, rightEnd, count) }
@@ -138,13 +144,15 @@ private struct SubsequenceOptions {
 extension PartitionView {
     /// `LCS key1 key2 [LEN] [IDX] [MINMATCHLEN count] [WITHMATCHLEN]`
     mutating func lcs(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        let (first, second) = (find(call, 1).entry, find(call, 2).entry)
+        let first = find(call, 1).entry
+        let second = find(call, 2).entry
         guard first?.type ?? .string == .string, second?.type ?? .string == .string else {
             return reply.error("ERR The specified keys must contain string values")
         }
         guard let options = reply.parse(try SubsequenceOptions(call.arguments)) else { return }
         let empty = UnsafeRawBufferPointer(start: nil, count: 0)
-        let (left, right) = (first?.value ?? empty, second?.value ?? empty)
+        let left = first?.value ?? empty
+        let right = second?.value ?? empty
         guard (left.count + 1) * (right.count + 1) <= CommonSubsequence.cellLimit else {
             return reply.error(
                 "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len")

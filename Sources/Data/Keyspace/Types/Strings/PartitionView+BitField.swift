@@ -103,14 +103,16 @@ struct FieldOperation {
     static func all(in frame: CommandFrame) throws(ArgumentError) -> [FieldOperation] {
         var operations: [FieldOperation] = []
         operations.reserveCapacity(frame.count / 3)
-        var (position, overflow) = (2, Overflow.wrap)
+        var position = 2
+        var overflow = Overflow.wrap
         while position < frame.count {
             let rest = frame.dropFirst(position)
             if equalsIgnoringCase(rest[0], "overflow"), rest.count > 1 {
                 guard let named = Overflow(rest[1]) else {
                     throw ArgumentError("ERR Invalid OVERFLOW type specified")
                 }
-                (position, overflow) = (position + 2, named)
+                position += 2
+                overflow = named
             } else {
                 let operation = try FieldOperation(rest, overflow)
                 operations.append(operation)

@@ -29,7 +29,8 @@ extension PartitionView {
 
     /// `BITCOUNT key [start end [BYTE | BIT]]`
     mutating func bitcount(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        let (frame, hasRange) = (call.arguments, call.arguments.count > 2)
+        let frame = call.arguments
+        let hasRange = call.arguments.count > 2
         guard frame.count != 3, frame.count <= 5 else { return reply.reject(.syntax) }
         guard let start = hasRange ? integerArgument(frame[2], into: &reply) : 0,
             let end = hasRange ? integerArgument(frame[3], into: &reply) : -1,

@@ -161,7 +161,8 @@ extension PartitionView {
         _ call: KeyspaceCall, _ position: Int, at lookup: Lookup, _ options: SetOptions,
         expiry: Int64
     ) {
-        let (key, value) = (call.arguments[position], call.arguments[position + 1])
+        let key = call.arguments[position]
+        let value = call.arguments[position + 1]
         let entry = setValue(value, of: key, in: call.slot, at: lookup)
         notify(.string, "set", entry.key)
         if expiry != 0 {

@@ -8,7 +8,8 @@ import EmberCluster
 /// The metrics of the archive, as the log shows it. Each node has the same ones.
 enum ArchiveMetrics {
     static func write(_ view: ClusterView, to page: inout MetricsText) {
-        let (archive, summary) = (view.state.archive, view.state.archive.summary)
+        let archive = view.state.archive
+        let summary = view.state.archive.summary
         page.stateSet(
             "ember_archive_state", "The state of the archive; off without a location.",
             label: "state", archive.name)

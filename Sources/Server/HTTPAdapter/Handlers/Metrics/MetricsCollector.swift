@@ -26,7 +26,8 @@ final class MetricsCollector: Sendable {
         page.sample(["version": about.version, "commit": about.commit ?? "", "api": "v1"], 1)
         ClusterMetrics.write(service, to: &page)
         counting.withLock { _ in
-            let (view, now) = (service.view, service.wallMilliseconds())
+            let view = service.view
+            let now = service.wallMilliseconds()
             page.append(
                 cluster.value(for: true, in: view, at: now) {
                     write(view, service.latestPlan(in: view), at: now)

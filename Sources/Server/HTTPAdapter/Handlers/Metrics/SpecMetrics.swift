@@ -9,7 +9,8 @@ import GossipProtocol
 enum SpecMetrics {
     /// - Parameter plan: Nil without a spec. The series of the plan are 0 then.
     static func write(_ plan: ClusterPlan?, in view: ClusterView, to page: inout MetricsText) {
-        let (state, spec) = (view.state, view.state.automation.spec)
+        let state = view.state
+        let spec = view.state.automation.spec
         page.family("ember_cluster_has_spec", .gauge, "Whether the cluster has a spec.")
         page.sample([:], spec != nil)
         page.gauge(
