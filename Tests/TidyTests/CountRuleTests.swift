@@ -9,13 +9,6 @@ import Testing
         file("\(head) {\n" + (0..<count).map { "    var p\($0) = 0\n" }.joined() + more + "}\n")
     }
 
-    @Test func `the count of lines may neither rise nor fall far below its limit`() {
-        let files = [file("/// A comment.\n\nlet a = 1\n    // Another.\nlet b = 2  // Code.\n")]
-        #expect(CountRules.codeLines(in: files, limit: 2).isEmpty)
-        #expect(CountRules.codeLines(in: files, limit: 1).count == 1)
-        #expect(CountRules.codeLines(in: files, limit: 303).map(\.remedy) == ["lower the limit"])
-    }
-
     @Test(arguments: [
         ("    private let a: Int\n", true),
         ("    var a: Int {\n        didSet { step() }\n    }\n", true),

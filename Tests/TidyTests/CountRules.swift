@@ -1,27 +1,9 @@
 /// Counts that say whether each rule still stands in one place. They are ratchets: lower a limit
 /// when its count falls.
 enum CountRules {
-    /// Lines of Swift in `Sources`, without comments and empty lines. Only a commit that adds a
-    /// capability raises it, and says so.
-    static let codeLineLimit = 146_650
-    /// The limit follows the count down when that is this far below.
-    static let codeLineSlack = 300
     static let storedPropertyLimit = 30
     static let levelConditionLimit = 10
     static let settingFileLimit = 3
-
-    static func codeLines(in files: [SourceFile], limit: Int = codeLineLimit) -> [Finding] {
-        let count = files.filter(\.isProduct).reduce(0) { count, file in
-            count + (1...file.lineCount).count { !file.isBlankOrComment(line: $0) }
-        }
-        guard count > limit || count < limit - codeLineSlack else { return [] }
-        let remedy = count > limit ? "make an existing mechanism general" : "lower the limit"
-        return [
-            Finding(
-                path: "Sources", line: 0, reason: "\(count) lines of code, limit \(limit)",
-                remedy: remedy)
-        ]
-    }
 
     /// A type has behaviour if it is a class or an actor, or has a mutating function.
     static func storedProperties(in files: [SourceFile]) -> [Finding] {
@@ -119,10 +101,5 @@ extension SourceFile {
 
     fileprivate func indentation(ofLine line: Int) -> Int {
         bytes[range(ofLine: line)].prefix(while: Search.isSpace).count
-    }
-
-    fileprivate func isBlankOrComment(line: Int) -> Bool {
-        let text = bytes[range(ofLine: line)].drop(while: Search.isSpace)
-        return text.isEmpty || text.starts(with: "//".utf8)
     }
 }

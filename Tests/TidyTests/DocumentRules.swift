@@ -1,9 +1,21 @@
 import Foundation
 
-/// The documents for contributors stay short, and name only what exists.
+/// The README and the documents for contributors stay short, and name only what exists.
 enum DocumentRules {
     static let lineLimits = [".github/ARCHITECTURE.md": 350, ".github/CONTRIBUTING.md": 250]
     static let termLimit = 60
+    static let readmeWordLimit = 1_000
+
+    /// Counts words as `wc -w` does. A limit on lines would only make the lines longer.
+    static func readmeLength(_ file: SourceFile) -> [Finding] {
+        guard file.path == "README.md" else { return [] }
+        let count = file.bytes.split(whereSeparator: Search.isSpace).count
+        guard count > readmeWordLimit else { return [] }
+        return [
+            file.finding(
+                line: 0, "\(count) words, limit \(readmeWordLimit)", "move details to the manual")
+        ]
+    }
 
     static func sizes(_ file: SourceFile) -> [Finding] {
         guard let limit = lineLimits[file.path] else { return [] }

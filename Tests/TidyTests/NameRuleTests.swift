@@ -44,17 +44,4 @@ import Testing
         let allowed = "f(place: local.place)\nreplace(placement, isInPlace)  // A place."
         #expect(lines(NameRules.overloadedTerm, allowed) == [])
     }
-
-    @Test func `an assignment in a return is found`() {
-        let hidden = "guard a else { return b = 1 }\nreturn c[0] += 1\nreturn _ = f()"
-        #expect(lines(NameRules.assignmentsInReturns, hidden) == [1, 2, 3])
-        let plain = """
-            return a == b || c >= d
-            return text.matches(of: #/a = b/#)
-            return change { $0.zone = zone }
-            if a { return } else { b = 1 }
-            return if case .form = action { true } else { false }
-            """
-        #expect(lines(NameRules.assignmentsInReturns, plain) == [])
-    }
 }

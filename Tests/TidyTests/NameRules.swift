@@ -88,26 +88,6 @@ enum NameRules {
         }
     }
 
-    /// `return x = y` looks like a result, and is an assignment.
-    static func assignmentsInReturns(_ file: SourceFile) -> [Finding] {
-        guard file.isSwift else { return [] }
-        return file.code(has: "return").compactMap { start in
-            let rest = file.code[start...].prefix { $0 != newline && $0 != UInt8(ascii: "{") }
-            guard rest.contains(UInt8(ascii: "=")) else { return nil }
-            let statement = String(decoding: rest, as: UTF8.self).prefix { $0 != "}" }
-            // What follows `#/` is a regular expression.
-            let words = statement.split(separator: " ").prefix { !$0.hasPrefix("#/") }
-            guard words.contains(where: assignments.contains), !words.contains("if") else {
-                return nil
-            }
-            return file.finding(
-                at: start, "an assignment in a `return`", "give it a line of its own")
-        }
-    }
-
-    private static let assignments = Set(
-        "= += -= *= /= %= &+= &-= |= &= ^= <<= >>=".split(separator: " "))
-
     /// Where a word begins with `stem`: behind no letter, or with a capital within a name.
     private static func starts(of stem: String, in text: [UInt8]) -> [Int] {
         let small = Array(stem.utf8)

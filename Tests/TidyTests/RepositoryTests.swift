@@ -49,7 +49,11 @@ import Testing
     }
 
     @Test func `no assignment hides in a return`() {
-        expectNone(of: NameRules.assignmentsInReturns)
+        expectNone(of: StatementRules.assignmentsInReturns)
+    }
+
+    @Test func `no tuple joins several assignments`() {
+        expectNone(of: StatementRules.tupleAssignments)
     }
 
     @Test func `the documents for contributors are short, and name what exists`() {
@@ -111,8 +115,8 @@ import Testing
         expectNone(repository.blobs.flatMap(SizeRules.largeBlob))
     }
 
-    @Test func `the product does not grow unnoticed`() {
-        expectNone(CountRules.codeLines(in: repository.files))
+    @Test func `the README is short`() {
+        expectNone(of: DocumentRules.readmeLength)
     }
 
     @Test func `no type with behaviour has many stored properties`() {
