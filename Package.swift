@@ -17,15 +17,6 @@ let strict: [SwiftSetting] = [
 /// For code that mostly waits. Optimizing it takes minutes, and gains nothing.
 let unoptimized = SwiftSetting.unsafeFlags(["-Onone"], .when(configuration: .release))
 
-/// `deploy/local-cluster` sets this, for a short first run. The package then has only the node and
-/// `emberctl`, and optimizes only the data path and the engine. Packages and benchmarks never do.
-let isQuickBuild = Context.environment["EMBER_QUICK_BUILD"] == "1"
-
-/// The REST API and its use cases, and code that only calls C libraries.
-let unoptimizedWhenQuick: Set = [
-    "JSONCoding", "HTTPServer", "APIDocuments", "HTTPAdapter", "ClusterService", "ObjectStorage",
-]
-
 let nioCore = Target.Dependency.product(name: "NIOCore", package: "swift-nio")
 let nioPosix = Target.Dependency.product(name: "NIOPosix", package: "swift-nio")
 let nioConcurrency = Target.Dependency.product(
@@ -54,11 +45,9 @@ enum Layer: String {
     case tools = "Tools"
 
     func target(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
-        let isOptimized = !isQuickBuild || !unoptimizedWhenQuick.contains(name)
-        return .target(
+        .target(
             name: name, dependencies: dependencies, path: path(name),
-            exclude: documents(in: path(name)),
-            swiftSettings: strict + (isOptimized ? [] : [unoptimized]))
+            exclude: documents(in: path(name)), swiftSettings: strict)
     }
 
     func cTarget(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
@@ -461,11 +450,14 @@ let package = Package(
         .executable(name: "ember-sim", targets: ["ember-sim"]),
     ],
     dependencies: [
-        .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
-        .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
-        .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
+        .package(url: "https://github.com/apple/swift-nio", exact: "2.101.2"),
+        .package(url: "https://github.com/apple/swift-collections", exact: "1.6.0"),
+        .package(url: "https://github.com/apple/swift-log", exact: "1.16.2"),
         // For emberctl and ember-sim alone: it brings Foundation, which a node must not load.
-        .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
+        .package(url: "https://github.com/apple/swift-argument-parser", exact: "1.8.2"),
+        // Only swift-nio uses these two. They are listed to pin their versions too.
+        .package(url: "https://github.com/apple/swift-atomics", exact: "1.3.0"),
+        .package(url: "https://github.com/apple/swift-system", exact: "1.8.1"),
     ],
     targets: [core, platform, control, data, node, server, simulation, tools, checks].flatMap {
         $0
@@ -473,11 +465,30 @@ let package = Package(
     swiftLanguageModes: [.v6]
 )
 
-if isQuickBuild {
-    // `swift build` takes one product or all. With only these two left, they build side by side.
-    package.products.removeAll { $0.name == "ember-sim" }
-    package.targets.removeAll { target in
-        let path = target.path ?? ""
-        return target.isTest || path.hasPrefix("Tests/") || path.hasPrefix("Sources/Simulation/")
+extension Target {
+    var isTestCode: Bool { isTest || path?.hasPrefix("Tests/") == true }
+}
+
+// The first run, the tests and CI share one release build, for which `deploy/lib/build.sh` sets
+// this variable. Packages, benchmarks and users of the libraries get none of these settings.
+if Context.environment["EMBER_SHARED_BUILD"] == "1" {
+    // These modules serve the HTTP API or only call C libraries, so they are not on the data path.
+    // Optimizing them would cost more build time than it saves in the tests.
+    let unoptimizedModules: Set = [
+        "JSONCoding", "HTTPServer", "APIDocuments", "HTTPAdapter", "ClusterService",
+        "ObjectStorage", "ember-sim",
+    ]
+    for target in package.targets {
+        target.swiftSettings?.append(.unsafeFlags(["-enable-testing"]))
+        if target.isTestCode || unoptimizedModules.contains(target.name) {
+            target.swiftSettings?.append(unoptimized)
+        }
     }
+}
+
+// `swift build` takes either one product or all of them. The first run needs `ember-node` and
+// `emberctl`, so it removes the others to compile these two side by side.
+if Context.environment["EMBER_NODE_AND_CLI_ONLY"] == "1" {
+    package.products.removeAll { $0.name == "ember-sim" }
+    package.targets.removeAll { $0.isTestCode || $0.path?.hasPrefix("Sources/Simulation/") == true }
 }

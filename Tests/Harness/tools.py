@@ -125,7 +125,7 @@ def product(name):
         path = node if name == "ember-node" else node.with_name(name)
         if path.exists():
             return path
-    return pathlib.Path(prepared('build_release "$1"; echo "$program"', name))
+    return pathlib.Path(prepared('build_product "$1"; echo "$binaries/$1"', name))
 
 
 def command(words):

@@ -11,7 +11,7 @@ import shutil
 import pytest
 
 from Tests.Harness.tools import (
-    REPOSITORY, attempt, product, require, require_root, run, run_visibly)
+    BUILT_NODE, REPOSITORY, attempt, product, require, require_root, run, run_visibly)
 
 HERE = pathlib.Path(__file__).parent
 UNIT = "ember@6379.service"
@@ -21,8 +21,9 @@ KUBERNETES = "helm etcd kubectl kube-apiserver kube-controller-manager kube-sche
 @pytest.fixture(scope="module")
 def package():
     """DEBIAN_PACKAGE names one that is built already."""
-    return pathlib.Path(os.environ.get("DEBIAN_PACKAGE") or run(
-        REPOSITORY / "deploy/debian/build", "--programs", product("emberctl").parent).strip())
+    options = ["--programs", product("emberctl").parent] if BUILT_NODE else []
+    return pathlib.Path(os.environ.get("DEBIAN_PACKAGE")
+                        or run(REPOSITORY / "deploy/debian/build", *options).strip())
 
 
 @pytest.fixture(scope="module")

@@ -7,9 +7,8 @@ set -euo pipefail
 #   require_swift                  a toolchain of at least `swift_minimum` is first in PATH
 #   ensure_packages PROBE=PACKAGE  Debian packages whose probe is missing (see `is_present`)
 #   ensure_python_tools FILE [DIR] a private environment in .build/DIR (venv), first in PATH
-#   swift_build [OPTION…]          `swift build`, as fast as this machine can
-#   build_release PRODUCT… [OPTION…]  the products in release; sets `program` to the last one
-#   build_quickly                  ember-node and emberctl, with the REST API not optimized
+#
+# It also sources build.sh, which has the functions that compile.
 
 swift_minimum=6.2
 
@@ -134,17 +133,6 @@ ensure_python_tools() {
     export PATH=$venv/bin:$PATH
 }
 
-# One compiler per core, as long as each has about 1.5 GiB of memory.
-build_jobs() {
-    local cores memory_kib jobs
-    cores=$(nproc)
-    memory_kib=$(sed -n 's/^MemAvailable: *\([0-9]*\) kB/\1/p' /proc/meminfo)
-    jobs=$((memory_kib / (1536 * 1024)))
-    ((jobs > cores)) && jobs=$cores
-    ((jobs < 1)) && jobs=1
-    echo "$jobs"
-}
-
 # What compiling takes, for every script that compiles.
 ensure_build_packages() {
     require_swift
@@ -165,49 +153,5 @@ ensure_build_packages() {
         pc:jemalloc=libjemalloc-dev
 }
 
-# The compiler allocates all the time, so it is faster with jemalloc and huge pages.
-swift_build() {
-    LD_PRELOAD=$(pkg-config --variable=libdir jemalloc)/libjemalloc.so MALLOC_CONF=thp:always \
-        swift build "$@" --jobs "$(build_jobs)"
-}
-
-# Options go to `swift build`. Modules are optimized across their borders: the machines are generic,
-# and what is not specialised for the one way they are used costs an idle leader a fifth of its
-# time. A build for debugging finds overlapping accesses; that check would cost the
-# data path a twentieth. Line tables are all that a backtrace needs, and they compile faster.
-swift_build_release() {
-    local options=(--package-path "$repository" --configuration release
-        -Xswiftc -cross-module-optimization -Xswiftc -enforce-exclusivity=unchecked
-        -Xswiftc -gline-tables-only "$@")
-    # More of them, one on each line.
-    [[ -z ${RELEASE_OPTIONS:-} ]] || mapfile -t -O "${#options[@]}" options <<<"$RELEASE_OPTIONS"
-    swift_build "${options[@]}"
-}
-
-# A program shows its commit in `/version`; `-dirty` when there are changes that are not committed.
-write_commit() {
-    git -C "$repository" describe --always --dirty --exclude='*' >"$1.commit" 2>/dev/null ||
-        rm -f "$1.commit"
-}
-
-build_release() {
-    local product products=()
-    while [[ ${1:--} != -* ]]; do products+=("$1") && shift; done
-    ensure_build_packages
-    for product in "${products[@]}"; do
-        note "building $product (the first time takes some minutes)"
-        swift_build_release --product "$product" "$@" >&2 ||
-            fail "$product does not build; see above"
-        program=$(swift_build_release --show-bin-path "$@")/$product
-        write_commit "$program"
-    done
-}
-
-# Package.swift says what this leaves out.
-build_quickly() {
-    ensure_build_packages
-    note "building ember-node and emberctl (the first time takes some minutes)"
-    EMBER_QUICK_BUILD=1 swift_build_release >&2 || fail "they do not build; see above"
-    write_commit "$repository/.build/release/ember-node"
-    write_commit "$repository/.build/release/emberctl"
-}
+# shellcheck source-path=SCRIPTDIR source=build.sh
+source "$repository/deploy/lib/build.sh"
