@@ -30,7 +30,8 @@ struct Campaign {
         // The longest first, so that the others fill what is left beside it.
         var waiting = targets.sorted { $0.weight > $1.weight }.map { target in
             let share = min(seconds, seconds * Double(jobs * target.weight) / Double(weights))
-            let count = UInt64(min((share * target.casesPerSecond).rounded(.up), 0x1p31))
+            let rate = target.casesPerSecond / Double(Sanitizer.slowdown)
+            let count = UInt64(min((share * rate).rounded(.up), 0x1p31))
             return Tally(target: target, cases: seed << 32..<(seed << 32 + count))
         }
         var running: [(child: Child, tally: Tally, begun: Double)] = []
@@ -66,19 +67,21 @@ struct Campaign {
         switch end {
         case .finished: return true
         case .flaw: what = "is wrong"
-        case .crash(SIGALRM): what = "takes longer than \(child.target.timeLimit) s"
+        case .crash(SIGALRM):
+            what = "takes longer than \(child.target.timeLimit * Sanitizer.slowdown) s"
         case .crash(let signal): what = "crashes by signal \(signal)"
         }
         tally.findings += 1
         print("FAILED \(child.target.name): case \(number) \(what)")
-        print("  deploy/fuzz --target \(child.target.name) --case \(number)")
+        let variant = Sanitizer.isEnabled ? "BUILD_VARIANT=sanitized " : ""
+        print("  \(variant)deploy/fuzz --target \(child.target.name) --case \(number)")
         fflush(nil)
         return false
     }
 
     private func report(_ tally: Tally) -> Bool {
         let limit = tally.target.memoryLimit
-        let isBounded = tally.peak <= limit
+        let isBounded = Sanitizer.isEnabled || tally.peak <= limit
         let name = tally.target.name
         let gap = String(repeating: " ", count: max(1, 10 - name.utf8.count))
         print(

@@ -39,9 +39,9 @@ struct Child {
     ) -> Never {
         // An allocation beyond this fails, and with it the process.
         var limit = rlimit(rlim_cur: 2 << 30, rlim_max: 2 << 30)
-        setrlimit(__rlimit_resource_t(RLIMIT_AS.rawValue), &limit)
+        if !Sanitizer.isEnabled { setrlimit(__rlimit_resource_t(RLIMIT_AS.rawValue), &limit) }
         while progress.pointee.current < end {
-            alarm(target.timeLimit)
+            alarm(target.timeLimit * Sanitizer.slowdown)
             do throws(Flaw) {
                 try target.run(case: progress.pointee.current)
             } catch {
