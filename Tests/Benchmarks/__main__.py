@@ -14,7 +14,7 @@ from Tests.Benchmarks.table import Table
 from Tests.Harness.tools import Failure, on_termination
 
 NAMES = """archive backups cache control datatypes endurance failovers imports instructions
-    large-database large-values memory messages moves ports readme reads replication scripts
+    large-database large-values memory messages moves ports measurements reads replication scripts
     simulated""".split()
 
 
