@@ -15,9 +15,9 @@ struct DevCommand: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Starts the nodes that do not run, and forms the cluster.",
             discussion: """
-                It returns when all nodes serve. Run it again to bring back a node that you have \
-                killed, or to add replicas. It makes the context 'dev' the current one, so that \
-                other commands go to this cluster.
+                It returns when the cluster is healthy and has settled. Run it again to bring back \
+                a node that you have killed, or to add replicas. It makes the context 'dev' the \
+                current one, so that other commands go to this cluster.
                 """)
 
         @Option(

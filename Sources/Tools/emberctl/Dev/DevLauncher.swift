@@ -12,7 +12,7 @@ struct DevLauncher {
     private var children: [DevNode: pid_t] = [:]
     private var clients: [DevNode: APIClient] = [:]
 
-    /// Returns when all nodes serve, and find the cluster healthy.
+    /// Returns when the cluster has settled, and all nodes find it healthy.
     static func bringUp(_ cluster: DevCluster) throws {
         var launcher = DevLauncher(cluster: cluster)
         try launcher.startMissingNodes()
@@ -56,13 +56,11 @@ struct DevLauncher {
         }
         if summaries[entry]?.slots_unassigned != 0 { try bootstrap(at: entry) }
         try wait("the cluster is not complete") { try completeMembership(by: client(entry)) }
-        // One round must find all well: what the first sees can change while the last is asked.
-        try wait("the cluster does not serve") {
-            for node in cluster.nodes {
-                if let lack = try lack(of: node) { return "node \(node.number): \(lack)" }
-            }
-            return nil
-        }
+        // A node may come back during a long migration or import, which need not end first.
+        let check = ConvergenceCheck(
+            client: try client(entry), deadline: ContinuousClock.now + Self.stepTimeout,
+            requiresHealth: true, allowsOperations: true)
+        try wait("the cluster has not settled") { try check.obstacles().first }
     }
 
     /// The same manifest gets the same operation, so the request is simply repeated.
@@ -117,17 +115,6 @@ struct DevLauncher {
             return "node \(node.number) becomes a replica"
         }
         return nil
-    }
-
-    /// Nil when the node serves and finds everybody well. Only then may others redirect to it.
-    private func lack(of node: DevNode) throws -> String? {
-        let report: HealthReportDocument = try client(node).get("/v1/nodes/self/health")
-        if let check = report.checks.first(where: { !$0.is_ok && !$0.is_advisory }) {
-            return check.message
-        }
-        let summary: ClusterDocument = try client(node).get("/v1/cluster")
-        guard summary.health != "healthy" else { return nil }
-        return summary.conditions.first { !$0.is_ok }?.message ?? summary.health
     }
 
     private func client(_ node: DevNode) throws -> APIClient {

@@ -3,93 +3,124 @@ import ArgumentParser
 
 struct WaitCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "wait", abstract: "Waits until the cluster is healthy, or in shape.",
-        discussion: "It also waits for nodes that have not started yet. At the timeout it exits "
-            + "with 6, and says what is missing.")
+        commandName: "wait", abstract: "Waits until the cluster has settled.",
+        discussion: """
+            A cluster has settled when all members are alive and have applied all changes, the \
+            voters are complete, the replicas are in sync, the primaries hold their leases, and no \
+            operation is running. The command also waits for nodes that have not started yet. At \
+            the timeout it exits with 6, and says what is missing.
+            """)
 
-    @Flag(help: "Waits for the verdict 'healthy'.")
+    @Flag(help: "Also waits for the verdict 'healthy', which needs all slots to be served.")
     var healthy = false
 
-    @Flag(help: "Waits until the cluster matches its spec.")
+    @Flag(help: "Also waits until the cluster matches its spec.")
     var inShape = false
 
     @Option(help: ArgumentHelp("Also waits until so many nodes are alive.", valueName: "count"))
     var nodes: Int?
+
+    @Flag(help: "Skips members that are dead or stopped, but waits for their failovers.")
+    var allowDown = false
+
+    @Flag(help: "Does not wait for operations on keys and slots, such as migrations and backups.")
+    var allowOperations = false
 
     @Option(help: ArgumentHelp("When to give up.", valueName: "duration"))
     var timeout = TimeSpan(.seconds(300))
 
     @OptionGroup var options: GlobalOptions
 
-    func validate() throws {
-        guard healthy || inShape else {
-            throw ValidationError("Say what to wait for: --healthy or --in-shape.")
+    private enum Goal {
+        case health
+        case shape
+        case convergence
+
+        var failure: String {
+            switch self {
+            case .health: "the cluster is not healthy"
+            case .shape: "the cluster is not in shape"
+            case .convergence: "the cluster has not settled"
+            }
         }
+    }
+
+    private enum Outcome {
+        case reached(ClusterDocument, SpecPlanDocument?)
+        case missed(Goal, reasons: [String])
+    }
+
+    func validate() throws {
+        guard healthy, allowDown else { return }
+        throw ValidationError(
+            "A cluster is not healthy while a member is down. Remove --healthy or --allow-down.")
     }
 
     func run() throws {
         let client = try options.client()
-        let deadline = ContinuousClock.now + timeout.duration
+        let start = ContinuousClock.now
+        let check = ConvergenceCheck(
+            client: client, deadline: start + timeout.duration, requiresHealth: healthy,
+            allowsDownNodes: allowDown, allowsOperations: allowOperations)
         let bar = ProgressBar()
         defer { bar.clear() }
-        var isUnhealthy = healthy
         while true {
-            var reasons: [String]
-            do {
-                let cluster = try read(with: client, until: deadline)
-                isUnhealthy = healthy && cluster.health != "healthy"
-                reasons = isUnhealthy ? cluster.failedConditions : []
-                if let nodes, cluster.nodes.alive < nodes {
-                    isUnhealthy = true
-                    reasons.insert("\(cluster.nodes.alive) of \(nodes) nodes are alive", at: 0)
+            switch try poll(check) {
+            case .reached(let cluster, let plan):
+                return try report(cluster, plan)
+            case .missed(let goal, let reasons):
+                guard ContinuousClock.now < check.deadline else {
+                    let command = goal == .shape ? "spec plan" : "status"
+                    throw CommandError(
+                        "\(goal.failure) after \(Format.duration(timeout.duration))",
+                        details: reasons, hint: "'emberctl \(command)' shows more",
+                        status: .timedOut)
                 }
-                if !isUnhealthy {
-                    guard inShape else {
-                        return try options.output.print(cluster) {
-                            [cluster.verdict(shardCount: cluster.serving_shard_count)]
-                        }
-                    }
-                    let plan = try client.specPlan(request(SpecCommand.planPath, until: deadline))
-                    if plan.is_in_shape {
-                        return try options.output.print(plan) { [SpecPlanDocument.inShape] }
-                    }
-                    reasons = plan.reasons
-                }
-            } catch let error as CommandError where error.status == .unavailable {
-                reasons = [error.description]
+                bar.show("waiting", fraction: nil, details: Array(reasons.prefix(1)))
             }
-            guard ContinuousClock.now < deadline else {
-                let (state, more) = isUnhealthy ? ("healthy", "status") : ("in shape", "spec plan")
-                throw CommandError(
-                    "the cluster is not \(state) after \(Format.duration(timeout.duration))",
-                    details: reasons, hint: "'emberctl \(more)' shows more", status: .timedOut)
-            }
-            bar.show("waiting", fraction: nil, details: Array(reasons.prefix(1)))
-            // For a plan, the leader may ask all nodes.
-            try Interrupt.sleep(.milliseconds(isUnhealthy ? 100 : 250))
+            // Most waits are short. A long one polls less often, because a poll may ask all nodes.
+            let isLong = ContinuousClock.now - start > Duration.seconds(2)
+            try Interrupt.sleep(.milliseconds(isLong ? 250 : 50))
         }
     }
 
-    private func request(_ path: String, until deadline: ContinuousClock.Instant) -> APIRequest {
-        var request = APIRequest("GET", path)
-        request.isRetried = false
-        request.timeout = min(request.timeout, max(deadline - .now, .seconds(1)))
-        return request
+    private func poll(_ check: ConvergenceCheck) throws -> Outcome {
+        let firstGoal: Goal = healthy ? .health : inShape ? .shape : .convergence
+        do {
+            let cluster = try summary(for: check)
+            let isUnhealthy = healthy && cluster.health != "healthy"
+            var reasons = isUnhealthy ? cluster.failedConditions : []
+            if let nodes, cluster.nodes.alive < nodes {
+                reasons.insert("\(cluster.nodes.alive) of \(nodes) nodes are alive", at: 0)
+            }
+            if isUnhealthy || !reasons.isEmpty { return .missed(firstGoal, reasons: reasons) }
+            var plan: SpecPlanDocument?
+            if inShape { plan = try check.client.specPlan(check.request(SpecCommand.planPath)) }
+            if let plan, !plan.is_in_shape { return .missed(.shape, reasons: plan.reasons) }
+            let obstacles = try check.obstacles()
+            guard obstacles.isEmpty else { return .missed(.convergence, reasons: obstacles) }
+            // The first summary may be from before this node had applied the last changes.
+            let latest = try summary(for: check)
+            guard latest.revision == cluster.revision else {
+                return .missed(.convergence, reasons: ["the topology is still changing"])
+            }
+            return .reached(cluster, plan)
+        } catch let error as CommandError where error.status == .unavailable {
+            return .missed(firstGoal, reasons: [error.description])
+        }
     }
 
-    /// A node that lags must not call the cluster healthy, so a good verdict is read again through
-    /// the leader.
-    private func read(
-        with client: APIClient, until deadline: ContinuousClock.Instant
-    ) throws -> ClusterDocument {
-        var request = request("/v1/cluster", until: deadline)
-        let cluster: ClusterDocument = try client.send(request).decode()
-        guard cluster.health == "healthy" else {
-            // This node may be the only one that is cut off.
-            if cluster.leader_id == nil { client.demote(client.endpoint) }
-            return cluster
-        }
-        request.query["consistency"] = "linearizable"
-        return try client.send(request).decode()
+    private func summary(for check: ConvergenceCheck) throws -> ClusterDocument {
+        let cluster: ClusterDocument = try check.client.send(check.request("/v1/cluster")).decode()
+        // This node may be the only one that is cut off.
+        if cluster.leader_id == nil { check.client.demote(check.client.endpoint) }
+        return cluster
+    }
+
+    private func report(_ cluster: ClusterDocument, _ plan: SpecPlanDocument?) throws {
+        if let plan { return try options.output.print(plan) { [SpecPlanDocument.inShape] } }
+        let verdict = cluster.verdict(shardCount: cluster.serving_shard_count)
+        let line: StyledText = healthy ? verdict : "The cluster has settled."
+        try options.output.print(cluster) { [line] }
     }
 }

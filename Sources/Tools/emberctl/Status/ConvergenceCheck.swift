@@ -1,0 +1,153 @@
+// A change is acknowledged as soon as it is committed, but its effects take a moment longer: other
+// nodes apply it, new members become voters, replicas copy their data and primaries get leases. A
+// script that continues at once races with all of these. `emberctl wait` and `emberctl dev up`
+// therefore repeat this check until nothing is missing.
+
+import APIDocuments
+
+/// Finds out whether a cluster has settled. All requests go to one member, which forwards them, so
+/// the other members need not be reachable from this machine.
+struct ConvergenceCheck {
+    /// The number of learners that the leader keeps beside the voters, if it has enough members.
+    private static let standbyCount = 2
+    /// These operations change members or roles, so they count even with ``allowsOperations``.
+    private static let membershipKinds: Set<OperationKind> = [
+        .bootstrap, .join, .failover, .membership,
+    ]
+
+    let client: APIClient
+    /// No request waits much longer than this.
+    let deadline: ContinuousClock.Instant
+    /// Every member must also report the verdict `healthy`.
+    var requiresHealth = false
+    /// Members that are dead or stopped are skipped.
+    var allowsDownNodes = false
+    /// Operations on keys and slots may still be running.
+    var allowsOperations = false
+
+    /// What is still missing, as clauses. The list is empty if the cluster has settled.
+    ///
+    /// - Throws: A ``CommandError`` with the status `unavailable` if a member does not answer.
+    func obstacles() throws -> [String] {
+        do {
+            return try firstObstacles()
+        } catch let error as CommandError where error.code == .notFound {
+            return ["the members have just changed: \(error.message)"]
+        }
+    }
+
+    /// A read that is not retried, because the caller repeats the whole check.
+    func request(_ path: String, query: [String: String] = [:]) -> APIRequest {
+        var request = APIRequest("GET", path, query: query)
+        request.isRetried = false
+        request.timeout = min(request.timeout, max(deadline - .now, .seconds(1)))
+        return request
+    }
+
+    /// Returns at the first step that finds an obstacle, because the later steps depend on it.
+    private func firstObstacles() throws -> [String] {
+        // 1) The members, as of everything that was committed before this check began.
+        let topology: TopologyDocument = try get("/v1/topology", ["consistency": "linearizable"])
+        guard let leader = topology.leader_id else { return ["no leader is known"] }
+        let absences = topology.nodes.compactMap { absence(of: $0, in: topology) }
+        guard absences.isEmpty else { return absences }
+
+        // 2) The voters. The next step then shows that every member knows them.
+        let raft: RaftDocument = try get("/v1/raft", ["node_id": leader])
+        if let obstacle = try votingObstacle(in: raft, of: topology) { return [obstacle] }
+
+        // 3) Each member's own view, and each primary's links to its replicas.
+        for node in topology.nodes where node.health == "alive" {
+            let found = try obstacles(at: node, in: topology)
+            guard found.isEmpty else { return found }
+        }
+        return try topology.shards.flatMap { try missingLinks(of: $0, in: topology) }
+    }
+
+    private func absence(of node: TopologyNodeDocument, in topology: TopologyDocument) -> String? {
+        guard node.health != "alive" else { return nil }
+        let health = node.health == "left" ? "stopped" : node.health
+        let state = "\(topology.name(ofNode: node.id)) is \(health)"
+        guard allowsDownNodes, node.health != "suspect" else { return state }
+        let hasLiveReplica = topology.nodes.contains {
+            $0.shard_id == node.shard_id && $0.health == "alive"
+        }
+        guard node.role == "primary", hasLiveReplica else { return nil }
+        return "\(state), and no replica has taken over"
+    }
+
+    private func votingObstacle(
+        in raft: RaftDocument, of topology: TopologyDocument
+    ) throws -> String? {
+        guard raft.role == "leader" else { return "the leader is changing" }
+        guard !raft.is_joint else { return "the voters are changing" }
+        guard raft.applied_index >= raft.last_log_index else {
+            return "the leader has not applied all entries of its log"
+        }
+        // While members are down, there may be too few candidates for a full set of voters.
+        guard topology.nodes.allSatisfy({ $0.health == "alive" }) else { return nil }
+        let autopilot = raft.autopilot
+        guard autopilot.voter_count == autopilot.voter_target else {
+            let count = Format.count(autopilot.voter_count, "voter")
+            return "the cluster has \(count), and should have \(autopilot.voter_target)"
+        }
+        // Just after a join, the leader's target does not count the new member yet. Such a member
+        // is outside the Raft group although the group has room for it.
+        guard autopilot.standby_count < Self.standbyCount else { return nil }
+        let group = Set(raft.members.compactMap { $0.node_id })
+        for node in topology.nodes where !group.contains(node.id) {
+            let details: NodeDocument = try get("/v1/nodes/\(node.id)")
+            if details.voting != "never" { return "\(node.address) has not joined the Raft group" }
+        }
+        return nil
+    }
+
+    private func obstacles(
+        at node: TopologyNodeDocument, in topology: TopologyDocument
+    ) throws -> [String] {
+        // A member answers a linearizable read only after it has applied all committed entries.
+        let view: ClusterDocument = try get(
+            "/v1/cluster", ["node_id": node.id, "consistency": "linearizable"])
+        let operations = view.active_operations.filter { isAwaited($0) }
+        guard operations.isEmpty else {
+            return operations.map { "the \(Format.words($0.kind)) \($0.id) is still running" }
+        }
+        guard view.revision == topology.revision, view.leader_id == topology.leader_id else {
+            return ["the topology is still changing"]
+        }
+        let report: HealthReportDocument = try get("/v1/nodes/\(node.id)/health")
+        var found = report.checks.filter { !$0.is_ok && !$0.is_advisory }.map { $0.message }
+        let aliveCount = topology.nodes.count { $0.health == "alive" }
+        if view.nodes.alive != aliveCount {
+            found.append("it sees \(view.nodes.alive) nodes alive instead of \(aliveCount)")
+        }
+        if requiresHealth, view.health != "healthy" {
+            found.append(view.failedConditions.first ?? "it reports the cluster as \(view.health)")
+        }
+        return found.map { "\(node.address): \($0)" }
+    }
+
+    private func isAwaited(_ operation: ActiveOperationDocument) -> Bool {
+        guard let kind = OperationKind(rawValue: operation.kind) else { return !allowsOperations }
+        // A script that holds a maintenance would otherwise wait for itself.
+        guard kind != .maintenance else { return false }
+        return !allowsOperations || Self.membershipKinds.contains(kind)
+    }
+
+    /// After a failover or a restart, the log lists a replica as in sync before its link is up.
+    private func missingLinks(
+        of shard: ShardDocument, in topology: TopologyDocument
+    ) throws -> [String] {
+        let replicas = shard.replica_ids.filter { topology.node(withID: $0)?.health == "alive" }
+        guard !replicas.isEmpty else { return [] }
+        let links: ShardReplicationDocument = try get("/v1/shards/\(shard.id)/replication")
+        let connected = links.replicas.filter { $0.link == "connected" }.map { $0.node_id }
+        return replicas.filter { !connected.contains($0) }.map {
+            "\(topology.name(ofNode: $0)) is not connected to its primary"
+        }
+    }
+
+    private func get<T: Decodable>(_ path: String, _ query: [String: String] = [:]) throws -> T {
+        try client.send(request(path, query: query)).decode()
+    }
+}
