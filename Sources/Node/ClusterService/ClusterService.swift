@@ -29,7 +29,6 @@ package struct ClusterService: Sendable {
     /// The audit records that wait for the log. All copies of a service share them.
     package let audit = AuditBuffer()
     let compiler = LibraryCompiler()
-    let sharedPlan = SharedPlan()
     /// The terms of the client's request; see ``perform(on:_:)``.
     private(set) var context: ChangeContext?
 
@@ -54,13 +53,6 @@ package struct ClusterService: Sendable {
     package func acting(for caller: Caller) -> ClusterService {
         var service = with(nil)
         service.caller = caller
-        return service
-    }
-
-    /// The same service, but the caller keeps the role that it has shown.
-    var pinningCaller: ClusterService {
-        var service = self
-        service.caller.login = nil
         return service
     }
 

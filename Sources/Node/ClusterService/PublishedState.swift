@@ -48,7 +48,7 @@ package final class PublishedState: Sendable {
     package let content = ChangeSignal()
     /// Since when this node sees each finding.
     let findings = FindingHistory()
-    /// The plans for the spec that findings and metrics show.
+    /// The latest plans for the spec.
     let plans = PlanCache()
     /// The changes of functions that clients have sent to this node.
     let answeredChanges = AnsweredChanges()

@@ -139,7 +139,7 @@ import Testing
     }
 
     @Test func `one reader plans at a time, and new views wait for a pause`() {
-        let shared = SharedPlan()
+        let shared = PlanCache()
         func action(_ generation: UInt64, at milliseconds: Int) -> String {
             switch shared.request(generation, at: .zero.advanced(by: .milliseconds(milliseconds))) {
             case .use: "use"

@@ -43,16 +43,16 @@ extension ClusterService {
         guard try await linearizableView().state.automation.spec != nil else { return nil }
         let generation = published.content.generation
         while !Task.isCancelled, !published.isClosed {
-            switch sharedPlan.request(generation, at: now()) {
+            switch published.plans.request(generation, at: now()) {
             case .use(let reading): return await namingHotKeys(in: reading)
             case .wait: await control.sleep(for: Self.planPollInterval)
-            case .plan: return await namingHotKeys(in: makeSharedPlan())
+            case .plan: return await namingHotKeys(in: planForReaders())
             }
         }
         throw .notReady("the request has ended before its plan")
     }
 
-    private func makeSharedPlan() async -> SpecReading? {
+    private func planForReaders() async -> SpecReading? {
         let generation = published.content.generation
         let view = view
         var reading: SpecReading?
@@ -60,7 +60,7 @@ extension ClusterService {
             reading = SpecReading(plan: await plan(for: spec, in: view), view: view)
         }
         // A cancelled task has not waited for the answers of the nodes.
-        sharedPlan.finish(Task.isCancelled ? nil : reading, of: generation, at: now())
+        published.plans.finish(Task.isCancelled ? nil : reading, of: generation, at: now())
         return reading
     }
 

@@ -1,56 +1,92 @@
-// Findings and metrics show the plan for the cluster's spec. They must not plan for each request,
-// and must not wait for other nodes. Nothing here decides a step.
+// Findings, metrics and clients all read the plan for the cluster's spec. Planning may ask every
+// node for its memory use, so these readers share recent plans. Nothing here decides a step.
 
 package import ClusterEngine
 import EmberCluster
 import RaftConsensus
 import Synchronization
 
+/// The plan of a cluster's spec, and the view that it was made for.
+package struct SpecReading: Sendable {
+    package let plan: ClusterPlan
+    package let view: ClusterView
+}
+
 /// The latest plans of this node. Any thread may call it.
+///
+/// Findings and metrics must not wait for other nodes, so they take a local plan or the leader's
+/// last one. A client can wait, and never gets a plan that is older than its request's view.
 final class PlanCache: Sendable {
-    private struct Entry {
-        let plan: ClusterPlan
-        let view: ClusterView
-        let time: Instant
+    /// What a client's request for the plan does next.
+    enum Action {
+        case use(SpecReading)
+        /// Another request is planning, or has just done so for an older view.
+        case wait
+        /// The caller makes a plan, and then calls ``PlanCache/finish(_:of:at:)``.
+        case plan
     }
 
-    /// Waits run out while the view stays the same.
-    private static let localAgeLimit = Duration.seconds(1)
+    private struct Entry {
+        var reading: SpecReading?
+        var time: Instant?
+
+        func isYounger(than limit: Duration, at now: Instant) -> Bool {
+            guard let time else { return false }
+            return time.duration(to: now) < limit
+        }
+
+        func recent(within limit: Duration, at now: Instant) -> SpecReading? {
+            isYounger(than: limit, at: now) ? reading : nil
+        }
+    }
+
+    private struct State {
+        var local = Entry()
+        var ofLeader = Entry()
+        var ofClients = Entry()
+        /// Of ``PublishedState/content``, before the view of `ofClients` was taken.
+        var generation: UInt64 = 0
+        var isPlanning = false
+    }
+
+    /// Waits run out and the load changes even while the view stays the same.
+    private static let ageLimit = Duration.seconds(1)
+    /// The pause between two plans for clients, in a cluster that keeps changing.
+    private static let pause = Duration.milliseconds(200)
     /// A leader that takes no steps plans only for the findings. Each plan may ask all nodes.
     private static let refreshInterval = Duration.seconds(10)
     /// Beyond the interval and the time that silent nodes can add to it.
     private static let leaderAgeLimit = Duration.seconds(60)
 
-    private let local = Mutex<Entry?>(nil)
-    private let ofLeader = Mutex<Entry?>(nil)
+    private let state = Mutex(State())
+
+    // MARK: Findings and metrics
 
     /// The plan that follows from the view alone, without the nodes' readings; nil without a spec.
     func localPlan(in view: ClusterView, at now: Instant) -> ClusterPlan? {
         guard let spec = view.state.automation.spec, !view.isStale else {
-            local.withLock { $0 = nil }
+            state.withLock { $0.local = Entry() }
             return nil
         }
-        if let known = local.withLock({ $0 }), known.time.duration(to: now) < Self.localAgeLimit,
-            known.view.hasSameContent(as: view)
-        {
-            return known.plan
-        }
+        let known = state.withLock { $0.local.recent(within: Self.ageLimit, at: now) }
+        if let known, known.view.hasSameContent(as: view) { return known.plan }
         // Two threads may both get here, which does no harm.
-        let plan = ClusterPlan(for: spec, in: view, at: now)
-        local.withLock { $0 = Entry(plan: plan, view: view, time: now) }
-        return plan
+        let reading = SpecReading(plan: ClusterPlan(for: spec, in: view, at: now), view: view)
+        state.withLock { $0.local = Entry(reading: reading, time: now) }
+        return reading.plan
     }
 
     /// Whether the last local plan waits for a member, so that time alone can change it.
     var awaitsMember: Bool {
-        local.withLock { $0?.plan.obstacles ?? [] }.contains {
+        state.withLock { $0.local.reading?.plan.obstacles ?? [] }.contains {
             $0.code == .waiting && $0.goal == .copies
         }
     }
 
     /// Keeps a plan that this node has made as the leader, with the nodes' readings.
     func record(_ plan: ClusterPlan, in view: ClusterView, at now: Instant) {
-        ofLeader.withLock { $0 = Entry(plan: plan, view: view, time: now) }
+        let reading = SpecReading(plan: plan, view: view)
+        state.withLock { $0.ofLeader = Entry(reading: reading, time: now) }
     }
 
     /// The recorded plan, while the term and the spec are the same.
@@ -66,12 +102,37 @@ final class PlanCache: Sendable {
     private func recorded(
         in view: ClusterView, at now: Instant, within limit: Duration
     ) -> ClusterPlan? {
-        guard view.raft.role == .leader, let known = ofLeader.withLock({ $0 }),
+        guard view.raft.role == .leader,
+            let known = state.withLock({ $0.ofLeader.recent(within: limit, at: now) }),
             known.view.state.id == view.state.id, known.view.raft.term == view.raft.term,
-            known.view.state.automation.specRevision == view.state.automation.specRevision,
-            known.time.duration(to: now) < limit
+            known.view.state.automation.specRevision == view.state.automation.specRevision
         else { return nil }
         return known.plan
+    }
+
+    // MARK: Clients
+
+    /// Lets one request plan at a time, with a pause after each plan.
+    ///
+    /// - Parameter generation: The plan must be for a view that is at least as new.
+    func request(_ generation: UInt64, at now: Instant) -> Action {
+        state.withLock { state in
+            let known = state.ofClients.recent(within: Self.ageLimit, at: now)
+            if let known, state.generation >= generation { return .use(known) }
+            let isPausing = state.ofClients.isYounger(than: Self.pause, at: now)
+            if state.isPlanning || isPausing { return .wait }
+            state.isPlanning = true
+            return .plan
+        }
+    }
+
+    /// - Parameter reading: Nil if there is nothing to share.
+    func finish(_ reading: SpecReading?, of generation: UInt64, at now: Instant) {
+        state.withLock { state in
+            state.ofClients = Entry(reading: reading, time: now)
+            state.generation = generation
+            state.isPlanning = false
+        }
     }
 }
 
