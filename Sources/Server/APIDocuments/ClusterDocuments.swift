@@ -208,14 +208,6 @@ public struct ClusterManifestDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// Request: a snapshot, and the nodes that are to have its layout.
-public struct RestoreRequestDocument: Codable, Hashable, Sendable {
-    /// As `GET /v1/raft/snapshot` has returned it. It has no keys.
-    public var snapshot: SnapshotDocument
-    /// One for each shard of the snapshot that has slots.
-    public var nodes: [NodeTargetDocument]
-}
-
 /// The committed state, to be kept as it is.
 public struct SnapshotDocument: Codable, Hashable, Sendable {
     /// The cluster that it was taken of.

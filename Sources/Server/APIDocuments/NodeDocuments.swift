@@ -98,7 +98,7 @@ public struct NodeTargetDocument: Codable, Hashable, Sendable {
     /// Where it is not 10,000 above the port in `address`.
     public var bus_port: Int?
 
-    /// An item of `nodes` in a bootstrap or a restore.
+    /// An item of `nodes` in a bootstrap.
     public init(address: String, bus_port: Int? = nil) {
         self.address = address
         self.bus_port = bus_port

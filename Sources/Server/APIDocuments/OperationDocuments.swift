@@ -1,7 +1,6 @@
 /// A kind of operation.
 public enum OperationKind: String, Hashable, Sendable, CaseIterable {
     case bootstrap
-    case restore
     case join
     case failover
     case migration
@@ -133,8 +132,6 @@ extension OperationDetails {
 public struct OperationRequestDocument: Codable, Hashable, Sendable {
     /// The body of `POST /v1/cluster/bootstrap`.
     public var bootstrap: ClusterManifestDocument?
-    /// The body of `POST /v1/cluster/restore`, without the snapshot.
-    public var restore: ClusterManifestDocument?
     /// The body of `POST /v1/nodes`.
     public var join: NodeAdditionDocument?
     /// The body of `POST /v1/failovers`.

@@ -51,7 +51,7 @@ import WireCodec
         #expect(cluster.runUntilAssigned(0..<3), "\(cluster.trace)")
         #expect(cluster.runUntilAssigned([cluster.addNode()]))
         let state = try #require(cluster.state(3))
-        #expect(state.hasDatabases && state.layout == [.all])
+        #expect(state.hasDatabases && state.slots.runs.map(\.range) == [.all])
         #expect(state.nodes.count { state.isSpare($0.id) } == 2)
         cluster.settings.forming.keyspace = .slots
         let other = cluster.addNode()

@@ -7,7 +7,7 @@ extension VirtualCluster {
     /// A cluster bootstrapped by its job, with all slots assigned.
     static func bootstrapped(
         _ count: Int, seed: UInt64, settings: EngineSettings = .brisk, zones: [String] = [],
-        layout: [SlotSet] = [], old: Set<Int> = [], at location: SourceLocation = #_sourceLocation
+        old: Set<Int> = [], at location: SourceLocation = #_sourceLocation
     ) -> VirtualCluster {
         let cluster = VirtualCluster(
             nodes: count, seed: seed, settings: settings, zones: zones, old: old)
@@ -17,7 +17,7 @@ extension VirtualCluster {
                 JoinTarget(
                     host: $0.address.host, respPort: $0.address.respPort,
                     busPort: $0.address.busPort)
-            }, layout: layout)
+            })
         let job = Job(
             id: JobID(high: 1, low: seed), kind: .bootstrap(manifest), createdAt: 0,
             createdBy: "test")

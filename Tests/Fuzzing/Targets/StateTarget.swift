@@ -25,7 +25,6 @@ enum StateTarget: FuzzTarget {
             guard (try? ClusterBackup(state).state()) == state.withoutRequests else {
                 throw Flaw("\(bytes) does not come back")
             }
-            _ = state.layout
             change(state, &draw, &random)
             start(from: state, &draw, &random)
         }

@@ -6,12 +6,6 @@ import Testing
 @Suite struct BackupTests {
     private let state = ViewDraft.two.state
 
-    private func targets(_ count: Int) -> [JoinTarget] {
-        (0..<count).map {
-            JoinTarget(host: "10.0.0.\($0)", respPort: 7_000, busPort: 17_000)
-        }
-    }
-
     @Test func `what was kept comes back whole`() throws {
         let backup = ClusterBackup(state)
         #expect(backup.cluster == state.id)
@@ -39,18 +33,6 @@ import Testing
                 Issue.record("\(error) for \(pointer)")
                 continue
             }
-        }
-    }
-
-    @Test func `a manifest has the layout of the old cluster, one node for each shard`() throws {
-        let layout = state.layout
-        let backup = ClusterBackup(state)
-        let manifest = try ClusterService.manifest(
-            restoring: backup.state(), on: targets(layout.count))
-        #expect(manifest.slots == layout)
-        #expect(manifest.nodes == targets(layout.count))
-        #expect(throws: ClusterError.self) {
-            try ClusterService.manifest(restoring: backup.state(), on: targets(layout.count + 1))
         }
     }
 }

@@ -21,7 +21,7 @@ private let documents: [String: any (Codable & Hashable & Sendable).Type] = [
     "Event": EventDocument.self, "Problem": ProblemDocument.self,
     "FindingList": FindingListDocument.self, "Index": IndexDocument.self,
     "NodeAddition": NodeAdditionDocument.self,
-    "ClusterManifest": ClusterManifestDocument.self, "RestoreRequest": RestoreRequestDocument.self,
+    "ClusterManifest": ClusterManifestDocument.self,
     "SlotAssignments": SlotAssignmentsDocument.self, "Voting": VotingDocument.self,
     "LeaderTransfer": LeaderTransferDocument.self, "FeatureLevel": FeatureLevelDocument.self,
     "FeatureLevelRequest": FeatureLevelRequestDocument.self,

@@ -23,7 +23,7 @@ import Testing
         membership: Membership, reason: String
     ) async throws {
         let own = [
-            "/v1/cluster", "/v1/cluster/problems", "/v1/cluster/bootstrap", "/v1/cluster/restore",
+            "/v1/cluster", "/v1/cluster/problems", "/v1/cluster/bootstrap",
             "/v1/cluster/join", "/v1/topology", "/v1/shards", "/v1/whoami",
         ]
         let ownPrefixes = [

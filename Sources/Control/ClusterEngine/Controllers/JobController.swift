@@ -174,9 +174,7 @@ struct JobController: Sendable {
         guard manifest.keyspace == .slots else {
             return [.setPhase("assigning slots"), .layOutDatabases(groups[0][0].id)]
         }
-        let assignments = zip(shards, manifest.slots).filter { !$1.isEmpty }.map {
-            SlotAssignment(shard: $0, slots: $1)
-        }
+        let assignments = zip(shards, manifest.slots).map { SlotAssignment(shard: $0, slots: $1) }
         return [.setPhase("assigning slots"), .assign(assignments)]
     }
 

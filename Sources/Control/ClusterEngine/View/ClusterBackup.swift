@@ -52,14 +52,6 @@ package struct ClusterBackup: Hashable, Sendable {
 }
 
 extension ClusterState {
-    /// The slots of each shard that has some, by shard id. A cluster that is made after this one
-    /// needs them.
-    package var layout: [SlotSet] {
-        shards.map { slots.slots(of: $0.id) }.filter { !$0.isEmpty }
-    }
-}
-
-extension ClusterState {
     /// The state without the audit and the idempotency keys.
     package var withoutRequests: ClusterState {
         var state = self

@@ -72,15 +72,10 @@ extension Job.Kind: WireCodable {
             writer.list(manifest.nodes)
             writer.varint(UInt64(manifest.replicasPerShard))
             writer.bool(manifest.writesSpec)
-            writer.bool(!manifest.layout.isEmpty)
-        case .bootstrap(let manifest) where manifest.replicasPerShard > 0 || manifest.writesSpec:
-            writer.uint8(manifest.writesSpec ? 64 : 63)
+        case .bootstrap(let manifest):
+            writer.uint8(manifest.writesSpec ? 64 : 0)
             writer.list(manifest.nodes)
             writer.varint(UInt64(manifest.replicasPerShard))
-        case .bootstrap(let manifest):
-            writer.uint8(0)
-            writer.list(manifest.nodes)
-            writer.list(manifest.layout)
         case .join(let target) where target.replicaOf != nil:
             writer.uint8(target.takesOverAddress ? 21 : 20)
             writer.value(target)
@@ -106,14 +101,7 @@ extension Job.Kind: WireCodable {
 
     package init(from reader: inout WireReader) throws(WireError) {
         switch try reader.uint8("job kind") {
-        case 0:
-            let nodes: [JoinTarget] = try reader.list(
-                "nodes", limit: BootstrapManifest.nodeLimit)
-            let layout: [SlotSet] = try reader.list("layout", limit: nodes.count)
-            guard layout.isEmpty || layout.count == nodes.count else {
-                throw reader.error("layout", .malformed("not one set for each node"))
-            }
-            self = .bootstrap(BootstrapManifest(nodes: nodes, layout: layout))
+        case 0: self = .bootstrap(try reader.manifest(writesSpec: false))
         case 1: self = .join(try reader.value())
         case 2: self = .join(try reader.value(as: JoinTarget.self).takingOverAddress)
         case 3: self = .failover(try reader.value())
@@ -137,7 +125,6 @@ extension Job.Kind: WireCodable {
             var target: JoinTarget = try reader.value()
             target.replicaOf = try reader.value(as: ShardID.self)
             self = .join(kind == 21 ? target.takingOverAddress : target)
-        case 63: self = .bootstrap(try reader.manifest(writesSpec: false))
         case 64: self = .bootstrap(try reader.manifest(writesSpec: true))
         case 65: self = .bootstrap(try reader.manifestOfDatabases())
         case let kind: throw reader.error("job kind", .unknownKind(UInt64(kind)))
@@ -146,11 +133,10 @@ extension Job.Kind: WireCodable {
 }
 
 extension WireReader {
-    /// Reads a manifest that has replicas or a spec, and so no layout.
     fileprivate mutating func manifest(writesSpec: Bool) throws(WireError) -> BootstrapManifest {
         let nodes: [JoinTarget] = try list("nodes", limit: BootstrapManifest.nodeLimit)
         let replicas = try number("replicas", limit: Shard.replicaLimit)
-        guard replicas > 0 || writesSpec, nodes.count % (replicas + 1) == 0 else {
+        guard nodes.count % (replicas + 1) == 0 else {
             throw error("replicas", .malformed("the nodes make no whole shards"))
         }
         return BootstrapManifest(nodes: nodes, replicasPerShard: replicas, writesSpec: writesSpec)
@@ -160,13 +146,11 @@ extension WireReader {
         let nodes: [JoinTarget] = try list("nodes", limit: BootstrapManifest.nodeLimit)
         let replicas = try number("replicas", limit: Shard.replicaLimit)
         let writesSpec = try bool("writes spec")
-        let hasLayout = try bool("has layout")
-        guard nodes.count > replicas, !hasLayout || nodes.count == 1 && !writesSpec else {
+        guard nodes.count > replicas else {
             throw error("replicas", .malformed("the nodes make no shard"))
         }
         return BootstrapManifest(
-            nodes: nodes, layout: hasLayout ? [.all] : [], replicasPerShard: replicas,
-            writesSpec: writesSpec, keyspace: .databases)
+            nodes: nodes, replicasPerShard: replicas, writesSpec: writesSpec, keyspace: .databases)
     }
 }
 

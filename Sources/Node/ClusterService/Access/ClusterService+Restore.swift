@@ -2,64 +2,6 @@ import ClusterEngine
 package import EmberCluster
 
 extension ClusterService {
-    /// Takes over the functions, users, tokens and the number of databases of a backup, and then
-    /// forms the cluster. Once that job is there, a repeated request changes none: a deleted one
-    /// must not come back.
-    ///
-    /// - Parameter timeout: How long to wait for the job's end.
-    /// - Throws: ``ClusterError/blocked(_:)`` if the backup has credentials, and this node has no
-    ///   cluster secret.
-    package func restore(
-        _ backup: ClusterState, as manifest: BootstrapManifest, createdBy author: String,
-        waiting timeout: Duration
-    ) async throws -> PlannedChange<Job> {
-        try authorize(.admin)
-        if backup.access.hasCredentials { try requireClusterSecret() }
-        // The users of the backup may lock the caller out, and the job must still begin.
-        let service = pinningCaller
-        let takeovers = try await takeovers(of: backup)
-        let job = try await service.submit(
-            .bootstrap(manifest), createdBy: author, waiting: timeout)
-        guard !takeovers.isEmpty, receipt == nil, let planOfJob = job.plan else { return job }
-        return PlannedChange { view throws(ClusterError) in
-            var whole = try await planOfJob(view)
-            let isFormed = view.state.jobs.contains(where: \.formsCluster)
-            for takeover in takeovers.reversed() where !isFormed {
-                let first = try Self.plan(entry: takeover, in: view)
-                whole.steps = first.steps + whole.steps
-                whole.blockers = first.blockers + whole.blockers
-            }
-            return whole
-        } commit: { () throws(ClusterError) in
-            let view = try await planningView()
-            let plan = try Self.planBootstrap(
-                manifest, idempotencyKey: context?.key?.text, in: view)
-            if plan.blockers.isEmpty, !view.state.jobs.contains(where: \.formsCluster) {
-                for takeover in takeovers { try await service.unconditional.commit(takeover) }
-            }
-            return try await job.commit()
-        }
-    }
-
-    private func takeovers(of backup: ClusterState) async throws(ClusterError) -> [ClusterCommand] {
-        var commands: [ClusterCommand] = []
-        if backup.hasDatabases {
-            commands.append(
-                .configure(SettingsChange(\.databaseCount, backup.settings.databaseCount)))
-        }
-        let sources = backup.functions.libraries.map(\.code)
-        if !sources.isEmpty {
-            let libraries = try await compile(sources, .replace, for: stableState().functions)
-            commands.append(.changeFunctions(.load(libraries, .replace)))
-        }
-        if !backup.access.users.isEmpty {
-            commands.append(
-                .changeAccess(.restore(backup.access.users.elements, backup.access.tokens.elements))
-            )
-        }
-        return commands
-    }
-
     /// Takes over the users and tokens of a backup in a cluster that is formed. They replace those
     /// of the same name. The caller stays an admin, and the cluster is closed afterwards if it is
     /// now, or if the backup's was.

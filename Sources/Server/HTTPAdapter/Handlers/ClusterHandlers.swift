@@ -1,5 +1,5 @@
-// `/v1/cluster`: the summary of the whole cluster, its creation from a manifest or a backup, and
-// its feature level.
+// `/v1/cluster`: the summary of the whole cluster, its creation from a manifest, and its feature
+// level.
 
 import APIDocuments
 import ClusterEngine
@@ -19,14 +19,6 @@ extension ControlHandlers {
     func bootstrapCluster(_ request: HTTPRequest) async throws -> Change {
         let manifest = try request.json(ClusterManifestDocument.self).manifest(service)
         return try await submit(.bootstrap(manifest), by: request)
-    }
-
-    func restoreCluster(_ request: HTTPRequest) async throws -> Change {
-        let wait = try wait(request.query("wait"))
-        let (state, manifest) = try request.json(RestoreRequestDocument.self).contents(service)
-        return try await service.restore(
-            state, as: manifest, createdBy: origin(of: request), waiting: wait
-        ).replying(accepted)
     }
 
     func getFeatureLevel(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
@@ -68,16 +60,6 @@ extension ClusterManifestDocument {
             ClusterService.manifest(
                 of: targets, replicasPerShard: replicas_per_shard, writesSpec: write_spec ?? true,
                 keyspace: kind))
-    }
-}
-
-extension RestoreRequestDocument {
-    fileprivate func contents(
-        _ service: ClusterService
-    ) throws(Problem) -> (ClusterState, BootstrapManifest) {
-        let targets = try nodes.targets(service)
-        let state = try snapshot.restoredState
-        return (state, try validated(ClusterService.manifest(restoring: state, on: targets)))
     }
 }
 
@@ -132,19 +114,14 @@ extension NodeCountsDocument {
 }
 
 extension BootstrapManifest: DocumentedJob {
-    func kindName(of job: Job) -> OperationKind { layout.isEmpty ? .bootstrap : .restore }
+    func kindName(of job: Job) -> OperationKind { .bootstrap }
 
     func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
-        let body = ClusterManifestDocument(
+        document.request?.bootstrap = ClusterManifestDocument(
             nodes: nodes.map(NodeTargetDocument.init),
             replicas_per_shard: replicasPerShard > 0 || keyspace == .databases
                 ? replicasPerShard : nil,
             write_spec: writesSpec ? nil : false, keyspace: keyspace == .slots ? nil : "\(keyspace)"
         )
-        if layout.isEmpty {
-            document.request?.bootstrap = body
-        } else {
-            document.request?.restore = body
-        }
     }
 }

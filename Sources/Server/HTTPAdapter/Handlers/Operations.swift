@@ -107,7 +107,7 @@ extension Job {
     /// Its path in the collection of its kind, if there is one.
     var location: String {
         switch kindName {
-        case .bootstrap, .restore, .join, .membership, .plan, .backup, .verification:
+        case .bootstrap, .join, .membership, .plan, .backup, .verification:
             "/v1/operations/\(id)"
         case .keyRestore: "/v1/restores/\(id)"
         case .failover, .migration, .rebalance, .drain, .keyImport, .keyOperation, .maintenance:

@@ -1,5 +1,5 @@
-// The backup of the cluster's layout, as JSON that `POST /v1/cluster/restore` reads again. It has
-// no keys, but the hashes of passwords and tokens, so only admins get it.
+// The cluster's state as JSON, from which users and functions can be restored. It has no keys, but
+// it has the hashes of passwords and tokens, so only admins get it.
 
 import APIDocuments
 import ClusterEngine

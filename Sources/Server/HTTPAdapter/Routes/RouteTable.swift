@@ -54,10 +54,6 @@ extension ControlHandlers {
                 .change(Self.bootstrapCluster, of: .topology, body: .json()),
                 [.waits, .standalone]),
             Row(
-                .post, "/v1/cluster/restore", "restoreCluster", .admin,
-                .change(Self.restoreCluster, of: .topology, body: .snapshot),
-                [.waits, .standalone]),
-            Row(
                 .get, "/v1/discovery/prometheus", "getScrapeTargets", .viewer,
                 .now(getScrapeTargets)),
             Row(
