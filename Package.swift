@@ -118,6 +118,7 @@ let platform: [Target] = [
     Layer.platform.target("TransportSecurity", ["EmberCluster", "HostSystem", "CGnuTLS", nioCore]),
     Layer.platform.target(
         "HTTPServer", ["EmberCluster", "HostSystem", "TransportSecurity", "CMicrohttpd"]),
+    Layer.platform.target("CurlClient", ["EmberCluster", "CCurl"]),
     Layer.platform.target("JSONCoding", ["HostSystem", "CJansson", "CSodium"]),
 
     Layer.platform.tests("HostSystemTests", ["EmberCluster", "HostSystem", nioCore, nioPosix]),
@@ -301,7 +302,7 @@ let server: [Target] = [
     Layer.server.target(
         "ObjectStorage",
         [
-            "EmberCluster", "KeyArchive", "HostSystem", "BusSecurity", "JSONCoding", "CCurl",
+            "EmberCluster", "KeyArchive", "HostSystem", "BusSecurity", "JSONCoding", "CurlClient",
             "CGnuTLS", "CZstd",
         ]),
     Layer.server.executable(
@@ -377,7 +378,8 @@ let tools: [Target] = [
     Layer.tools.executable(
         "emberctl",
         [
-            "EmberCluster", "HostSystem", "JSONCoding", "APIDocuments", "CCurl", argumentParser,
+            "EmberCluster", "HostSystem", "JSONCoding", "APIDocuments", "CurlClient",
+            argumentParser,
             "RDBFormat", "KeyBackup", "CGnuTLS", "CYAML", "KeyArchive", "ObjectStorage",
             "WireCodec",
         ], settings: [unoptimized]),
@@ -476,7 +478,7 @@ if Context.environment["EMBER_SHARED_BUILD"] == "1" {
     // Optimizing them would cost more build time than it saves in the tests.
     let unoptimizedModules: Set = [
         "JSONCoding", "HTTPServer", "APIDocuments", "HTTPAdapter", "ClusterService",
-        "ObjectStorage", "ember-sim",
+        "CurlClient", "ObjectStorage", "ember-sim",
     ]
     for target in package.targets {
         target.swiftSettings?.append(.unsafeFlags(["-enable-testing"]))

@@ -71,6 +71,7 @@ enum ImportRules {
             "EmberCluster", "HostSystem", "TransportSecurity", "CMicrohttpd", "Glibc",
             "Synchronization",
         ],
+        "CurlClient": ["EmberCluster", "CCurl", "Glibc", "Synchronization"],
         "JSONCoding": ["HostSystem", "CJansson", "CSodium", "Glibc"],
         // Clients use the documents too, so these know neither a server nor a coder.
         "APIDocuments": ["EmberCluster", "HostSystem"],
@@ -100,7 +101,7 @@ enum ImportRules {
             "TransportSecurity", "RDBFormat",
         ],
         "ObjectStorage": [
-            "EmberCluster", "KeyArchive", "HostSystem", "BusSecurity", "JSONCoding", "CCurl",
+            "EmberCluster", "KeyArchive", "HostSystem", "BusSecurity", "JSONCoding", "CurlClient",
             "CGnuTLS", "CZstd", "Dispatch", "Glibc", "Synchronization",
         ],
         "BusSecurity": ["EmberCluster", "CSodium"],
@@ -115,7 +116,8 @@ enum ImportRules {
 
         // A client of the REST API. It knows the documents, and nothing of a node's insides.
         "emberctl": [
-            "EmberCluster", "HostSystem", "JSONCoding", "APIDocuments", "CCurl", "ArgumentParser",
+            "EmberCluster", "HostSystem", "JSONCoding", "APIDocuments", "CurlClient",
+            "ArgumentParser",
             "FoundationEssentials", "Glibc", "Synchronization", "RDBFormat", "KeyBackup", "CGnuTLS",
             "CYAML", "KeyArchive", "ObjectStorage", "WireCodec", "Dispatch",
         ],

@@ -52,13 +52,6 @@ private final class MemoryBackup: SavedBackup {
 struct BackupUploadTests {
     private let backup = MemoryBackup()
 
-    private func bytes(at offset: Int, of upload: BackupUpload) throws -> [UInt8] {
-        let piece = try upload.piece(at: offset)
-        var bytes = [UInt8](repeating: 0, count: piece.length)
-        #expect(try bytes.withUnsafeMutableBytes { try piece.read(0, $0) } == piece.length)
-        return bytes
-    }
-
     @Test func `an upload goes on at any offset, forward and back`() throws {
         let upload = try BackupUpload(verifying: backup, slots: .all)
         let all = backup.contents.reduce([], +)
@@ -66,7 +59,7 @@ struct BackupUploadTests {
         #expect(upload.document.byte_count == all.count)
         for offset in [3_000_000, 0, 0, 17, border, border - 1, all.count - 1, 1_000, border + 5] {
             let expected = Array(all[offset...].prefix(UploadDocument.pieceByteLimit))
-            let isSame = try bytes(at: offset, of: upload) == expected
+            let isSame = try upload.piece(at: offset) == expected
             #expect(isSame, "at \(offset)")
         }
     }

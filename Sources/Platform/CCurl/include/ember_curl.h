@@ -21,7 +21,7 @@ void ember_curl_set_offset(CURL *curl, CURLoption option, long value);
 /// libcurl copies the string.
 void ember_curl_set_string(CURL *curl, CURLoption option, const char *value);
 void ember_curl_set_pointer(CURL *curl, CURLoption option, const void *value);
-/// The callbacks for the body, the header and the upload have the same type.
+/// The callbacks for the body and the header have the same type.
 void ember_curl_set_callback(CURL *curl, CURLoption option, curl_write_callback callback);
 void ember_curl_set_progress(CURL *curl, curl_xferinfo_callback callback);
 /// libcurl calls it before each time that it sends the request.

@@ -2,6 +2,7 @@
 // shared files, the container's agent, the machine's metadata (IMDSv2). See "AWS SDKs and Tools
 // Reference Guide", "Standardized credential providers".
 
+import CurlClient
 import EmberCluster
 import HostSystem
 import JSONCoding
@@ -162,7 +163,7 @@ final class CredentialChain: Sendable {
         guard Self.isSafeForAgent(url) else {
             throw .unavailable("AWS_CONTAINER_CREDENTIALS_FULL_URI needs https, or a local address")
         }
-        var request = HTTPRequest(url: url, stallSeconds: 2)
+        var request = HTTPRequest(url: url, stallTimeout: .seconds(2))
         request.headers["Authorization"] =
             try environment["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"].map(AWSEnvironment.read)?
             .trimmed ?? environment["AWS_CONTAINER_AUTHORIZATION_TOKEN"]
@@ -189,12 +190,13 @@ final class CredentialChain: Sendable {
         let source = "the machine's metadata service"
         let opening = HTTPRequest(
             method: "PUT", url: "\(base)/api/token",
-            headers: ["X-aws-ec2-metadata-token-ttl-seconds": "60"], body: [], stallSeconds: 1)
+            headers: ["X-aws-ec2-metadata-token-ttl-seconds": "60"], body: [],
+            stallTimeout: .seconds(1))
         guard let token = try? fetch(opening, from: source, for: call) else { throw none }
         var request = HTTPRequest(
             url: "\(base)/meta-data/iam/security-credentials/",
             headers: ["X-aws-ec2-metadata-token": String(decoding: token.body, as: UTF8.self)],
-            stallSeconds: 2)
+            stallTimeout: .seconds(2))
         guard let roles = try? fetch(request, from: source, for: call) else { throw none }
         request.url += String(decoding: roles.body, as: UTF8.self).prefix { !$0.isWhitespace }
         return try fetchDocument(request, from: source, for: call)
@@ -223,7 +225,7 @@ final class CredentialChain: Sendable {
         _ request: HTTPRequest, from source: String, for call: BlockingCalls.Call
     ) throws(ArchiveError) -> HTTPReply {
         let reply: HTTPReply
-        do { reply = try http.perform(request, for: call) } catch {
+        do { reply = try http.perform(request, isCancelled: { call.isAbandoned }) } catch {
             throw .unavailable("no credentials come from \(source): \(error.reason)")
         }
         guard reply.isSuccess else {

@@ -1,6 +1,7 @@
 // One request to a bucket: its signature, its retries, and the advice for its errors.
 
 import CGnuTLS
+import CurlClient
 import EmberCluster
 import Glibc
 import KeyArchive
@@ -75,9 +76,11 @@ final class S3Client: Sendable {
         while true {
             number += 1
             var signed = unsigned
-            signed.signer = (keys, address.region)
+            signed.signer = (id: keys.id, secret: keys.secret, region: address.region)
             signed.headers["x-amz-security-token"] = keys.token
-            let result = Result { () throws(HTTPFailure) in try http.perform(signed, for: call) }
+            let result = Result { () throws(HTTPFailure) in
+                try http.perform(signed, isCancelled: { call.isAbandoned })
+            }
             switch result {
             case .failure(let failure):
                 guard failure.isTransient, number < Self.attemptLimit else {
@@ -113,7 +116,7 @@ final class S3Client: Sendable {
         // No byte seems to move while the kernel sends what it has taken, up to 4 MB.
         let draining = Duration.seconds(min(body.count, 4 << 20) / Self.slowestRate)
         let stallTime = settings.stallTime + request.extraTime + draining
-        prepared.stallSeconds = max(1, Int(stallTime.components.seconds))
+        prepared.stallTimeout = max(.seconds(1), stallTime)
         // libcurl before 8.0 does not add this header. The server checks the body by it.
         var hash = [UInt8](repeating: 0, count: 32)
         let status = gnutls_hash_fast(GNUTLS_DIG_SHA256, body, body.count, &hash)

@@ -1,6 +1,7 @@
 // Objects in a bucket of S3, or of a server like it. It uses only the calls that all of them have.
 // See the "Amazon S3 API Reference".
 
+import CurlClient
 import EmberCluster
 import HostSystem
 package import KeyArchive

@@ -1,5 +1,7 @@
 // The little that S3 needs of URLs and of XML.
 
+import CurlClient
+
 extension StringProtocol {
     /// Without the white space at both ends.
     var trimmed: String {

@@ -17,7 +17,7 @@ extension APIClient {
             startThread { [credentials] in
                 var request = APIRequest("GET", "/v1/cluster")
                 request.timeout = .seconds(1)
-                let reply = try? HTTPConnection().perform(
+                let reply = try? Transport().perform(
                     request, at: endpoint, as: credentials, download: nil)
                 guard let cluster = try? reply?.decode(ClusterDocument.self),
                     cluster.node_count > 1 || cluster.slots_assigned > 0

@@ -19,18 +19,22 @@ final class APIClient: Sendable {
         var verified: Endpoint?
         /// A node that ``topology()`` does not add to the endpoints.
         var avoidedNodeID: String?
-        var idle: [HTTPConnection] = []
     }
 
     let credentials: Credentials
     /// For how long a request is repeated.
     let retryTimeout: Duration
     private let state: Mutex<State>
+    private let transport: Transport
 
-    init(endpoints: [Endpoint], credentials: Credentials, retryTimeout: Duration) {
+    init(
+        endpoints: [Endpoint], credentials: Credentials, retryTimeout: Duration,
+        transport: Transport = Transport()
+    ) {
         precondition(!endpoints.isEmpty, "a client without endpoints")
         self.credentials = credentials
         self.retryTimeout = retryTimeout
+        self.transport = transport
         state = Mutex(State(endpoints: endpoints))
     }
 
@@ -44,14 +48,10 @@ final class APIClient: Sendable {
 
     /// A client with the same credentials that talks to one node only.
     func pinned(to endpoint: Endpoint, retryTimeout: Duration? = nil) -> APIClient {
-        let client = APIClient(
+        // Sharing the open connections saves a TLS handshake.
+        APIClient(
             endpoints: [endpoint], credentials: credentials,
-            retryTimeout: retryTimeout ?? self.retryTimeout)
-        // It takes an open connection along, which saves a TLS handshake.
-        if let connection = state.withLock({ $0.idle.popLast() }) {
-            client.state.withLock { $0.idle.append(connection) }
-        }
-        return client
+            retryTimeout: retryTimeout ?? self.retryTimeout, transport: transport)
     }
 
     /// The API of a node: with TLS if the present endpoint has it. A token that has used only
@@ -181,10 +181,8 @@ final class APIClient: Sendable {
     private func attempt(
         _ request: APIRequest, at endpoint: Endpoint, download: Download?
     ) throws -> APIResponse {
-        let connection = state.withLock { $0.idle.popLast() } ?? HTTPConnection()
-        defer { state.withLock { $0.idle.append(connection) } }
-        if let refusal = try verify(endpoint, on: connection) { return refusal }
-        let response = try connection.perform(
+        if let refusal = try verify(endpoint) { return refusal }
+        let response = try transport.perform(
             request, at: endpoint, as: credentials, download: download)
         state.withLock { state in
             let others = state.endpoints.filter { $0 != endpoint }
@@ -196,13 +194,12 @@ final class APIClient: Sendable {
     /// A removed node still answers at its address, but for a cluster of its own.
     ///
     /// - Returns: The node's refusal, if it does not say which cluster it is of.
-    private func verify(_ endpoint: Endpoint, on connection: HTTPConnection) throws -> APIResponse?
-    {
+    private func verify(_ endpoint: Endpoint) throws -> APIResponse? {
         guard let expected = state.withLock({ $0.verified == endpoint ? nil : $0.clusterID })
         else { return nil }
         let response: APIResponse
         do {
-            response = try connection.perform(
+            response = try transport.perform(
                 APIRequest("GET", "/v1/cluster"), at: endpoint, as: credentials, download: nil)
         } catch var error as TransportError {
             // The request itself has not left.

@@ -4,16 +4,6 @@ import JSONCoding
 
 /// One request to the REST API. It can be sent several times, and to any node.
 struct APIRequest {
-    /// A body that is not in memory.
-    struct Upload {
-        var contentType = "application/octet-stream"
-        /// In bytes.
-        var length: Int
-        /// Fills the buffer with the bytes from an offset on, and returns their number. A retry
-        /// begins at offset 0 again.
-        var read: (_ offset: Int, _ buffer: UnsafeMutableRawBufferPointer) throws -> Int
-    }
-
     var method: String
     /// Pass names and ids of users through ``escape(_:)``.
     var path: String
@@ -22,7 +12,8 @@ struct APIRequest {
     var headers: [String: String] = [:]
     /// JSON.
     var body: [UInt8]?
-    var upload: Upload?
+    /// A binary body, instead of ``body``.
+    var upload: [UInt8]?
     /// For one attempt. A download or an upload has no limit, but may stall for this long.
     var timeout: Duration
     /// Whether a node's "try again" is followed. A node that does not answer is always skipped.

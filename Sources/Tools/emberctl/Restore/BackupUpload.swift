@@ -80,7 +80,7 @@ final class BackupUpload {
 
     /// The body of the request that sends the piece at this offset. Files can be read only from
     /// their start, so it is cheap only for the last piece and the one behind it.
-    func piece(at start: Int) throws -> APIRequest.Upload {
+    func piece(at start: Int) throws -> [UInt8] {
         let length = min(UploadDocument.pieceByteLimit, document.byte_count - start)
         if start < window.start || start > input?.end ?? 0 {
             window = (file(at: start).range.lowerBound, [])
@@ -94,10 +94,7 @@ final class BackupUpload {
             window.bytes += try read(at: window.start + window.bytes.count)
             try Interrupt.check()
         }
-        return APIRequest.Upload(length: length) { [bytes = window.bytes] offset, buffer in
-            bytes[offset..<offset + buffer.count].withUnsafeBytes { buffer.copyMemory(from: $0) }
-            return buffer.count
-        }
+        return Array(window.bytes.prefix(length))
     }
 
     /// The next bytes. The offset is behind the last ones, or the start of a file.

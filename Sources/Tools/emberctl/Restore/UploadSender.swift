@@ -110,7 +110,7 @@ private struct Receiver {
     }
 
     /// Returns the operation, or nil if the piece has not arrived.
-    mutating func send(_ piece: APIRequest.Upload, at offset: Int) throws -> OperationDocument? {
+    mutating func send(_ piece: [UInt8], at offset: Int) throws -> OperationDocument? {
         var request = APIRequest("PUT", path, query: ["offset": "\(offset)"])
         request.upload = piece
         let client =

@@ -1,0 +1,128 @@
+import CurlClient
+import Synchronization
+
+/// Who the client is, and whom it trusts.
+struct Credentials: Hashable, Sendable {
+    var token: String?
+    /// Paths of PEM files. Without `caFile`, the system's authorities are trusted.
+    var caFile: String?
+    var certFile: String?
+    var keyFile: String?
+}
+
+/// A request that has got no complete reply.
+struct TransportError: Error {
+    var reason: String
+    /// The node may have acted on the request.
+    var wasSent: Bool
+    /// TLS has failed. Another attempt would fail in the same way.
+    var isAboutTLS: Bool
+    /// The time was over before the host name had an address.
+    var isAboutLookup = false
+    /// The node has not got the request, because it is no member of the cluster.
+    var isOfOtherCluster = false
+}
+
+/// Receives the body of a successful reply piece by piece.
+struct Download {
+    /// Gets the status and the headers, before the first piece.
+    var begin: (APIResponse) throws -> Void
+    var receive: (UnsafeRawBufferPointer) throws -> Void
+}
+
+/// Sends requests of the REST API over HTTP. Several threads may use it at once.
+final class Transport: Sendable {
+    /// A node that is up accepts a connection well within this time, also across the world.
+    private static let connectTimeout = Duration.seconds(3)
+    /// A resolver whose first name server is down takes 5 or 10 s.
+    private static let slowLookupTime = Duration.seconds(15)
+
+    private let http = HTTPClient()
+    /// Timeouts include the DNS lookup, so they are extended by this once a lookup was slow.
+    private let lookupTime = Mutex(Duration.zero)
+
+    /// Makes one attempt, and returns the reply whatever its status.
+    ///
+    /// - Throws: `TransportError`, the error of a callback, or `CommandError` after Ctrl-C.
+    func perform(
+        _ request: APIRequest, at endpoint: Endpoint, as credentials: Credentials,
+        download: Download?
+    ) throws -> APIResponse {
+        let extra = lookupTime.withLock { $0 }
+        var prepared = HTTPRequest(request, at: endpoint, as: credentials)
+        prepared.connectTimeout = Self.connectTimeout + extra
+        prepared.stallTimeout = request.timeout + extra
+        if download == nil, request.upload == nil { prepared.timeout = request.timeout + extra }
+        do {
+            return try send(prepared, to: endpoint, download: download)
+        } catch let error as TransportError where error.isAboutLookup && extra == .zero {
+            lookupTime.withLock { $0 = Self.slowLookupTime }
+            return try perform(request, at: endpoint, as: credentials, download: download)
+        }
+    }
+
+    private func send(
+        _ request: HTTPRequest, to endpoint: Endpoint, download: Download?
+    ) throws -> APIResponse {
+        let receiver = download.map { download in
+            HTTPReceiver(
+                begin: { try download.begin($0.response(from: endpoint)) },
+                receive: download.receive)
+        }
+        let result = Result { () throws(HTTPFailure) in
+            try http.perform(request, receiver: receiver, isCancelled: { Interrupt.isPending })
+        }
+        try Interrupt.check()
+        switch result {
+        case .success(let reply): return reply.response(from: endpoint)
+        case .failure(let failure): throw failure.clientError(at: endpoint)
+        }
+    }
+}
+
+extension HTTPRequest {
+    fileprivate init(_ request: APIRequest, at endpoint: Endpoint, as credentials: Credentials) {
+        self.init(method: request.method, url: "\(endpoint)\(request.target)")
+        // An empty `Expect` keeps libcurl from waiting for "100 Continue".
+        headers = ["User-Agent": "emberctl", "Expect": ""]
+        if let upload = request.upload {
+            body = upload
+            headers["Content-Type"] = "application/octet-stream"
+        } else if request.method != "GET" {
+            body = request.body ?? []
+            headers["Content-Type"] = request.body == nil ? "" : "application/json"
+        }
+        headers["Authorization"] = credentials.token.map { "Bearer \($0)" }
+        headers.merge(request.headers) { _, own in own }
+        caFile = credentials.caFile
+        certFile = credentials.certFile
+        keyFile = credentials.keyFile
+        allowsProxy = !endpoint.isLoopback
+        replyByteLimit = APIResponse.sizeLimit
+    }
+}
+
+extension HTTPReply {
+    fileprivate func response(from endpoint: Endpoint) -> APIResponse {
+        APIResponse(endpoint: endpoint, status: status, headers: headers, body: body)
+    }
+}
+
+extension HTTPFailure {
+    /// A `TransportError` if another node may do better, or else the error that ends the request.
+    fileprivate func clientError(at endpoint: Endpoint) -> any Error {
+        var error = TransportError(reason: message, wasSent: wasSent, isAboutTLS: false)
+        switch cause {
+        case .receiver(let thrown): return thrown
+        case .libraryMissing: return CommandError(message)
+        case .replyTooLarge: return CommandError("the reply of \(endpoint) is too large")
+        case .lookupTimedOut:
+            error.reason = "DNS has not answered in time"
+            error.isAboutLookup = true
+        case .timedOut: error.reason = "No answer in time"
+        case .untrustedServer, .handshake: error.isAboutTLS = true
+        case .unknownHost, .connection: break
+        }
+        return error
+    }
+}
