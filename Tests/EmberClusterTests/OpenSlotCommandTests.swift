@@ -41,6 +41,47 @@ import Testing
 
     private var hasChanged: ClusterError { .notReady("slot 7 has changed") }
 
+    private func route(
+        at number: Int, present: Int = 0, missing: Int = 0, isAsking: Bool = false
+    ) -> SlotRoute {
+        let keys = KeyPresence(present: present, missing: missing)
+        return journal.state.route(slot(7), at: node(number), keys: keys, isAsking: isAsking)
+    }
+
+    @Test func `the source serves the keys that it has, and answers ASK for the others`() {
+        #expect(route(at: 1, present: 2) == .serve)
+        #expect(route(at: 1, missing: 1) == .ask(address(2)))
+        #expect(route(at: 1, missing: 2, isAsking: true) == .ask(address(2)))
+        #expect(route(at: 1, present: 1, missing: 1) == .tryAgain)
+    }
+
+    @Test func `only the target serves after ASKING, and it needs all of several keys`() {
+        #expect(route(at: 2, present: 1) == .moved(to: address(1)))
+        #expect(route(at: 2, missing: 1, isAsking: true) == .serve)
+        #expect(route(at: 2, present: 2, isAsking: true) == .serve)
+        #expect(route(at: 2, present: 1, missing: 1, isAsking: true) == .tryAgain)
+        #expect(route(at: 2, missing: 2, isAsking: true) == .tryAgain)
+        #expect(route(at: 3, missing: 1, isAsking: true) == .moved(to: address(1)))
+    }
+
+    @Test mutating func `no client is sent to the target while the keys return`() {
+        journal.expectChange(.endJob(open.job, .cancelled, at: 1))
+        #expect(route(at: 1, present: 1) == .serve)
+        #expect(route(at: 1, missing: 1) == .tryAgain)
+        #expect(route(at: 2, present: 1, isAsking: true) == .moved(to: address(1)))
+    }
+
+    @Test mutating func `the source owns the slot until it closes`() {
+        let before = journal.state
+        journal.expectChange(closing(.moved(sourceSince: since)))
+        let owners = [before, journal.state].map { state in
+            (1...3).filter { state.owns(slot: slot(7), by: node($0)) }
+        }
+        #expect(owners == [[1], [2]])
+        #expect(route(at: 1, missing: 1) == .moved(to: address(2)))
+        #expect(route(at: 2, missing: 2) == .serve)
+    }
+
     @Test mutating func `opening again is a repeat, and another target a conflict`() {
         #expect(journal.state.revision == open.opening)
         #expect(journal.state.migrationQueue.isEmpty)

@@ -15,7 +15,7 @@ import Testing
 
         // Route a key to its slot, and the slot to the node that serves it.
         let slot = keySlot("mykey")
-        #expect(cluster.owns(slot: slot))
+        #expect(cluster.owns(slot: slot, by: node.id))
         #expect(cluster.primary(of: slot)?.address.resp == "127.0.0.1:6379")
 
         // The rest of what a single node means.
@@ -37,7 +37,8 @@ import Testing
         var random = SplitMix64(seed: 1)
         let cluster = ClusterState(id: .random(using: &random))
         let node = NodeID.random(using: &random)
-        #expect(!cluster.owns(slot: keySlot("mykey")))
+        #expect(!cluster.owns(slot: keySlot("mykey"), by: node))
+        #expect(!cluster.isAssigned(keySlot("mykey")))
         #expect(cluster.primary(of: keySlot("mykey")) == nil)
         #expect(cluster.role(of: node) == nil)
         #expect(cluster.slots(servedBy: node).isEmpty)

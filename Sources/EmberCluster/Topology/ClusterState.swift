@@ -120,8 +120,15 @@ public struct ClusterState: Hashable, Sendable {
         return state
     }
 
-    /// Whether some shard of this cluster serves the slot.
-    public func owns(slot: HashSlot) -> Bool { slots.owner(of: slot) != nil }
+    /// Whether any shard owns the slot. To ask about one node, use ``owns(slot:by:)``.
+    public func isAssigned(_ slot: HashSlot) -> Bool { slots.owner(of: slot) != nil }
+
+    /// Whether `node` owns the slot, that is, whether it is the primary of the slot's shard. The
+    /// state is the same on all nodes, so a node passes its own id.
+    ///
+    /// During a migration the source owns the slot, although some keys may have left it. Use
+    /// ``route(_:at:keys:isAsking:)`` to decide whether to execute a command.
+    public func owns(slot: HashSlot, by node: NodeID) -> Bool { primary(of: slot)?.id == node }
 
     /// The node that serves the slot as primary; nil when the slot is unassigned.
     public func primary(of slot: HashSlot) -> ClusterNode? {

@@ -8,10 +8,19 @@ extension Example {
         let node = ClusterNode.primary(.random(using: &random), at: address)
         var cluster = ClusterState.singleNode(node)
 
-        // Route a key to its slot, and the slot to the node that serves it.
+        // Hash a key to its slot, and check whether this node owns the slot.
         let slot = keySlot("mykey")
-        if let primary = cluster.primary(of: slot) {
-            print("MOVED \(slot) \(primary.address.resp)")
+        print(cluster.owns(slot: slot, by: node.id))
+
+        // The owner serves a command for the key, and any other node redirects the client.
+        for receiver in [node.id, NodeID.random(using: &random)] {
+            switch cluster.route(slot, at: receiver, keys: KeyPresence(present: 0, missing: 1)) {
+            case .serve: print("serve")
+            case .moved(let owner): print("MOVED \(slot) \(owner.resp)")
+            case .ask(let target): print("ASK \(slot) \(target.resp)")
+            case .tryAgain: print("TRYAGAIN")
+            case .unassigned: print("CLUSTERDOWN")
+            }
         }
 
         // Keys with the same hash tag share a slot.

@@ -170,6 +170,33 @@ import Testing
         #expect(SlotRange.all.slots.allSatisfy { snapshot.isOwnedHere($0) == own.contains($0) })
     }
 
+    /// Nodes 1 and 2 are primaries, node 3 is a replica, and node 4 is not a member.
+    @Test(arguments: 1...4)
+    func `the table agrees with the library about every slot`(number: Int) {
+        var draft = ViewDraft.replicated
+        draft.apply(.unassignSlots(slots(10, 19), from: nil))
+        var state = draft.state
+        let pause = SlotPause(
+            of: SlotMove(slots(20, 29), from: shard(1), to: shard(2)),
+            for: JobID(high: 1, low: 1), sourceSince: 1, targetSince: 1, keyCount: 0)
+        state.pausedSlots = OrderedTable([pause])
+        let snapshot = RoutingSnapshot(state: state, selfID: node(number), member: RaftID(1))
+        let keys = KeyPresence(present: 0, missing: 1)
+        let differing = (0..<HashSlot.count).filter { index in
+            let expected: String =
+                switch state.route(slot(index), at: node(number), keys: keys) {
+                case .serve: "here"
+                case .moved(let owner): owner.resp
+                case .ask: "open"
+                case .tryAgain: "paused"
+                case .unassigned: "nowhere"
+                }
+            return route(snapshot, index) != expected
+        }
+        #expect(differing.isEmpty)
+        #expect(state.owns(slot: slot(0), by: node(number)) == (number == 1))
+    }
+
     @Test func `a replica sends its clients to the primary`() {
         let nodes = [1, 2].map {
             ClusterNode(id: node($0), address: address($0), shard: shard(1), raftID: UInt64($0))

@@ -62,13 +62,11 @@ package struct OpenSlotRules: Sendable {
         case .frozen: return .moved
         case .drained: return .serve
         case .importing:
-            guard request.isAsking else { return .moved }
-            let hasSeveral = request.isUndeclared || request.keys.contains { $0 != request.keys[0] }
-            guard hasSeveral else { return .serve }
-            guard missing.isEmpty else { return .mixed }
-            guard request.isTransaction, request.keys.contains(where: isPinned) else {
-                return .serve
-            }
+            let keys = request.presence(missing: missing)
+            let verdict = OpenSlotVerdict.atTarget(keys, isAsking: request.isAsking)
+            guard verdict == .serve, request.isTransaction, keys.present > 1,
+                request.keys.contains(where: isPinned)
+            else { return verdict }
             return isStalled ? .stalled : .wait
         case .opening, .migrating, .returning, .returned:
             let verdict = sourceVerdict(on: request, missing: missing)
@@ -82,10 +80,8 @@ package struct OpenSlotRules: Sendable {
         var touched = request.isWrite ? request.keys : missing
         if Mutant.pinnedKeyWritten.isPlanted { touched = missing }
         if touched.contains(where: isPinned) { return .wait }
+        if mode == .migrating { return .atSource(request.presence(missing: missing)) }
         if missing.isEmpty || mode == .returned { return .serve }
-        if mode == .migrating {
-            return missing.count == request.keys.count && !request.isUndeclared ? .ask : .mixed
-        }
         guard mode == .returning else { return .wait }
         let unknown = missing.filter { !fetched.contains($0) }
         if Mutant.returnServesAbsentKeys.isPlanted { return .serve }
@@ -114,21 +110,17 @@ package struct OpenSlotRequest {
         self.isWrite = isWrite
         self.isAsking = isAsking
     }
-}
 
-/// What a primary does with a request for keys of an open slot.
-package enum OpenSlotVerdict: Hashable, Sendable {
-    case serve
-    /// `ASK`: the source has none of the keys.
-    case ask
-    /// `MOVED`: the target sends the client to the source.
-    case moved
-    /// `TRYAGAIN`: some of the keys may be on the other side.
-    case mixed
-    /// The answer is known within milliseconds.
-    case wait
-    /// `TRYAGAIN`: the answer needs the other shard, or the disk or replicas of this one.
-    case stalled
+    /// A script that reaches for undeclared keys is already running here. It cannot be redirected,
+    /// just like a command that has one more key on this node.
+    fileprivate func presence(missing: [[UInt8]]) -> KeyPresence {
+        func distinctCount(_ names: [[UInt8]]) -> Int {
+            names.count > 1 ? Set(names).count : names.count
+        }
+        let total = distinctCount(keys) + (isUndeclared ? 1 : 0)
+        let missingCount = distinctCount(missing)
+        return KeyPresence(present: total - missingCount, missing: missingCount)
+    }
 }
 
 extension KeyspaceUnit {
