@@ -369,7 +369,7 @@ let simulation: [Target] = [
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "DurableLog",
             "ClusterEngine", "Simulator", "ember-sim",
-        ], exclude: ["corpus.txt", "kill-table.txt", "ledger.txt"]),
+        ], exclude: ["corpus.txt", "kill-table.txt"]),
 ]
 
 /// Clients of the REST API, for operators.

@@ -1,7 +1,7 @@
 // A primary's marks of time (DESIGN D28). Those before a flush are not written here, but by the
 // thread that flushes; see StreamMarks.swift.
 
-package import EmberCluster
+@_spi(Mutants) package import EmberCluster
 package import Keyspace
 
 /// The archive's demands on a member of a shard, while the cluster archives its streams.
@@ -61,7 +61,12 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
     package var isOn: Bool { assignment != nil && store.disk != nil }
 
     /// Whether writes have to wait for a restore point.
-    package var isPaused: Bool { !pauses.isEmpty }
+    package var isPaused: Bool {
+        if Mutant.writesAwaitArchive.isPlanted, let archived = assignment?.archived {
+            return !pauses.isEmpty || store.offset > archived.offset + 2_000
+        }
+        return !pauses.isEmpty
+    }
 
     // MARK: The log
 
@@ -79,6 +84,7 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
     private func publish() {
         let keptFrom = assignment.map { assignment -> UInt64 in
             guard let archived = assignment.archived else { return 0 }
+            if Mutant.keyLogNotKept.isPlanted { return store.offset }
             return min(archived.offset, store.histories?.commonEnd(with: archived.history) ?? 0)
         }
         store.log.withBacklog { [isOn] in

@@ -264,6 +264,9 @@ public enum Mutant: String, CaseIterable, Sendable {
     case unlistedSegmentsSwept = "D28-unlisted-segments-swept"
     case restoreReportedEarly = "D28-restore-reported-early"
     case flushNotReplayed = "D28-flush-not-replayed"
+    case keyLogNotKept = "D28-key-log-not-kept"
+    case windowPrunedEarly = "D28-window-pruned-early"
+    case writesAwaitArchive = "D28-writes-await-archive"
 
     /// Whether this run is to have this bug.
     @inlinable

@@ -16,18 +16,23 @@ package struct RunReport: Sendable {
 
 /// One run of one seed of one scenario.
 package enum Simulation {
+    /// Far more events than a correct run of any scenario has.
+    package static let eventLimit = 20_000_000
+
     /// - Parameters:
     ///   - schedule: In place of the one that the seed draws.
     ///   - tailLength: Lines of trace kept per node; 0 keeps no text, which is faster.
+    ///   - eventLimit: A run with so many events fails by the rule L4.
     ///   - sink: Receives every line of the trace.
     package static func run(
         _ scenario: Scenario, seed: UInt64, schedule: Schedule? = nil, tailLength: Int = 0,
-        sink: (@Sendable (String) -> Void)? = nil
+        eventLimit: Int = Simulation.eventLimit, sink: (@Sendable (String) -> Void)? = nil
     ) -> RunReport {
         var plan = scenario.plan(seed: seed)
         if let schedule { plan.schedule = schedule }
         let world = World(plan: plan, seed: seed, keepsText: tailLength > 0 || sink != nil)
         world.log.sink = sink
+        world.eventLimit = eventLimit
         world.checkers = standardCheckers()
         world.runToEnd()
         return RunReport(

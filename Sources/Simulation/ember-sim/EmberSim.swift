@@ -18,7 +18,7 @@ import Simulator
         subcommands: [
             ScenariosCommand.self, RunCommand.self, SweepCommand.self, ReplayCommand.self,
             ShrinkCommand.self, CheckCommand.self, BarsCommand.self, MutantsCommand.self,
-            LedgerCommand.self, WorkerCommand.self,
+            WorkerCommand.self,
         ])
 
     /// Replaces the library's `main`, which ends with 64 after a wrong command line.

@@ -28,27 +28,6 @@ import Testing
         #expect(shrinker.schedule == schedule)
     }
 
-    @Test func `the ledger adds up, and puts its counter between the marks`() throws {
-        let text = "# what was swept\nabc all 1000 5400\ndef raft-3 234 1900\n"
-        let ledger = try #require(Ledger(text))
-        #expect(ledger.seeds == 1_234)
-        #expect(ledger.counter == "Simulated so far: 1,234 seeds, 2 hours.")
-        let document = "a\n\(Ledger.startMarker)\nold\n\(Ledger.endMarker)\nb\n"
-        #expect(
-            ledger.updating(document)
-                == "a\n\(Ledger.startMarker)\n\(ledger.counter)\n\(Ledger.endMarker)\nb\n")
-        #expect(ledger.updating("no marks") == nil)
-        #expect(Ledger("abc all many 1") == nil)
-    }
-
-    @Test func `the README shows what the ledger says`() throws {
-        let ledger = try #require(
-            Ledger(try Repository.text(of: "Tests/Simulation/SimulatorTests/ledger.txt")))
-        let readme = try Repository.text(of: "README.md")
-        #expect(
-            ledger.updating(readme) == readme, "run `ember-sim ledger`, and commit the README")
-    }
-
     @Test func `every seed of the corpus names a scenario`() throws {
         let corpus = Corpus.parse(
             try Repository.text(of: "Tests/Simulation/SimulatorTests/corpus.txt"))

@@ -6,7 +6,7 @@ import Testing
     @Test(arguments: [
         "frob", "run --seed 1", "run --scenario none --seed 1", "sweep --seeds many",
         "sweep --seeds=-1", "sweep --frob", "check --history /nonexistent",
-        "run --scenario raft-1 --seed 1 --schedule /nonexistent", "ledger --root /nonexistent",
+        "run --scenario raft-1 --seed 1 --schedule /nonexistent", "replay --root /nonexistent",
     ])
     func `a wrong command line ends with status 2 and a message`(line: String) throws {
         let (status, output) = try simulate(line)
@@ -24,7 +24,7 @@ import Testing
     /// `deploy/sweep` puts its own options before those of its caller.
     @Test func `a sweep runs in workers, and the last of two equal options counts`() throws {
         let (status, output) = try simulate(
-            "sweep --jobs 2 --commit c --seeds 9 --scenario raft-1 --no-corpus --from 3 --seeds 1")
+            "sweep --jobs 2 --seeds 9 --scenario raft-1 --no-corpus --from 3 --seeds 1")
         #expect(status == 0)
         #expect(output.hasPrefix("seeds 3..<4\n1 runs, 0 failed"), "\(output)")
     }

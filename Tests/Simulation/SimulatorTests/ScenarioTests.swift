@@ -3,9 +3,10 @@ import Testing
 
 @testable import Simulator
 
-/// A seed or two of each family; sweeps belong to `ember-sim`, in release.
+/// CI runs seeds 11 and 12 of every scenario with `deploy/sweep`. These tests check what a sweep
+/// cannot see: that a run really does what its scenario is for.
 @Suite struct ScenarioTests {
-    /// These run in this process, whose build for debugging finds overlapping accesses.
+    /// These run in this process, so that the nightly debug build finds overlapping accesses.
     @Test(arguments: ["raft-1", "failovers", "migrations", "databases"])
     func `a fixed seed breaks nothing in a checked build`(name: String) throws {
         let scenario = try #require(Scenario.named(name))
@@ -19,10 +20,16 @@ import Testing
         "raft-storage", "lease-drift", "slots-return", "damaged-keys", "lease-timing",
         "last-effects", "scans", "surveys",
     ])
-    func `a fixed seed breaks nothing`(name: String) throws {
-        let run = try PassedRun(name, seed: 11)
-        #expect(try run.count(of: "faults") > 0)
-        #expect(try run.wholeSeconds >= 8)
+    func `the seed that CI sweeps has faults`(name: String) throws {
+        let scenario = try #require(Scenario.named(name))
+        #expect(!scenario.plan(seed: 11).schedule.faults.isEmpty)
+    }
+
+    @Test func `a run fails when it reaches the limit on events`() throws {
+        let scenario = try #require(Scenario.named("raft-3"))
+        let report = Simulation.run(scenario, seed: 11, eventLimit: 500)
+        #expect(report.violation?.rule == "L4")
+        #expect(report.counters.events == 500)
     }
 
     @Test func `a migration survives the death of each party at each step`() throws {
@@ -101,7 +108,7 @@ import Testing
     }
 }
 
-/// A run of `ember-sim` that has broken no rule. `EMBER_NODE` can choose an optimized program.
+/// A run of `ember-sim` that has broken no rule.
 private struct PassedRun {
     private let text: String
 
@@ -110,14 +117,6 @@ private struct PassedRun {
         let output = try Tool([Tool.built("ember-sim")] + run, within: .seconds(1_800)).finish()
         try #require(output.status == 0, "\(output.text)")
         text = output.text
-    }
-
-    /// How long it has run in simulated time.
-    var wholeSeconds: Int {
-        get throws {
-            let digits = text.firstMatch(of: #/(\d+)\.\d+ s simulated/#)?.1
-            return try #require(digits.flatMap { Int($0) }, "\(text)")
-        }
     }
 
     /// - Parameter counter: The name of a field of `RunCounters`.

@@ -25,6 +25,7 @@ extension Catalog {
     /// - Parameter now: In Unix milliseconds.
     package mutating func prune(for state: ClusterState, at now: Int64) {
         pruneWindow(before: now - state.settings.archiveWindow.wholeMilliseconds)
+        if Mutant.windowPrunedEarly.isPlanted { pruneWindow(before: now) }
         let newest = backups.last { $0.base != nil }?.id
         let expired = state.archive.schedules.flatMap { schedule in
             let own = backups.filter { $0.origin == .schedule(schedule.id) }

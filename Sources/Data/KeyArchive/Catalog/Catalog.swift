@@ -119,7 +119,7 @@ package struct Catalog: Hashable, Sendable {
     /// Oldest first.
     package internal(set) var points: [RestorePoint] = []
     package var states: [ListedState] = []
-    var spans: [RestorableSpan] = []
+    package internal(set) var spans: [RestorableSpan] = []
     /// Whether the last span still grows.
     package internal(set) var isSpanOpen = false
 

@@ -117,7 +117,7 @@ package struct ShardStream: Identifiable, Hashable, Sendable {
     var runsSinceGap: ArraySlice<ListedRun> { runs[(runs.lastIndex { $0.origin == .gap } ?? 0)...] }
 
     /// Whether the archive has the stream until the shard knew its present slots.
-    var isCaughtUp: Bool { head?.last.revision ?? 0 >= awaited }
+    package var isCaughtUp: Bool { head?.last.revision ?? 0 >= awaited }
 
     /// The run that has the mark.
     func index(of cut: StreamCut) -> Int? {

@@ -147,9 +147,12 @@ struct ArchiveAudit {
     /// B3.
     private func checkSavedKeys(_ found: [[DumpedKey]], of reading: ArchiveReading) {
         guard let run = world.storage.archive, let savedAt = run.savedAt,
-            reading.time >= savedAt + skew,
-            world.plan.keepsSavedKeys
+            reading.time >= savedAt + skew
         else { return }
+        // The manual: a restore "takes each shard as it was at its last mark before that time". So
+        // only a flush or a loss before that mark excuses a key. A backup has no marks.
+        let lastMark = reading.cuts.map(\.mark.time).max() ?? world.wallMilliseconds
+        if let removal = run.removalTimes.first, removal <= lastMark + skew { return }
         for (keys, name) in zip(found, SavedKeys.other.names(in: world.plan.keyspace))
         where !keys.contains(where: { $0.key == name }) && !run.refusedKeys.contains(name) {
             let cuts = reading.cuts.map(\.text)
@@ -246,13 +249,5 @@ extension StreamCut {
     var text: String {
         "\(mark.kind) mark \(mark.time) of \(shard.short) since \(history.since) at \(offset), "
             + "revision \(mark.revision)"
-    }
-}
-
-extension Plan {
-    /// Whether nothing removes the ``SavedKeys`` that the mistake leaves.
-    fileprivate var keepsSavedKeys: Bool {
-        workload.flushShare == 0
-            && !schedule.faults.contains { if case .loseKeys = $0.action { true } else { false } }
     }
 }

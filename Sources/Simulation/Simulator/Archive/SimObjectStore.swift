@@ -55,6 +55,7 @@ struct SimObjectStore: ObjectStore, @unchecked Sendable {
         }
         trace("stored \(bytes.count) bytes as", name)
         bucket.objects[name] = bytes
+        world.checker(WindowChecker.self)?.stored(name, in: world)
     }
 
     private func trace(_ verb: String, _ name: String) {

@@ -127,11 +127,15 @@ final class StreamRecorder {
         let revision = batch.process.published.routing.owned.revision
         let checker = world.checker(ArchiveChecker.self)
         for (position, unit) in units.enumerated() {
-            if unit.isFlush { checker?.flushed(stream, at: batch.node, in: world) }
+            if unit.isFlush {
+                world.storage.archive?.removalTimes.append(world.wallMilliseconds)
+                checker?.flushed(stream, at: batch.node, in: world)
+            }
             if let mark = unit.mark {
                 let cut = StreamCut(at: mark, offset: unit.end, in: stream.history)
                 stream.marks.append(RecordedStream.Mark(cut: cut, effectEnd: stream.effectEnd))
                 checker?.marked(cut, by: batch.node, in: world)
+                world.checker(WindowChecker.self)?.marked(cut, by: batch.node, in: world)
             } else {
                 stream.effectEnd = unit.end
             }
@@ -145,17 +149,6 @@ final class StreamRecorder {
     }
 
     // MARK: Reading
-
-    /// Whether a primary has never followed the one before it. The manual: it has "other keys than
-    /// the archive can explain".
-    var hasSkippedPrimary: Bool {
-        streams.indices.contains { index in
-            let own = streams[index]
-            let before = streams[..<index].last { $0.history.shard == own.history.shard }
-            guard let before, !own.former.isEmpty else { return false }
-            return !own.former.contains { $0.history == before.history }
-        }
-    }
 
     /// The streams that have led to a position, each with its last offset there. Newest first.
     func path(to position: HistoryPosition) -> [HistoryPosition] {

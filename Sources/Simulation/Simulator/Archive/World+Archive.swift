@@ -19,6 +19,8 @@ final class ArchiveRun {
     var savedAt: Int64?
     /// Those that a shard has refused, because it has no replica.
     var refusedKeys: Set<[UInt8]> = []
+    /// When a client has flushed keys, or a node has lost its key files, in Unix milliseconds.
+    var removalTimes: [Int64] = []
     /// The moments that a restore can undo the mistake with.
     var moments: [RestoreMoment] = []
     /// The number of operators whose job the log does not have yet.
@@ -38,6 +40,18 @@ extension World {
 
     /// The true time in Unix milliseconds.
     var wallMilliseconds: Int64 { SimClock(offset: 0).wallMilliseconds(at: time) }
+
+    /// No wall clock has been wrong by more milliseconds so far.
+    var largestWallError: Int64 { nodes.reduce(0) { max($0, $1.clock.largestWallError) } }
+
+    /// The location as it is now, for a checker. Its requests take no time, and never fail.
+    func copyOfLocation() -> ArchiveLocation? {
+        guard let run = storage.archive, !isOver else { return nil }
+        let copy = SimBucket(random: SplitMix64(seed: 0))
+        copy.objects = run.bucket.objects
+        let store = SimObjectStore(world: self, bucket: copy)
+        return ArchiveLocation(store, codec: PlainCodec(), sizes: run.plan.sizes)
+    }
 
     // MARK: Processes
 

@@ -19,7 +19,7 @@ import ShardReplication
 ///   begun after a write behind it.
 /// - B5: the location has all that the last manifest lists, and no object changes.
 /// - B6: see ``World/finishArchive()``.
-/// - B7: no gap is without a cause, the window keeps its length, and the archive never diverges.
+/// - B7: see ``WindowChecker``.
 /// - B8: the archive holds up no write.
 ///
 /// Confined to the thread that runs the world.
@@ -56,15 +56,6 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
     private var checkedPoints: Set<RestorePoint> = []
     /// The names that the last manifest lists, as of the last ``checkObjects(of:at:_:but:)``.
     private var listed: (names: Set<String>, catalog: Catalog)?
-    /// The first manifest with a window, after the warm-up.
-    private var first: Catalog?
-    /// Whether something has happened since then that may cost the archive a part of a stream.
-    private var hasCauseForGap = false
-    private var hasRemovedBackup = false
-    /// By the number of the node: the offset at which its last whole copy has ended. It is the
-    /// highest one while the copy runs.
-    private var copyEnds: [Int: UInt64] = [:]
-    private var copyCounts: [Int: Int] = [:]
     /// When the log last said that primaries write no marks.
     private var lastSuspension: Int64?
     private var isSuspended = false
@@ -76,7 +67,7 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
             process.summary.identity.cluster == world.cluster
         else { return }
         if let entries = log.advance(to: process), let state = log.state {
-            for entry in entries { note(entry, in: world) }
+            for entry in entries { noteHolders(in: entry.after) }
             noteHolders(in: state)
             isSuspended = !state.archivesStreams
         }
@@ -89,46 +80,6 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         guard world.time >= nextAudit, !world.isWorkloadOver else { return }
         nextAudit = world.time + 1_000_000_000
         audit(count: 2, in: world)
-    }
-
-    private func note(_ entry: LogReplay.Entry, in world: World) {
-        noteHolders(in: entry.after)
-        if let trouble = entry.after.archive.trouble, trouble.kind == .diverged {
-            world.fail("B7", "the archive has diverged: \(trouble.message)")
-        }
-        let isRemoval = entry.after.archive.pending.contains {
-            if case .removeBackup = $0.request { true } else { false }
-        }
-        let hasLostShard = entry.before.shards.contains { entry.after.shards[$0.id] == nil }
-        var isForced = false
-        if case .failOver(let failover) = entry.command.action, entry.outcome == .changed {
-            isForced =
-                entry.before.shards[failover.shard]?.isInSync(anyOf: [failover.successor.id])
-                != true
-        }
-        hasRemovedBackup = hasRemovedBackup || isRemoval
-        if isRemoval || hasLostShard || isForced || !entry.after.archivesStreams {
-            hasCauseForGap = hasCauseForGap || world.storage.archive?.savedAt != nil
-        }
-    }
-
-    func dataStepped(_ node: SimNode, in world: World) {
-        guard let archive = world.storage.archive, let store = node.process?.replicator.store
-        else { return }
-        let former = copyCounts.updateValue(store.copyCount, forKey: node.index) ?? 0
-        if archive.savedAt != nil, store.copyCount > former { copyEnds[node.index] = .max }
-        if copyEnds[node.index] == .max, let shard = store.histories?.current.shard {
-            copyEnds[node.index] = store.completeData(of: shard)?.position.offset ?? .max
-        }
-    }
-
-    /// Whether the node has taken a whole copy, and so has no key log from the archive's end.
-    private func isAheadOfArchive(_ node: SimNode, in shard: ShardID) -> Bool {
-        guard let end = copyEnds[node.index] else { return false }
-        guard let archived = node.process?.engine.state.archive.summary.positions[shard],
-            let fork = node.process?.replicator.store.histories?.commonEnd(with: archived.history)
-        else { return true }
-        return min(archived.offset, fork) < end
     }
 
     private func noteHolders(in state: ClusterState) {
@@ -162,9 +113,6 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
     func marked(_ cut: StreamCut, by node: SimNode, in world: World) {
         world.trace(.replication, node, cut.offset) { cut.text }
         unmarkedSince[node.index] = nil
-        // The manual lists a shard that "came back without its keys", and a replica that "became
-        // the primary before the archive had passed its whole copy".
-        if isAheadOfArchive(node, in: cut.shard) || node.hadKeyDamage { hasCauseForGap = true }
         // A mark of the kind `point` may carry the time of another primary.
         let clock = node.clock.wallMilliseconds(at: world.time)
         if cut.mark.kind != .point, cut.mark.time > clock + ArchivePlan.setback / 4 * 3 {
@@ -172,7 +120,7 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         }
         // Marks of one millisecond are spread over the next ones.
         let error = abs(cut.mark.time - world.wallMilliseconds)
-        guard error > world.plan.wallErrorLimit + 50 else { return }
+        guard error > world.largestWallError + 50 else { return }
         world.fail("B2", "the \(cut.text) is written at \(world.wallMilliseconds)")
     }
 
@@ -239,18 +187,15 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         in world: World,
         _ body: @escaping @Sendable (Catalog, ArchiveLocation) async throws(ArchiveError) -> Void
     ) {
-        guard let run = world.storage.archive, let cluster = world.cluster, !world.isOver else {
-            return
-        }
-        let copy = SimBucket(random: SplitMix64(seed: 0))
-        copy.objects = run.bucket.objects
-        let store = SimObjectStore(world: world, bucket: copy)
+        guard let run = world.storage.archive, let cluster = world.cluster,
+            let location = world.copyOfLocation()
+        else { return }
+        let objects = run.bucket.objects
         let lost = run.damage?.object
-        let location = ArchiveLocation(store, codec: PlainCodec(), sizes: run.plan.sizes)
         world.spawn { [self] in
             do throws(ArchiveError) {
                 guard let catalog = try await location.catalog(of: cluster) else { return }
-                try await checkObjects(of: catalog, at: location, copy.objects, but: lost)
+                try await checkObjects(of: catalog, at: location, objects, but: lost)
                 try await body(catalog, location)
             } catch {
                 if case .missing = error { world.fail("B5", "\(error)") }
@@ -309,7 +254,7 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
             var random = SplitMix64(seed: drawSeed(in: world))
             let audit = ArchiveAudit(
                 catalog: catalog, location: location, recorder: recorder, holders: holders,
-                skew: 2 * world.plan.wallErrorLimit, comparison: comparison, world: world)
+                skew: 2 * world.largestWallError, comparison: comparison, world: world)
             checkWindow(of: catalog, in: world)
             for backup in catalog.backups where checkedBackups.insert(backup.id).inserted {
                 if backup.id == world.storage.archive?.damage?.backup { continue }
@@ -357,25 +302,10 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
     }
 
     private func checkWindow(of catalog: Catalog, in world: World) {
-        let now = world.wallMilliseconds + world.plan.wallErrorLimit + 50
+        let now = world.wallMilliseconds + world.largestWallError + 50
         if let end = catalog.window.last?.end, end > now {
             world.fail("B2", "the window ends at \(end), which is in the future")
         }
-        guard let first else {
-            if !catalog.window.isEmpty, world.storage.archive?.savedAt != nil { first = catalog }
-            return
-        }
-        let length = world.plan.archive?.window.wholeMilliseconds ?? 0
-        if let start = first.window.first?.start, now - length < start, !hasRemovedBackup,
-            catalog.window.first?.start != start
-        {
-            world.fail("B7", "the window has begun at \(start), and is \(catalog.window) now")
-        }
-        guard catalog.epoch != first.epoch, !hasCauseForGap, world.plan.keyDiskByteCount == nil,
-            world.storage.archive?.recorder.hasSkippedPrimary == false,
-            world.plan.wallErrorLimit < ArchivePlan.setback
-        else { return }
-        world.fail("B7", "manifest \(catalog.epoch) has a gap without a cause")
     }
 
     private func checkOrder(at point: RestorePoint, in world: World) {
@@ -405,17 +335,6 @@ extension Plan {
             switch $0.action {
             case .bucket, .archive, .jump: true
             default: false
-            }
-        }
-    }
-
-    /// No wall clock is wrong by more milliseconds.
-    fileprivate var wallErrorLimit: Int64 {
-        schedule.faults.reduce(0) { limit, fault in
-            if case .jump(_, let error) = fault.action {
-                max(limit, Int64(abs(error)))
-            } else {
-                limit
             }
         }
     }

@@ -1,4 +1,5 @@
 import ClusterEngine
+import ClusterService
 import EmberCluster
 import RaftConsensus
 import ShardReplication
@@ -7,7 +8,7 @@ import ShardReplication
 ///
 /// These hold among all faults:
 /// - N1: two granted maintenances share no node.
-/// - N2: by the log, a grant leaves each shard a primary, and a replica in sync if its writes need
+/// - N2: a grant leaves each shard a primary, and a connected replica in sync if its writes need
 ///   one, unless the client has accepted less.
 /// - N3: no job adds, releases or removes a covered node, or brings its shard slots.
 /// - N4: no maintenance expires before its time.
@@ -24,27 +25,55 @@ final class MaintenanceChecker: Checker {
         let boot: Boot
     }
 
+    private struct Proposal: Hashable {
+        let maintenance: JobID
+        let wallTime: Int64
+    }
+
+    /// The manual: "Just before the grant, the leader asks each node that it relies on." It asks
+    /// for links and then for processes, and waits up to a second for each. In nanoseconds.
+    private static let answerAgeLimit: Int64 = 2_500_000_000
     /// No clock of the simulator is faster than this, in percent of the true one.
     private static let clockRateLimit: Int64 = 105
 
     private var log = LogReplay()
     /// When the time to live of each maintenance began last, in true time.
     private var renewals: [JobID: Int64] = [:]
-    /// The processes that the log has listed in their present shards. One that lags for a moment
-    /// is taken off that list, which no maintenance can prevent.
+    /// For N5: the processes that have got all data of their present shards.
     private var copies: Set<Copy> = []
+    /// When each replica last ran with a link to its primary, by ``unpausedTime``.
+    private var connectedAt: [InSyncMember: Int64] = [:]
+    /// The replicas that were in sync and connected when a leader proposed a grant.
+    private var reliableReplicas: [Proposal: Set<NodeID>] = [:]
+    /// True time without the pauses of leaders, which may come between an answer and a grant.
+    private var unpausedTime: Int64 = 0
+    private var lastStep: Int64 = 0
 
     func stepped(_ node: SimNode, in world: World) {
         guard world.plan.maintenances != nil, let process = node.process,
-            process.summary.identity.cluster == world.cluster,
-            let entries = log.advance(to: process)
+            process.summary.identity.cluster == world.cluster
         else { return }
+        noteLinks(of: process, in: world)
+        guard let entries = log.advance(to: process) else { return }
         for entry in entries {
             noteCopies(in: entry.after)
             judge(entry, in: world)
         }
         noteCopies(in: process.engine.state)
         checkService(in: world)
+    }
+
+    /// The manual: "A grant is no promise against failures." A replica may fail or fall behind
+    /// while the grant is being committed, so N2 counts the replicas at the moment of the proposal.
+    func proposed(_ command: ClusterCommand, by process: SimProcess) {
+        guard case .updateJob(let id, .maintenance(.grant(_, let time))) = command.action else {
+            return
+        }
+        let inSync = process.published.view.state.shards.flatMap(\.inSync)
+        let connected = inSync.filter { member in
+            connectedAt[member].map { unpausedTime - $0 <= Self.answerAgeLimit } ?? false
+        }
+        reliableReplicas[Proposal(maintenance: id, wallTime: time)] = Set(connected.map(\.node))
     }
 
     func ended(_ node: SimNode, in world: World) { checkService(in: world) }
@@ -87,6 +116,8 @@ final class MaintenanceChecker: Checker {
         let state = entry.after
         let tolerance = maintenance.order.tolerance
         let covered = state.nodesUnderMaintenance
+        let wallTime = maintenance.record.grant?.time ?? 0
+        let reliable = reliableReplicas[Proposal(maintenance: maintenance.id, wallTime: wallTime)]
         for id in maintenance.nodes {
             func fail(_ rule: String, _ problem: String) {
                 world.fail(rule, "entry \(entry.index) grants \(world.describe(id)), \(problem)")
@@ -101,13 +132,14 @@ final class MaintenanceChecker: Checker {
             else { continue }
             if covered[shard.primary] != nil { fail("N2", "and its primary is covered") }
             if state.runningFailover(of: shard.id) != nil { fail("N2", "during a handover") }
-            // A migration may have begun since the leader's plan. It waits for a replica.
+            // The manual: with `sync`, a shard "has a second one that is connected to the primary,
+            // so that it takes writes". A shard without slots takes no writes.
             if tolerance == .none, state.settings.requiresReplicas, state.hasSlots(shard),
-                !copies.contains(where: {
-                    $0.shard == shard.id && $0.node != shard.primary && covered[$0.node] == nil
+                !shard.replicas.contains(where: {
+                    reliable?.contains($0) == true && covered[$0] == nil
                 })
             {
-                fail("N2", "and leaves its shard no replica in sync")
+                fail("N2", "and leaves its shard no connected replica in sync")
             }
         }
     }
@@ -126,6 +158,20 @@ final class MaintenanceChecker: Checker {
     }
 
     // MARK: The processes
+
+    private func noteLinks(of process: SimProcess, in world: World) {
+        if !world.nodes.contains(where: { $0.isPaused && $0.process?.summary.isLeader == true }) {
+            unpausedTime += world.time - lastStep
+        }
+        lastStep = world.time
+        for link in process.replicator.replicas where link.isComplete {
+            guard let member = link.member else { continue }
+            let isRunning = world.nodes.contains {
+                $0.identity?.node == member.node && $0.process?.replicator.boot == member.boot
+            }
+            if isRunning { connectedAt[member] = unpausedTime }
+        }
+    }
 
     private func noteCopies(in state: ClusterState) {
         copies = copies.filter { state.nodes[$0.node]?.shard == $0.shard }

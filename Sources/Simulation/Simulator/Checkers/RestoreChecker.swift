@@ -9,8 +9,8 @@ import ShardReplication
 ///
 /// B9: when a restore has succeeded, each primary has the keys of its moment that match the
 /// pattern. Keys that were to be kept, and those that do not match, are untouched, and nothing else
-/// is left behind. That holds until a replica takes over that was not in sync. B10: no job fails,
-/// unless retention or a fault has taken what it reads.
+/// is left behind. That holds for a slot until a replica takes it over that was not in sync.
+/// B10: no job fails, unless an operator, retention or a fault has taken what it reads.
 final class RestoreChecker: Checker {
     private struct Check: Hashable {
         let history: EmberCluster.History
@@ -18,8 +18,10 @@ final class RestoreChecker: Checker {
     }
 
     private var log = LogReplay()
-    /// The restore that has succeeded; nil before, and when its keys may have been lost.
+    /// The restore that has succeeded; nil before.
     private var restored: (order: RestoreOrder, revision: Revision)?
+    /// The slots whose restored keys a failover may have lost since.
+    private var lostSlots: Set<HashSlot> = []
     private var checked: Set<Check> = []
     private let comparison = KeyComparison()
     /// The saved keys of each watched slot, before and after the mistake.
@@ -52,7 +54,7 @@ final class RestoreChecker: Checker {
         else { return }
         for (index, slot) in world.plan.keyspace.watchedSlots.enumerated()
         where state.slots.owner(of: slot) == history.shard && state.openSlots[slot] == nil
-            && log.state?.revision == state.revision
+            && log.state?.revision == state.revision && !lostSlots.contains(slot)
             && checked.insert(Check(history: history, slot: slot)).inserted
         {
             check(process.keyspace.dump(slot), of: index, after: order, at: node, in: world)
@@ -63,15 +65,29 @@ final class RestoreChecker: Checker {
         if case .failOver(let failover) = entry.command.action, entry.outcome == .changed,
             entry.before.shards[failover.shard]?.isInSync(anyOf: [failover.successor.id]) != true
         {
-            restored = nil
+            for slot in world.plan.keyspace.watchedSlots
+            where entry.before.slots.owner(of: slot) == failover.shard
+                || entry.before.openSlots[slot]?.target == failover.shard
+            {
+                lostSlots.insert(slot)
+            }
         }
         for former in entry.before.archiveJobs {
             switch entry.after.jobs[former.id]?.status {
             case .succeeded?:
-                if let order = former.order.restore { restored = (order, entry.after.revision) }
+                guard let order = former.order.restore else { continue }
+                restored = (order, entry.after.revision)
+                lostSlots = []
             case .failed(let error)?:
-                let isVerification = former.order.reading != nil && former.order.restore == nil
-                if isVerification, "\(error)".contains("any more") { continue }
+                // The manual: a backup stays until "you delete it", or until neither its schedule
+                // nor the window needs it. That may happen just after the operator has chosen it.
+                if case .verify(let reading) = former.order.action,
+                    world.checker(WindowChecker.self)?.droppedBackups.contains(reading.backup)
+                        == true,
+                    case .unsupported(let message) = error, message.contains("\(reading.backup)")
+                {
+                    continue
+                }
                 // The manual: an object "that is missing, cut, changed or encrypted with another
                 // key stops it, by name".
                 if let name = error.damagedObject, name == world.storage.archive?.damage?.object {

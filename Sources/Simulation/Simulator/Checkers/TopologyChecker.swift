@@ -4,7 +4,7 @@ import GossipProtocol
 
 /// The topology that a node shows never gets older, unless it moves to another cluster or is let
 /// into its own anew. One revision has one content everywhere, and no node says otherwise, unless
-/// the run has misled one.
+/// the run has misled that node or the one that it speaks of.
 final class TopologyChecker: Checker {
     private struct Version: Hashable {
         let cluster: ClusterID
@@ -33,13 +33,15 @@ final class TopologyChecker: Checker {
 
     private var contents: [Version: Content] = [:]
     private var shown: [Int: (generation: UInt64, version: Version)] = [:]
+    private var misled: Set<NodeID> = []
 
     func ended(_ node: SimNode, in world: World) { shown[node.index] = nil }
 
     func decided(_ action: EngineAction, by node: SimNode, in world: World) {
-        guard case .log(.topologyDiffers(let other, let hint)) = action, !world.hasDisputes else {
-            return
-        }
+        if node.isMisled, let id = node.identity?.node { misled.insert(id) }
+        guard case .log(.topologyDiffers(let other, let hint)) = action,
+            let own = node.identity?.node, misled.isDisjoint(with: [own, other])
+        else { return }
         world.fail(
             "T3", "n\(node.index) says that \(other) has another topology at \(hint.revision)")
     }

@@ -49,6 +49,7 @@ extension World {
     func removeKeys(of node: SimNode) {
         end(node, .killed)
         node.volume.keys.removeAll()
+        storage.archive?.removalTimes.append(wallMilliseconds)
         node.hadKeyDamage = true
         node.keyLosses.append(0...time)
     }

@@ -6,7 +6,14 @@ package struct SimClock: Sendable {
     /// Parts per million by which the node's second is shorter than a true one.
     package private(set) var drift: Int64 = 0
     /// Milliseconds that the wall clock is wrong by.
-    package var wallError: Int64 = 0 { didSet { wallErrorMax = max(wallErrorMax, wallError) } }
+    package var wallError: Int64 = 0 {
+        didSet {
+            wallErrorMax = max(wallErrorMax, wallError)
+            largestWallError = max(largestWallError, abs(wallError))
+        }
+    }
+    /// The largest ``wallError`` so far, in either direction.
+    private(set) var largestWallError: Int64 = 0
     private var wallErrorMax: Int64 = 0
     private var trueOrigin: Int64 = 0
     private var localOrigin: Int64

@@ -5,9 +5,10 @@ package struct KillTable: Equatable, Sendable {
         package let mutant: String
         package let scenario: String
         package let seed: UInt64
-        /// Seeds of the scenario that were run until then, this one included.
+        /// Seeds of the scenario that were run until then, this one included. It is 0 in a
+        /// new row, for which no seed has been found yet.
         package let seedCount: Int
-        /// The invariant that was violated.
+        /// The rule that must catch the bug.
         package let checker: String
 
         package init(

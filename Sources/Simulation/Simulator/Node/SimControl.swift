@@ -24,6 +24,9 @@ package final class SimControl: ControlPlane, @unchecked Sendable {
     package func call(
         _ call: EngineCall, in cluster: ClusterID?
     ) async throws(ClusterError) -> EngineAnswer {
+        if case .propose(let command) = call {
+            world.checker(MaintenanceChecker.self)?.proposed(command, by: process)
+        }
         let result: Result<EngineAnswer, ClusterError> = await withUnsafeContinuation { answer in
             world.hand(call, in: cluster, to: process, of: node, answer)
         }

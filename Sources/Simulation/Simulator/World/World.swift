@@ -73,6 +73,8 @@ package final class World: @unchecked Sendable {
     package internal(set) var violation: Violation?
     package internal(set) var counters = RunCounters()
     package var checkers: [any Checker] = []
+    /// L4: the run ends within so many events. Without a limit, a livelock would never end.
+    var eventLimit = Int.max
     /// Nobody begins anything new any more.
     package internal(set) var isWorkloadOver = false
     package internal(set) var log: TraceLog
@@ -89,8 +91,6 @@ package final class World: @unchecked Sendable {
     var faultRandom: SplitMix64
     var dataRandom: SplitMix64
     var jobRandom: SplitMix64
-    /// Whether nodes find wrong topologies on their disks.
-    let hasDisputes: Bool
     /// Whether slots move with their keys.
     let hasMigrations: Bool
     var activeFaults: [Int: Fault] = [:]
@@ -113,9 +113,6 @@ package final class World: @unchecked Sendable {
             || plan.schedule.faults.contains { fault in
                 if case .migrate = fault.action { true } else { false }
             }
-        hasDisputes = plan.schedule.faults.contains { fault in
-            if case .mislead = fault.action { true } else { false }
-        }
         storage = StorageModel(plan, streams)
         threads = ThreadModel(plan, hasMigrations: hasMigrations, streams)
         faultRandom = streams.stream("faults")
@@ -203,6 +200,9 @@ package final class World: @unchecked Sendable {
             dispatch(event)
             storage.archive?.recorder.capture(in: self)
             if !executor.isIdle { executor.drain() }
+            if counters.events >= eventLimit {
+                fail("L4", "the run has not ended after \(eventLimit) events")
+            }
         }
         return false
     }

@@ -8,8 +8,7 @@ struct Fork {
     /// How a copy ended.
     struct End {
         let lines: [String]
-        /// The signal that ended it: SIGILL or SIGTRAP after a failed precondition, SIGALRM when
-        /// its time was over.
+        /// The signal that ended it: SIGILL or SIGTRAP after a failed precondition.
         let signal: Int32?
     }
 
@@ -53,24 +52,28 @@ struct Fork {
         return End(lines: lines, signal: signal == 0 ? nil : signal)
     }
 
-    /// Does something to each element in copies, so many at a time, and gathers what they report.
-    static func map<Element>(
-        _ elements: [Element], jobs: Int,
-        _ body: (Element, @escaping (String) -> Void) -> Void
-    ) -> [[String]] {
-        var running: [Fork] = []
-        var lines: [[String]] = []
-        for element in elements {
-            if running.count == jobs { lines.append(running.removeFirst().end().lines) }
-            running.append(Fork { report in body(element, report) })
+    /// Does something to each element in copies, so many at a time.
+    ///
+    /// - Parameter done: Gets the lines of each copy as soon as that copy has reported.
+    static func run<Element>(
+        _ elements: [Element], jobs: Int, _ body: (Element) -> String,
+        done: (Element, [String]) -> Void
+    ) {
+        var waiting = elements[...]
+        var running: [(element: Element, fork: Fork)] = []
+        while !waiting.isEmpty || !running.isEmpty {
+            while running.count < jobs, let element = waiting.popFirst() {
+                running.append((element, Fork { report in report(body(element)) }))
+            }
+            var polls = running.map {
+                pollfd(fd: $0.fork.output, events: Int16(POLLIN), revents: 0)
+            }
+            poll(&polls, nfds_t(running.count), -1)
+            guard let index = polls.firstIndex(where: { $0.revents != 0 }) else { continue }
+            let finished = running.remove(at: index)
+            done(finished.element, finished.fork.end().lines)
         }
-        return lines + running.map { $0.end().lines }
     }
-
-    /// Ends this process in so many seconds, unless this is called again.
-    static func limit(seconds: UInt32) { alarm(seconds) }
-
-    static func isTimeOut(_ signal: Int32) -> Bool { signal == SIGALRM }
 
     private static func write(_ text: String, to file: Int32) {
         var rest = Array(text.utf8)[...]

@@ -114,7 +114,8 @@ enum MutantPlan {
             ["scripts"]
         case .earlySourceTaken, .lostTailReplayed, .baseOffsetIgnored, .newestOwnerTaken,
             .gapIgnored, .windowAhead, .expiredKeysLeaveBase, .importedHalfIgnored,
-            .retentionBreaksWindow, .unlistedSegmentsSwept, .flushNotReplayed:
+            .retentionBreaksWindow, .unlistedSegmentsSwept, .flushNotReplayed, .keyLogNotKept,
+            .windowPrunedEarly, .writesAwaitArchive:
             ["archive"]
         case .restoreReportedEarly: ["restores"]
         case .commitBeforeFlush: ["blackouts"]

@@ -5,7 +5,7 @@ import Testing
 
 @testable import Simulator
 
-/// The committed table, as `Tests/Mutants/run` printed it.
+/// The committed table, as `Tests/Mutants/run --renew` writes it.
 @Suite struct KillTableTests {
     private func table() throws -> KillTable {
         let text = try Repository.text(of: "Tests/Simulation/SimulatorTests/kill-table.txt")

@@ -1,0 +1,158 @@
+import ClusterEngine
+import EmberCluster
+import KeyArchive
+
+/// B7: the archive loses only what `archive.md` says that it may lose. Each manifest is compared
+/// with the one before it.
+///
+/// - Each gap has a cause of its own; see ``GapCauses``.
+/// - Retention drops no time within `archive_window_ms`, and no backup that must stay.
+/// - The archive never diverges.
+///
+/// Confined to the thread that runs the world.
+final class WindowChecker: Checker, @unchecked Sendable {
+    /// The backups that an operator has deleted, or that retention was allowed to drop.
+    private(set) var droppedBackups: Set<JobID> = []
+    private var deletedBackups: Set<JobID> = []
+    private var log = LogReplay()
+    private var causes = GapCauses()
+    private var lastManifest: Catalog?
+    /// The last true time at which no clock had leapt yet, in Unix milliseconds.
+    private var timeBeforeLeap: Int64 = 0
+
+    func stepped(_ node: SimNode, in world: World) {
+        guard world.storage.archive != nil, let process = node.process,
+            process.summary.identity.cluster == world.cluster
+        else { return }
+        if let entries = log.advance(to: process) {
+            for entry in entries { note(entry, in: world) }
+            causes.noteOwners(in: process.engine.state)
+        }
+        if let state = log.state { causes.noteSuspension(in: state, at: world.time) }
+        if world.largestWallError < ArchivePlan.setback { timeBeforeLeap = world.wallMilliseconds }
+    }
+
+    func dataStepped(_ node: SimNode, in world: World) {
+        if world.storage.archive != nil { causes.noteStore(of: node, at: world.time) }
+    }
+
+    func keysWillBeDamaged(at node: SimNode, flushed: [String: Int]) { causes.noteDamage(at: node) }
+
+    /// The node has written a mark in this event.
+    func marked(_ cut: StreamCut, by node: SimNode, in world: World) {
+        causes.note(cut, by: node, at: world.time)
+    }
+
+    /// The location has got a new object, which may be the next manifest.
+    func stored(_ name: String, in world: World) {
+        guard let cluster = world.cluster, name.hasPrefix(ArchiveNames(of: cluster).manifests),
+            let location = world.copyOfLocation()
+        else { return }
+        world.spawn { [self] in
+            guard let next = try? await location.catalog(of: cluster) else {
+                return world.fail("B5", "the manifest \(name) cannot be read")
+            }
+            check(next, in: world)
+        }
+    }
+
+    private func note(_ entry: LogReplay.Entry, in world: World) {
+        causes.note(entry, at: world.time)
+        if let trouble = entry.after.archive.trouble, trouble.kind == .diverged {
+            world.fail("B7", "the archive has diverged: \(trouble.message)")
+        }
+        for pending in entry.after.archive.pending {
+            if case .removeBackup(let id) = pending.request { deletedBackups.insert(id) }
+        }
+    }
+
+    // MARK: Manifests
+
+    private func check(_ next: Catalog, in world: World) {
+        let last = lastManifest ?? Catalog(of: next.cluster)
+        guard next.number > last.number else { return }
+        let dropped = last.backups.filter { next.backup($0.id) == nil }
+        for backup in dropped { check(dropped: backup, by: next, in: world) }
+        if next.epoch != last.epoch { checkStreamGap(from: last, to: next, in: world) }
+        // The manual: the window "begins with a backup", and "has only times for which every slot
+        // is complete". So it loses the times of a backup that an operator has deleted.
+        if !dropped.contains(where: { deletedBackups.contains($0.id) }) {
+            checkRetention(from: last, to: next, in: world)
+            if next.epoch == last.epoch { checkShortGap(from: last, to: next, in: world) }
+        }
+        causes.noteProgress(of: next)
+        lastManifest = next
+    }
+
+    /// A gap that needs a new backup, because the archive lacks a part of some stream.
+    private func checkStreamGap(from last: Catalog, to next: Catalog, in world: World) {
+        guard let recorder = world.storage.archive?.recorder, !causes.closesStreams(next) else {
+            return
+        }
+        let runs = next.runs(since: last, withOrigin: .gap)
+        if runs.contains(where: { causes.explainsGap(before: $0, recorder) }) { return }
+        let heads = runs.compactMap { last.streams[$0.history.shard]?.head }
+        world.fail(
+            "B7", "manifest \(next.number) has a gap without a cause, from \(heads) to \(runs)")
+    }
+
+    /// A gap after which the window goes on over the same backup.
+    private func checkShortGap(from last: Catalog, to next: Catalog, in world: World) {
+        guard last.isSpanOpen, let span = last.spans.last else { return }
+        let hasNewSpan = next.spans.dropLast().contains { $0.end >= max(span.start, span.end) }
+        guard hasNewSpan || !next.isSpanOpen else { return }
+        // The manual: "A shard came back without its keys. That gap is short."
+        guard next.runs(since: last, withOrigin: .empty).isEmpty else { return }
+        if causes.closesStreams(next) || causes.lacksEndOfFormerOwner { return }
+        world.fail("B7", "manifest \(next.number) ends \(span) without a cause")
+    }
+
+    private func checkRetention(from last: Catalog, to next: Catalog, in world: World) {
+        guard let length = log.state?.settings.archiveWindow.wholeMilliseconds else { return }
+        // The manual: "Backups and the window age at most twice as fast as real time".
+        let now = world.wallMilliseconds
+        let fastest = now + (now - timeBeforeLeap) + 2 * Int64(ArchivePlan.skewLimit)
+        let horizon = min(next.time, fastest) - length
+        for span in last.window where span.end >= horizon {
+            // The manual: "times that are still in the future go when the clocks are back".
+            if TimeMark.isSetback(from: span.end, to: now) { continue }
+            let start = max(span.start, horizon)
+            if next.window.contains(where: { $0.start <= start && span.end <= $0.end }) { continue }
+            world.fail("B7", "the window had \(start) to \(span.end), and is \(next.window) now")
+        }
+    }
+
+    /// The quotations are from the manual's table of how long a backup stays. B1 and
+    /// ``checkRetention(from:to:in:)`` notice if the window has needed the backup.
+    private func check(dropped backup: ListedBackup, by next: Catalog, in world: World) {
+        let mayExpire: Bool
+        switch backup.origin {
+        case .request:
+            // Until "you delete it".
+            mayExpire = false
+        case .schedule(let name):
+            // Until "it is not among the newest `--keep`".
+            let newer = next.backups.filter {
+                $0.origin == backup.origin && $0.manifest >= backup.manifest && !$0.isDamaged
+            }
+            mayExpire = newer.count >= (log.state?.archive.schedules[name]?.keepCount ?? .max)
+        case .archive:
+            // Until "the window does not need it".
+            mayExpire = true
+        }
+        guard mayExpire || deletedBackups.contains(backup.id) else {
+            return world.fail("B7", "manifest \(next.number) drops the backup \(backup)")
+        }
+        droppedBackups.insert(backup.id)
+    }
+}
+
+extension Catalog {
+    /// The runs that this manifest is the first to list.
+    fileprivate func runs(since last: Catalog, withOrigin origin: StreamRun.Origin) -> [StreamRun] {
+        streams.compactMap { stream -> StreamRun? in
+            guard let head = stream.head, stream.runs.last?.origin == origin else { return nil }
+            return last.streams[stream.id]?.head?.id == head.id ? nil : head
+        }
+    }
+}
