@@ -3,10 +3,10 @@ import TestKit
 
 /// A file of `Tests/Tools/Transcripts`: shell commands, each with the output that it must have.
 ///
-///     # A comment. These three before the first command ask for a cluster of its own:
-///     # nodes: 4          So many blank nodes. With 0 the transcript starts what it needs.
-///     # options: --a b    Options for all of them.
+///     # A comment. These three have a meaning before the first command:
+///     # nodes: 4          It gets so many blank nodes, in place of the shared cluster.
 ///     # secured           They have TLS, a cluster secret and a bootstrap token.
+///     # covers: a b       Operations of the API that emberctl must call; see ``CoverageTests``.
 ///     $ emberctl status
 ///     > a further line of the command
 ///     standard output and standard error; … stands for any text, alone for any lines
@@ -15,7 +15,7 @@ import TestKit
 /// One `bash` runs all commands, in an empty folder that is also `HOME`. `EMBER_ENDPOINTS` names
 /// the first node. Node 1 has the address `$N1`, the API `$API1`, the port `$PORT1` and the process
 /// `$PID1`. `$SPARE` is the first of eight free ports. The amount of spaces is not compared.
-/// `eventually COMMAND` repeats a command until it succeeds, and `Tests/Tools/bin` is in `PATH`.
+/// `Fixtures/eventually.sh` says what `eventually` may wait for. `Tests/Tools/bin` is in `PATH`.
 /// Background jobs are killed after the last command.
 /// A secured cluster has `$CERT` and `$KEY`, a client certificate with the name alice.
 struct Transcript {
@@ -26,7 +26,18 @@ struct Transcript {
         var output: [String] = []
     }
 
+    static let folder = Repository.root + "/Tests/Tools/Transcripts"
+
     private(set) var steps: [Step] = []
+
+    static func names() throws -> [String] {
+        try FileManager.default.contentsOfDirectory(atPath: folder)
+            .filter { $0.hasSuffix(".txt") }.map { String($0.dropLast(4)) }.sorted()
+    }
+
+    init(named name: String) throws {
+        self.init(try String(contentsOfFile: "\(Self.folder)/\(name).txt", encoding: .utf8))
+    }
 
     init(_ text: String) {
         var pending: [String] = []
@@ -52,24 +63,24 @@ struct Transcript {
             .map { String($0.dropFirst(name.count + 4)) }
     }
 
+    /// The operations in all its lines `# covers:`.
+    var coveredOperations: [String] {
+        (steps.first?.source ?? []).filter { $0.hasPrefix("# covers: ") }
+            .flatMap { $0.components(separatedBy: " ").dropFirst(2) }
+    }
+
     /// After each command the script prints a separator and the exit code.
     var script: String {
         let prelude = """
             exec 2>&1 </dev/null
-            set -o pipefail
-            eventually() {
-                local end=$((SECONDS + 60))
-                until eval "$*" >/dev/null 2>&1; do
-                    ((SECONDS < end)) || { eval "$*"; return; }
-                    sleep 0.05
-                done
-            }
+            source "$REPOSITORY/Tests/IntegrationTests/Fixtures/eventually.sh"
+            set +eu
 
             """
         return prelude + steps.map { "\($0.command)\nprintf '\\036%d\\036' $?\n" }.joined()
     }
 
-    /// The lines of each command in the output of the script.
+    /// The lines of each command in the output of the script, as far as the commands have ended.
     static func outputs(in text: String) -> [[String]] {
         let parts = text.components(separatedBy: "\u{1E}")
         return stride(from: 0, to: parts.count - 1, by: 2).map { index in

@@ -13,9 +13,9 @@ final class TranscriptCluster {
     private var authority: CertificateAuthority?
 
     /// Blank nodes in the zones a, b and c, in turn.
-    init(count: Int, options: [String] = [], isSecured: Bool = false, in folder: String) throws {
+    init(count: Int, isSecured: Bool = false, in folder: String) throws {
         let base = try Ports.base(for: count + Self.sparePortCount)
-        var options = options
+        var options: [String] = []
         if isSecured {
             let authority = try CertificateAuthority()
             let pair = try authority.issue("node")
@@ -46,7 +46,12 @@ final class TranscriptCluster {
     func start() async throws {
         for node in nodes { try node.launch() }
         for (index, node) in nodes.enumerated() {
-            nodeIDs.append(try await eventually("a node answers") { try await id(of: node) })
+            try await emberctl("wait", at: node)
+            let list = try await emberctl("node", "list", "--output", "json", at: node)
+            guard let id = try JSON(Data(list.utf8))[0]["id"].string else {
+                throw TestFailure("the node has no id: \(list)")
+            }
+            nodeIDs.append(id)
             variables["N\(index + 1)"] = node.client.address
             variables["PORT\(index + 1)"] = "\(node.client.port)"
             variables["API\(index + 1)"] = "127.0.0.1:\(node.client.httpPort)"
@@ -63,43 +68,52 @@ final class TranscriptCluster {
         let reply = try await clients[0].send(
             "POST", "/v1/cluster/bootstrap?wait=60s", String(manifest))
         guard reply.status == 200 else { throw TestFailure(reply.text) }
-        try await Cluster.waitUntilHealthy(clients)
+        try await emberctl("wait", "--healthy", at: nodes[0])
     }
 
     func destroy() {
         for node in nodes { node.destroy() }
     }
 
-    /// The normalised output of each command.
-    func outputs(of transcript: Transcript) async throws -> [[String]] {
-        try await withFolder { folder in
-            let programs = URL(fileURLWithPath: try Environment.node).deletingLastPathComponent()
-            let tools = Repository.root + "/Tests/Tools/bin"
-            var environment = variables
-            environment["PATH"] =
-                "\(programs.path):\(tools):\(Environment.forChildren["PATH"] ?? "/bin")"
-            environment["HOME"] = folder
-            environment["REPOSITORY"] = Repository.root
-            for name in ["XDG_CONFIG_HOME", "XDG_STATE_HOME", "NO_COLOR"] { environment[name] = "" }
-            let output = try await run(
-                ["bash", "-c", transcript.script], in: folder, environment: environment,
-                within: .seconds(240))
-            let normalizer = Normalizer(
-                basePort: basePort, portCount: nodes.count + Self.sparePortCount,
-                nodeIDs: nodeIDs, folder: URL(fileURLWithPath: folder).standardized.path)
-            return Transcript.outputs(in: normalizer.normalize(output.text))
-        }
+    /// - Returns: The normalised output, and the first line of each request that emberctl has sent.
+    func play(_ transcript: Transcript) async throws -> (output: String, requests: [String]) {
+        let scratch = try TemporaryDirectory()
+        defer { withExtendedLifetime(scratch) {} }
+        try scratch.write([], to: "requests")
+        let source = Repository.root + "/Tests/IntegrationTests/Fixtures/intercept.c"
+        let built = try await run(["clang", "-shared", "-fPIC", "-o", scratch("lib.so"), source])
+        guard built.succeeded else { throw TestFailure("clang: \(built)") }
+
+        let programs = URL(fileURLWithPath: try Environment.node).deletingLastPathComponent().path
+        let tools = Repository.root + "/Tests/Tools/bin"
+        let home = scratch("home")
+        try FileManager.default.createDirectory(atPath: home, withIntermediateDirectories: false)
+        var environment = variables
+        environment["PATH"] = "\(tools):\(programs):\(Environment.forChildren["PATH"] ?? "/bin")"
+        environment["HOME"] = home
+        environment["REPOSITORY"] = Repository.root
+        environment["PROGRAMS"] = programs
+        environment["INTERCEPT_LIBRARY"] = scratch("lib.so")
+        environment["REQUEST_LOG"] = scratch("requests")
+        for name in ["XDG_CONFIG_HOME", "XDG_STATE_HOME", "NO_COLOR"] { environment[name] = "" }
+        let output = try await run(
+            ["bash", "-c", transcript.script], in: home, environment: environment,
+            within: .seconds(300))
+
+        let normalizer = Normalizer(
+            basePort: basePort, portCount: nodes.count + Self.sparePortCount, nodeIDs: nodeIDs,
+            folder: URL(fileURLWithPath: home).standardized.path)
+        let requests = String(decoding: try scratch.bytes(of: "requests"), as: UTF8.self)
+        return (normalizer.normalize(output.text), requests.components(separatedBy: "\r\n"))
     }
 
-    /// Nil until the node leads itself.
-    private func id(of node: TestNode) async throws -> String? {
-        let target = "/v1/cluster?consistency=linearizable"
-        guard let authority else { return try await node.client.get(target).json["node_id"].string }
-        let output = try await run([
-            "curl", "--silent", "--noproxy", "*", "--cacert", authority.file, "--oauth2-bearer",
-            String(repeating: "token", count: 8),
-            "https://127.0.0.1:\(node.client.httpPort)\(target)",
-        ])
-        return try JSON(Data(output.text.utf8))["node_id"].string
+    /// Runs a command with the credentials of the cluster, and returns its output.
+    @discardableResult
+    private func emberctl(_ arguments: String..., at node: TestNode) async throws -> String {
+        let endpoint = ["--endpoints", "127.0.0.1:\(node.client.httpPort)"]
+        let command = [Tool.built("emberctl")] + arguments + endpoint
+        let output = try await run(command, environment: variables)
+        guard output.succeeded else { throw TestFailure("\(command): \(output)") }
+        return output.text
     }
 }

@@ -1,11 +1,13 @@
 # shellcheck shell=bash
 set -euo pipefail
 #
-# The head of the script that ManualTests makes of a page. The script runs in an empty directory,
+# The head of the script that ManualPage makes of a page. The script runs in an empty directory,
 # which gets what the page uses of a built repository. Its arguments are the repository, the
 # program, the Python of the tests, and the first port of the local cluster.
 
 exec 2>&1
+# shellcheck source-path=SCRIPTDIR source=eventually.sh
+source "$1/Tests/IntegrationTests/Fixtures/eventually.sh"
 mkdir -p deploy .build/release tmp
 ln -s "$1/openapi" openapi
 ln -s "$1/deploy/prometheus" deploy/prometheus
@@ -24,17 +26,6 @@ curl() {
     command curl --dump-header "$headers" "$@" || status=$?
     sed -n 's/^HTTP[^ ]* \([45][0-9][0-9]\).*/\n@refused \1/p' "$headers" >&2
     return $status
-}
-
-# Repeats a line of the page's comments until it succeeds.
-eventually() {
-    local deadline=$((SECONDS + 60))
-    set +o pipefail
-    until eval "$1" >"$TMPDIR/attempt" 2>&1; do
-        ((SECONDS < deadline)) || { cat "$TMPDIR/attempt"; exit 1; }
-        sleep 0.1
-    done
-    set -o pipefail
 }
 
 # Writes one key of each type, with names that begin with $2 and with the value $3, through port $1.

@@ -10,18 +10,21 @@ import TestKit
 ///     ini NAME         It is saved as the file NAME. The same holds for `yaml`.
 ///     ini, yaml, swift It is only shown.
 ///
-/// Three comments, each on one line, steer the test:
+/// Comments, each on one line, steer the test:
 ///
-///     <!-- not run: REASON -->   The block on the next line cannot be run.
-///     <!-- test: COMMAND -->     The test repeats the command here until it succeeds.
-///     <!-- run by: SCRIPT -->    The page needs more than CI has. This script runs its commands.
+///     <!-- test: COMMAND -->      The command runs once, and must succeed.
+///     <!-- until: CONDITION -->   The test polls until it holds; see `Fixtures/eventually.sh`.
+///     <!-- varies: A | B -->      The numbers in these fragments of the output block on the next
+///                                 line differ from run to run. See ``ShownOutput``.
+///     <!-- not run: REASON -->    The block on the next line cannot be run.
+///     <!-- run by: SCRIPT -->     The page needs more than CI has. This script runs its commands.
 struct ManualPage {
-    struct Step: Equatable {
+    struct Step {
         /// Where it begins in the page, from 1.
         var line: Int
+        var heading: String
         var script: String
-        /// The lines that the page shows as its output.
-        var shown: [String] = []
+        var shown: ShownOutput?
     }
 
     private(set) var steps: [Step] = []
@@ -46,12 +49,14 @@ struct ManualPage {
                 if let reason = Self.comment("not run", in: previous) {
                     skipped.append(reason)
                 } else {
-                    addBlock(line.dropFirst(3), Array(lines[index..<end]), at: index)
+                    addBlock(Array(lines[(index - 1)..<end]), at: index, after: previous)
                 }
                 index = end + 1
             } else if let command = Self.comment("test", in: line) {
-                let quoted = command.replacingOccurrences(of: "'", with: #"'\''"#)
-                steps.append(Step(line: index, script: "eventually '\(quoted)'"))
+                // With `eval`, `set -e` also ends the script if the first part of `a && b` fails.
+                addStep("eval " + Self.quoted(command), at: index)
+            } else if let condition = Self.comment("until", in: line) {
+                addStep("eventually " + Self.quoted(condition), at: index)
             } else if let script = Self.comment("run by", in: line) {
                 runner = script
             } else if line.contains("```") || (line.hasPrefix("    ") && previous.isEmpty) {
@@ -62,22 +67,39 @@ struct ManualPage {
         }
     }
 
-    private mutating func addBlock(_ info: Substring, _ body: [String], at line: Int) {
+    /// - Parameter block: The opening fence, and the lines of the body.
+    private mutating func addBlock(_ block: [String], at line: Int, after previous: String) {
+        let info = block[0].dropFirst(3)
         let words = info.split(separator: " ").map(String.init)
-        let text = body.joined(separator: "\n")
+        let text = block.dropFirst().joined(separator: "\n")
         switch words.first {
         case "sh":
-            steps.append(Step(line: line, script: text))
+            addStep(text, at: line)
         case "python":
-            steps.append(Step(line: line, script: "python3 - <<'END'\n\(text)\nEND"))
-        case "text" where steps.last?.shown == []:
-            steps[steps.count - 1].shown = body
+            addStep("python3 - <<'END'\n\(text)\nEND", at: line)
+        case "text" where !steps.isEmpty && steps.last?.shown == nil:
+            let fragments = Self.comment("varies", in: previous)?.components(separatedBy: " | ")
+            do {
+                steps[steps.count - 1].shown = try ShownOutput(text, varying: fragments ?? [])
+            } catch {
+                faults.append("line \(line): \(error)")
+            }
         case "ini", "yaml", "swift":
             guard words.count == 2 else { return }
-            steps.append(Step(line: line, script: "cat >\(words[1]) <<'END'\n\(text)\nEND"))
+            addStep("cat >\(words[1]) <<'END'\n\(text)\nEND", at: line)
         default:
             faults.append("line \(line): a '\(info)' block is not run; use sh, or give a reason")
         }
+    }
+
+    private mutating func addStep(_ script: String, at line: Int) {
+        let heading = prose.last { $0.hasPrefix("#") } ?? ""
+        let title = String(heading.drop { $0 == "#" || $0 == " " })
+        steps.append(Step(line: line, heading: title, script: script))
+    }
+
+    private static func quoted(_ command: String) -> String {
+        "'" + command.replacingOccurrences(of: "'", with: #"'\''"#) + "'"
     }
 
     private static func comment(_ name: String, in line: String) -> String? {
@@ -113,41 +135,55 @@ struct ManualPage {
     /// HTTP ports from 8001.
     static let portCount = 20
 
-    /// The steps as one script. Each announces itself by a line `@line N`. The ports of the pages
-    /// move to `base` and on, and their hosts 10.0.0.x to loopback.
+    /// Moves the ports of the pages to `base` and on, and their hosts 10.0.0.x to loopback.
+    static func relocated(_ text: String, to base: Int) -> String {
+        let moved = text.replacing(#/(70|75|80)([0-2][0-9])(?![0-9])|[0-9]+/#) { match in
+            guard let hundreds = match.1.flatMap({ Int($0) }),
+                let number = match.2.flatMap({ Int($0) }),
+                (1...Self.portCount).contains(number)
+            else { return String(match.0) }
+            return String(base + (hundreds - 70) * 100 + number - 1)
+        }
+        return moved.replacingOccurrences(of: "10.0.0.", with: "127.0.0.")
+    }
+
+    /// The steps as one script. Each announces itself by a line `@line N`.
     func script(base: Int) -> String {
         steps.map { step in
-            let moved = step.script.replacing(#/(70|75|80)([0-2][0-9])(?![0-9])|[0-9]+/#) { match in
-                guard let hundreds = match.1.flatMap({ Int($0) }),
-                    let number = match.2.flatMap({ Int($0) }),
-                    (1...Self.portCount).contains(number)
-                else { return String(match.0) }
-                return String(base + (hundreds - 70) * 100 + number - 1)
-            }
-            return "printf '\\n@line \(step.line)\\n'\n"
-                + moved.replacingOccurrences(of: "10.0.0.", with: "127.0.0.") + "\n"
+            "printf '\\n@line \(step.line)\\n'\n\(Self.relocated(step.script, to: base))\n"
         }.joined()
     }
 
-    /// Where the output of the script contradicts the page. Ids, numbers and spacing may differ,
-    /// and there may be more lines. A request may be refused only if the page shows that status.
-    func differences(from output: String) -> [String] {
-        zip(steps, output.components(separatedBy: "\n@line ").dropFirst()).compactMap {
-            step, printed in
-            let lines = printed.components(separatedBy: "\n")
-            let shapes = Set(lines.map(Self.shape))
-            let missing = step.shown.filter { !["…", ""].contains(Self.shape(of: $0)) }
-                .filter { !shapes.contains(Self.shape(of: $0)) }
-            let refused = lines.filter { line in
-                line.hasPrefix("@refused ") && !step.shown.joined().contains(line.suffix(3))
+    /// One report for each step whose output contradicts the page. A request may be refused only
+    /// if the page shows that status.
+    func differences(from output: String, base: Int) -> [String] {
+        let sections = Array(output.components(separatedBy: "\n@line ").dropFirst())
+        var reports: [String] = []
+        for (step, section) in zip(steps, sections) {
+            // The first line is the rest of the announcement.
+            let lines = Array(section.components(separatedBy: "\n").dropFirst())
+            let missing = step.shown?.lines(missingFrom: lines, base: base) ?? []
+            let shown = step.shown?.text ?? ""
+            let refused = lines.filter {
+                $0.hasPrefix("@refused ") && !shown.contains($0.suffix(3))
             }
-            guard !missing.isEmpty || !refused.isEmpty else { return nil }
-            return "line \(step.line): missing \(missing), unexpected \(refused), in:\n\(printed)"
+            guard !missing.isEmpty || !refused.isEmpty else { continue }
+            let printed = lines.joined(separator: "\n")
+            reports.append(
+                "line \(step.line): missing \(missing), unexpected \(refused), in:\n\(printed)")
         }
+        if sections.count < steps.count {
+            reports.append("line \(steps[sections.count].line): the script ended before this step")
+        }
+        return reports
     }
 
-    private static func shape(of line: String) -> String {
-        line.replacing(#/[0-9a-f]{8}[0-9a-f\-]*…?|[0-9]+/#, with: "#")
-            .split(separator: " ").joined(separator: " ")
+    /// The headings with commands that a script of `Tests/Packaging` leaves out. Such a script runs
+    /// the commands under a heading with a line `follow [$PAGE] HEADING [MACHINE…]`.
+    func headings(notFollowedBy script: String) -> [String] {
+        let call = #/ *follow (?:"?\$\w+"? )?['"]?(.+?)['"]?(?: \d+)*/#
+        let followed = script.components(separatedBy: "\n")
+            .compactMap { $0.wholeMatch(of: call) }.map { String($0.1) }
+        return steps.map(\.heading).filter { !followed.contains($0) }
     }
 }

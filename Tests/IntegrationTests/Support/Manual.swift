@@ -1,0 +1,21 @@
+import Foundation
+import TestKit
+
+/// The README, the API guide and the manual. Paths start at the root of the repository.
+enum Manual {
+    static let tour = "README.md"
+
+    /// The references are left out, because they are made from the code and show no commands.
+    static func pages() throws -> [String] {
+        try [tour, "openapi/README.md"] + markdown(in: "deploy/docs")
+    }
+
+    static func markdown(in folder: String) throws -> [String] {
+        try FileManager.default.contentsOfDirectory(atPath: Repository.root + "/" + folder)
+            .filter { $0.hasSuffix(".md") }.sorted().map { folder + "/" + $0 }
+    }
+
+    static func read(_ path: String) throws -> ManualPage {
+        try ManualPage(Repository.text(of: path))
+    }
+}
