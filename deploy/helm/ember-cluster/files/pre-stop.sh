@@ -8,6 +8,7 @@ set -euo pipefail
 owner=pod/$POD_NAME
 
 # A grant after the restart would move primaries in vain, and keep others waiting until it expires.
+# shellcheck disable=SC2317 # The shell below calls it.
 withdraw() { # owner
     emberctl maintenance list |
         awk -v owner="$1" '$2 == "waiting" && $NF == owner { print $1 }' |
@@ -20,6 +21,7 @@ sleep 3 &
 status=0
 timeout --signal KILL 17 emberctl maintenance start self --owner "$owner" --ttl "$1" \
     --timeout 16s --yes || status=$?
+# shellcheck disable=SC2016 # The inner shell expands $0.
 ((status == 0)) || timeout --signal KILL 3 bash -c 'withdraw "$0"' "$owner" || true
 wait
 # Kubernetes shows a failure and its output as an event of the pod.
