@@ -1,7 +1,6 @@
 """The options of `Tests/long`, its build, and its table."""
 
 import collections
-import contextlib
 import os
 import signal
 import ssl
@@ -55,17 +54,6 @@ def pytest_collection_finish(session):
             product("emberctl")
         except Failure as failure:
             pytest.exit(str(failure), returncode=1)
-
-
-@pytest.fixture(scope="session", autouse=True)
-def head_start(request):
-    """Tests without a bar on time can run beside each other."""
-    markers = [item.get_closest_marker("ci") for item in request.session.items]
-    for marker in markers if all(markers) else []:
-        if "begin" in marker.kwargs:
-            # The test calls it too, and then shows the failure as its own.
-            with contextlib.suppress(Exception):
-                marker.kwargs["begin"](request.config)
 
 
 def skip_unavailable(item):

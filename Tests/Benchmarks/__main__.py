@@ -11,6 +11,7 @@ import sys
 
 from Tests.Benchmarks.benchmark import Options, load
 from Tests.Benchmarks.table import Table
+from Tests.Harness.servers import DEFAULT_TIMINGS, Node
 from Tests.Harness.tools import Failure, on_termination
 
 NAMES = """archive backups cache control datatypes endurance failovers imports instructions
@@ -48,6 +49,7 @@ def parse():
 def main():
     name, benchmark, options = parse()
     on_termination(lambda ending, _: sys.exit(128 + ending))
+    Node.timeouts = DEFAULT_TIMINGS
     table = Table()
     try:
         benchmark.run(options, table)

@@ -28,7 +28,8 @@ def count_instructions(_, table):
     with tempfile.TemporaryDirectory(prefix="ember-") as directory:
         ours = instructions.count(program, await_window, archive_url=directory)
     for what, plain in instructions.count(program).items():
-        table.compare(f"instructions of {what}", [ours[what]], [plain], False, INSTRUCTION_RATIO_MIN)
+        table.compare(f"instructions of {what}", [ours[what]], [plain], False,
+                      INSTRUCTION_RATIO_MIN)
 
 
 def write(options, table):
@@ -78,7 +79,8 @@ def restore(options, table):
             cluster.post("/v1/restore_points", {"name": "written"})
             backup = cluster.operate("/v1/backups", seconds=3_600)["id"]
             cluster.emberctl("backup", directory)
-        upload = restored("an upload", lambda cluster: cluster.emberctl("restore", directory, "--yes"))
+        upload = restored("an upload",
+                          lambda cluster: cluster.emberctl("restore", directory, "--yes"))
         table.compare("restore of a backup, s; beside an upload",
                       [from_archive("a backup", backup_id=backup)], [upload], False, aim=1)
         table.compare(f"replay in {scratch}, s; beside the writes",

@@ -72,7 +72,7 @@ def back_up(options, table, backup, count):
         fill(cluster, count)
         fill(redis, count)
         for _ in turns("backup", options.rounds):
-            cluster.emberctl("wait", "--healthy")
+            cluster.await_health(300)
             for directory in (backup, their_backup):
                 shutil.rmtree(directory, ignore_errors=True)
                 directory.mkdir()
@@ -99,7 +99,7 @@ def filled_by(work):
         growth, start = watch_growth(cluster), time.monotonic()
         work(cluster)
         seconds = time.monotonic() - start
-        cluster.emberctl("wait", "--healthy")
+        cluster.await_health(300)
         peaks, infos = growth(), [node.info() for node in cluster.nodes]
         if sum(info["sync_full"] for info in infos) > 2:
             report("a replica fell behind and copied all keys again, which takes more memory")

@@ -170,10 +170,6 @@ class NodeWriter(Repeater):
 def refused_elsewhere(table, what, count, remove_one):
     """`remove_one(cluster, turn, writers)` lets one of five nodes go, and returns it."""
     with Cluster(5) as cluster:
-        # Voters take their time to be chosen, and a group of fewer bears less.
-        wait_until(lambda: sum(member["role"] == "voter"
-                               for member in cluster.get("/v1/raft")["members"]) == 5,
-                   "five voters", 60)
         refused = []
         with entered([NodeWriter(node) for node in cluster.nodes]) as threads:
             writers = dict(zip(cluster.nodes, threads))

@@ -10,7 +10,6 @@ import re
 import socket
 
 from Tests.Benchmarks.benchmark import Benchmark
-from Tests.Harness.processes import wait_until
 from Tests.Harness.resp import pipelines
 from Tests.Harness.servers import Node
 from Tests.Harness.tools import Failure, product, require_swift, run
@@ -63,7 +62,7 @@ def count(program, prepare=lambda node: None, form=Node.take_all_slots, **settin
     counts, io_thread = {}, None
     with under_callgrind(program, **settings) as node:
         form(node)
-        wait_until(lambda: node.ask("SET", "a", "b"), "the first write", 120, node)
+        node.ask("SET", "a", "b")
         prepare(node)
         send(node, "SET", 16)
         for command in ("GET", "SET"):

@@ -22,7 +22,7 @@ from Tests.Benchmarks.large_values import HOLD_MS_MAX, STEP_SECONDS_MAX
 from Tests.Harness.cluster import Cluster
 from Tests.Harness.processes import Repeater, wait_until
 from Tests.Harness.resp import encode, exchange, send
-from Tests.Harness.servers import LONG_TIMEOUTS
+from Tests.Harness.servers import GENEROUS_TIMEOUTS
 from Tests.Harness.tools import Failure, report
 
 WRITES_PER_SECOND = 50_000
@@ -155,7 +155,8 @@ class Steps:
 
 @contextlib.contextmanager
 def new_steps(options, table):
-    with Cluster(keyspace="databases", measure_partition_holds="yes", **LONG_TIMEOUTS) as cluster:
+    with Cluster(keyspace="databases", measure_partition_holds="yes",
+                 timeouts=GENEROUS_TIMEOUTS) as cluster:
         yield Steps(cluster, options, table)
 
 
@@ -170,8 +171,9 @@ def measure_shared(options, table):
         # The database gets no replica here.
         steps.nodes = [steps.primary]
         steps.cluster.configure(databases=PARTITIONS + 1)
+        steps.cluster.wait()
         with steps.primary.connect() as connection:
-            wait_until(lambda: connection("SELECT", PARTITIONS), "one more database")
+            connection("SELECT", PARTITIONS)
             connection("SET", "neighbour", 1)
         steps.run({"flushed in a shared partition": steps.flush})
 

@@ -18,7 +18,7 @@ from Tests.Benchmarks.benchmark import Benchmark, alternating, turns
 from Tests.Harness.cluster import Cluster, PeerCluster
 from Tests.Harness.processes import wait_until
 from Tests.Harness.resp import load, tags
-from Tests.Harness.tools import Unavailable, report, run, valkey_server
+from Tests.Harness.tools import Failure, Unavailable, report, run, valkey_server
 from Tests.Harness.workloads import KEYS_PER_SLOT, Visitor, fill_slots
 
 RESHARD_SLOTS, MIGRATION_SLOTS, SMALL_SLOTS = 200, 1_000, 10
@@ -68,7 +68,9 @@ def timed(move, cluster, primaries, turn, slots):
     before, start = target.ask("DBSIZE"), time.monotonic()
     move(cluster, source, target, slots)
     seconds, moved = time.monotonic() - start, slots * KEYS_PER_SLOT
-    wait_until(lambda: target.ask("DBSIZE") == before + moved, "all keys at the target")
+    cluster.await_health()
+    if (found := target.ask("DBSIZE")) != before + moved:
+        raise Failure(f"the target has {found} keys instead of {before + moved}")
     return moved / seconds
 
 

@@ -36,10 +36,7 @@ class Pair(Group):
     def require_sync(self):
         """Makes the primary, which must be a node, wait for its replica."""
         self.primary.call("PATCH", "/v1/cluster/config", {"durability": "sync"})
-        wait_until(
-            lambda: all(node.get("/v1/cluster")["health"] == "healthy" for node in self.nodes)
-            and self.primary.get("/v1/shards")["shards"][0]["in_sync_replica_ids"],
-            "a replica in sync", 60)
+        self.primary.wait("--healthy")
 
     def await_stream(self):
         """A peer may hold back the writes for up to a second after a copy."""

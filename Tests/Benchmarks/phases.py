@@ -9,7 +9,7 @@ from Tests.Harness.cluster import Cluster
 from Tests.Harness.migrations import HALVES, MOVING_SLOTS, VICTIMS, rounds
 from Tests.Harness.processes import Repeater, entered, wait_until
 from Tests.Harness.resp import Client, Refusal, Unreachable, tags
-from Tests.Harness.tools import report
+from Tests.Harness.tools import Failure, report
 from Tests.Harness.workloads import KEYS_PER_SLOT, fill_slots
 
 CLIENTS = 8
@@ -83,7 +83,8 @@ def owner(connections, slot, tag):
 
 def check(cluster, current, faults):
     """Adds up what is wrong with the slots and their keys. Returns how the migrations ended."""
-    wait_until(lambda: agree_on_owners(cluster), "the same owners on all nodes")
+    if not agree_on_owners(cluster):
+        raise Failure("the nodes of a settled cluster disagree on the owners of slots")
     connections, primaries = {node: node.connect() for node in cluster.nodes}, cluster.replicas()
     owners = []
     for slot, tag in enumerate(tags(MOVING_SLOTS)):

@@ -190,7 +190,6 @@ def measure_expiry(options, table):
     count = options.size(3_000_000, 30_000)
     with Node() as node:
         node.take_all_slots()
-        wait_until(lambda: node.ask("EXISTS", "k") == 0, "the node serves")
         for where, key in (("one slot", "{t}:__rand_int__"), ("all slots", "__rand_int__")):
             gone, most, waits = zip(*(expire(node, key, count) for _ in range(options.rounds)))
             table.limit(f"PX 10 in {where}: last write to no key", gone, " s", EXPIRY_SECONDS_MAX)

@@ -7,7 +7,6 @@ One of the nodes answers GET at 64 keep-alive connections. The reference of each
 from Tests.Benchmarks.benchmark import Benchmark, in_turn
 from Tests.Benchmarks.ports import HTTP_SECONDS, wrk
 from Tests.Harness.cluster import Cluster
-from Tests.Harness.processes import wait_until
 
 # The bar of each path.
 RATIO_MIN = {"/v1/nodes": 0.5, "/v1/cluster": 0.5, "/v1/shards": None, "/metrics": None}
@@ -16,8 +15,7 @@ RATIO_MIN = {"/v1/nodes": 0.5, "/v1/cluster": 0.5, "/v1/shards": None, "/metrics
 def measure(options, table):
     with Cluster(options.nodes, is_formed=False) as cluster, Cluster(1) as lone:
         cluster.bootstrap()
-        wait_until(lambda: cluster.get("/v1/cluster")["nodes"]["alive"] == options.nodes,
-                   "all nodes are alive", 60)
+        cluster.await_health(120)
         node = cluster.nodes[0]
         urls = {path: node.url + path for path in ("/v1/topology", *RATIO_MIN)}
         urls["alone"] = lone.nodes[0].url + "/metrics"

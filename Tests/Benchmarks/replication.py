@@ -78,7 +78,7 @@ def measure_namespaces(options, table):
 
 
 def measure_async(options, table):
-    def rate(name):
+    def rate(pipeline, count, name):
         result = request_rate(pairs[name].primary.port, scaled(options, count), "-t", "set",
                               pipeline=pipeline)
         pairs[name].await_stream()
@@ -87,7 +87,8 @@ def measure_async(options, table):
     with replicated(options) as pairs:
         for pipeline, (count, *bars) in ASYNC.items():
             what = f"async, 50 clients, P={pipeline}: SET/s"
-            compare(table, what, in_turn(what, options.rounds, pairs, rate), True, *bars)
+            rates = in_turn(what, options.rounds, pairs, functools.partial(rate, pipeline, count))
+            compare(table, what, rates, True, *bars)
 
 
 def valkey_benchmark():
@@ -98,7 +99,7 @@ def valkey_benchmark():
 
 
 def measure_sync(options, table):
-    def rate(name):
+    def rate(clients, count, name):
         pair = pairs[name]
         if not program:
             seconds = PYTHON_SECONDS / options.size(1, 20)
@@ -115,7 +116,8 @@ def measure_sync(options, table):
         pairs[NODE].require_sync()
         for clients, (count, *bars) in SYNC.items():
             what = f"sync, clients={clients}: writes/s{'' if program else ' from Python'}"
-            compare(table, what, in_turn(what, options.rounds, pairs, rate), True, *bars)
+            rates = in_turn(what, options.rounds, pairs, functools.partial(rate, clients, count))
+            compare(table, what, rates, True, *bars)
 
 
 def many_keys(count):

@@ -3,12 +3,11 @@
 import contextlib
 import math
 import random
-import time
 
 from Tests.Harness.cluster import Cluster
 from Tests.Harness.processes import REFUSALS, Repeater, wait_until
 from Tests.Harness.resp import Router, slot_of
-from Tests.Harness.servers import LONG_TIMEOUTS, Node, Problem, with_token
+from Tests.Harness.servers import Node, with_token
 
 
 def until(claim):
@@ -23,31 +22,13 @@ class BusyCluster(Cluster):
     def make_node(self, port, _):
         number = self.ports.index(port) if port in self.ports else len(self.ports)
         zone = "eu-west-" + "abc"[number % 3]
-        # The browser takes the processors for seconds.
         return Node(port=port, zone=zone, host_label=f"host-{number + 1}", max_memory=32 << 20,
-                    **with_token(), **LONG_TIMEOUTS)
+                    **with_token())
 
     def launch(self):
         super().launch()
         self.write(f"user:{number}" for number in range(40_000))
         self.stack.enter_context(Repeater(self.write_some, pause=0.5))
-
-    def call(self, method, path, body=None):
-        """A busy machine causes elections, so it tries again."""
-        for _ in range(19):
-            try:
-                return super().call(method, path, body)
-            except Problem as problem:
-                if problem.status not in (503, 504):
-                    raise
-            time.sleep(0.5)
-        return super().call(method, path, body)
-
-    def get(self, path):
-        return self.call("GET", path)
-
-    def is_healthy(self):
-        return super().is_healthy() and all(shard["in_sync_replica_ids"] for shard in self.shards())
 
     def shards(self):
         """Those with slots, in the order of these."""
@@ -62,16 +43,12 @@ class BusyCluster(Cluster):
     def node(self, reference):
         return self.get(f"/v1/nodes/{reference}")
 
-    def write_once(self, keys):
+    def write(self, keys):
         """Some ranges of slots get longer values."""
         return Router(self)(("SET", key, "x" * int(40 + 500 * math.sin(slot_of(key) / 1500) ** 8))
                             for key in keys)
 
-    def write(self, keys):
-        keys = list(keys)
-        until(lambda: self.write_once(keys))
-
     def write_some(self):
         with contextlib.suppress(*REFUSALS):
-            self.write_once(f"user:{self.numbers.randrange(60_000)}"
-                            for _ in range(self.numbers.randrange(100, 300)))
+            self.write(f"user:{self.numbers.randrange(60_000)}"
+                       for _ in range(self.numbers.randrange(100, 300)))

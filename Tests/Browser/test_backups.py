@@ -9,7 +9,7 @@ from Tests.Browser.test_console import ATTACK, NARROW, WIDE, Console
 from Tests.Harness.cluster import Cluster
 from Tests.Harness.location import Location
 from Tests.Harness.resp import Router
-from Tests.Harness.servers import LONG_TIMEOUTS, with_token
+from Tests.Harness.servers import with_token
 from Tests.Harness.tools import require
 
 pytestmark = [pytest.mark.sequential, pytest.mark.timeout(300)]
@@ -17,7 +17,7 @@ USERS = [f"user:{number}" for number in range(300)]
 
 
 def archiving(location, shards):
-    return Cluster(shards, archive_url=location.path, **with_token(), **LONG_TIMEOUTS)
+    return Cluster(shards, archive_url=location.path, **with_token())
 
 
 @pytest.fixture(scope="module")

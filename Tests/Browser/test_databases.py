@@ -2,10 +2,9 @@
 
 import pytest
 
-from Tests.Browser.cluster import until
 from Tests.Browser.test_console import WIDE, Console
 from Tests.Harness.cluster import Cluster
-from Tests.Harness.servers import LONG_TIMEOUTS, with_token
+from Tests.Harness.servers import with_token
 from Tests.Harness.tools import require
 
 pytestmark = [pytest.mark.sequential, pytest.mark.timeout(300)]
@@ -13,7 +12,7 @@ pytestmark = [pytest.mark.sequential, pytest.mark.timeout(300)]
 
 def test_databases_stand_where_slots_did(tmp_path, pytestconfig):
     require("chromium", "curl")
-    with (Cluster(1, 2, keyspace="databases", **with_token(), **LONG_TIMEOUTS) as cluster,
+    with (Cluster(1, 2, keyspace="databases", **with_token()) as cluster,
           Console(cluster.nodes[0].token, tmp_path, pytestconfig.option.screenshots) as page):
         with cluster.nodes[0].connect() as client:
             client("SET", "job:zero", "v")
@@ -56,5 +55,6 @@ def test_databases_stand_where_slots_did(tmp_path, pytestconfig):
         page.see("--database 3", "dialog")
         page.click("Delete keys", "dialog")
         page.see("1 key changed")
-        until(lambda: key_counts()[:4] == [1, 0, 0, 0])
+        cluster.wait()
+        assert key_counts()[:4] == [1, 0, 0, 0]
         page.open("/keys?view=memory", "An analysis finds")

@@ -32,7 +32,8 @@ RESP_ATTACKS = {
     "wrong passwords": b"AUTH intruder wrong\r\n" * 10_000,
     "6 KB of wrong passwords": b"AUTH intruder wrong\r\n" * 290,
 }
-POST = b"POST /v1/cluster/restore_users HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\n"
+POST = (b"POST /v1/cluster/restore_users HTTP/1.1\r\n"
+        b"Host: 127.0.0.1\r\nContent-Type: application/json\r\n")
 HTTP_ATTACKS = {
     "a body of 8 MB": POST + b"Content-Length: 8000000\r\n\r\n" + b"[" * 200_000,
     "a body of 65 KB, without its end": POST + b"Content-Length: 65000\r\n\r\n" + b"[" * 64_000,

@@ -13,6 +13,7 @@ import redis
 from Tests.Harness.buckets import Bucket, BucketCluster
 from Tests.Harness.processes import Repeater, entered, wait_until
 from Tests.Harness.resp import SLOTS, Client, Router, tags
+from Tests.Harness.servers import DEFAULT_TIMINGS
 from Tests.Harness.tools import report
 
 BANKS, ACCOUNTS = 9, 5
@@ -93,7 +94,7 @@ def kill_one(cluster, turn):
     victims = {0: [wait_until(cluster.leader, "a leader")], 1: cluster.nodes}
     with random.choice(victims.get(turn % 5) or cluster.primaries()).killed():
         time.sleep(random.uniform(0.2, 2))
-    cluster.await_health()
+    cluster.wait("--healthy", "--allow-operations")
     cluster.acknowledge_failovers()
 
 
@@ -136,7 +137,8 @@ def test_a_bank_comes_back_at_any_moment_after_the_loss_of_all_nodes(pytestconfi
     key.write_text(secrets.token_hex(32))
     kills, reshardings, restores = (4, 2, 6) if pytestconfig.option.small else (20, 5, 20)
     with Bucket() as bucket:
-        with BucketCluster(bucket, replicas=1, durability="sync", archive_key_file=key) as cluster:
+        with BucketCluster(bucket, replicas=1, durability="sync", archive_key_file=key,
+                           timeouts=DEFAULT_TIMINGS) as cluster:
             old = cluster.await_window()["cluster_id"]
             banks, faults, disaster = run_bank(cluster, kills, reshardings)
 

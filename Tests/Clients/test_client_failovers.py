@@ -12,6 +12,7 @@ import pytest
 import redis
 
 from Tests.Harness.cluster import Cluster
+from Tests.Harness.servers import DEFAULT_TIMINGS
 from Tests.Harness.tools import REPOSITORY
 
 KEY = "greeting"
@@ -74,6 +75,6 @@ async def outage(cluster, client):
 
 @pytest.mark.parametrize("name", CLIENTS)
 def test_a_client_finds_the_new_primary(name, size):
-    with Cluster(replicas=1) as cluster:
+    with Cluster(replicas=1, timeouts=DEFAULT_TIMINGS) as cluster:
         outages = [asyncio.run(outage(cluster, CLIENTS[name](cluster))) for _ in range(size(5, 1))]
     print(f"{name}: no writes for {outages} ms")

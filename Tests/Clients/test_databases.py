@@ -42,10 +42,11 @@ def members(cluster):
 def test_a_spare_replaces_a_lost_primary():
     with Cluster(2, 1, keyspace="databases", has_spec=True) as cluster:
         cluster.call("PUT", "/v1/cluster/spec", {"replicas_per_shard": 1, "repair_wait_ms": 2_000})
-        wait_until(lambda: cluster.get("/v1/cluster/plan")["is_in_shape"], "the shape", 60)
+        cluster.wait("--in-shape")
         shard, (primary, replica) = members(cluster)
         fill(primary)
-        wait_until(lambda: has_keys(replica), "the replica has the keys")
+        cluster.wait()
+        assert has_keys(replica)
         lose(cluster, [primary])
         wait_until(lambda: len(cluster.list("/v1/nodes", "nodes")) == 3, "the repair", 60, cluster)
         cluster.await_health()
@@ -55,7 +56,7 @@ def test_a_spare_replaces_a_lost_primary():
 
 def test_a_lost_shard_comes_back_as_the_manual_says(tmp_path):
     with Cluster(3, 1, keyspace="databases") as cluster:
-        wait_until(lambda: cluster.get("/v1/cluster")["failure_tolerance"] == 2, "five voters", 60)
+        assert cluster.get("/v1/cluster")["failure_tolerance"] == 2
         shard, lost = members(cluster)
         fill(lost[0])
         cluster.emberctl("backup", tmp_path / "saved")

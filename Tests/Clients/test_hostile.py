@@ -13,7 +13,7 @@ import pytest
 
 from Tests.Clients import attacks
 from Tests.Harness.cluster import Cluster
-from Tests.Harness.processes import BUS_OFFSET, HOST, HTTP_OFFSET, free_ports, wait_until
+from Tests.Harness.processes import BUS_OFFSET, HOST, HTTP_OFFSET, free_ports
 from Tests.Harness.resp import TLSConnection
 from Tests.Harness.servers import Node, credentials, with_tls, with_token
 
@@ -70,7 +70,7 @@ def test_a_node_withstands(port, has_handshake, payload):
     sizes, descriptors = [], []
     with Target(1) as cluster, contextlib.ExitStack() as connections:
         [node] = cluster.nodes
-        wait_until(lambda: serves(node), "the node serves")
+        assert serves(node)
         newcomers = cluster.add_blank(1) if port == "bus" else []
         attacks.attack(connections, ports_of(node)[port], [payload], sample,
                        node.tls if has_handshake else None, SERVICE_SECONDS_MAX)

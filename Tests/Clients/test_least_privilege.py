@@ -11,9 +11,8 @@ import redis
 
 from Tests.Clients.prometheus import Prometheus
 from Tests.Harness.cluster import Cluster
-from Tests.Harness.processes import wait_until
 from Tests.Harness.servers import credentials, with_tls, with_token
-from Tests.Harness.tools import attempt, run
+from Tests.Harness.tools import run
 
 pytestmark = pytest.mark.sequential
 RULES = {
@@ -22,11 +21,11 @@ RULES = {
 VALUES = {f"shop:{number}": str(number).encode() for number in range(500)}
 
 
-def cli(node, user, *words, runner=run):
+def cli(node, user, *words):
     password = node.token if user == "bootstrap" else f"{user}-password"
     login = ["--user", user, "--pass", password] if user else []
-    return runner("redis-cli", "--tls", "--cacert", credentials() / "ca.crt", "-p", node.port,
-                  *login, *words)
+    return run("redis-cli", "--tls", "--cacert", credentials() / "ca.crt", "-p", node.port,
+               *login, *words)
 
 
 @pytest.fixture(scope="module")
@@ -85,6 +84,7 @@ def test_redis_cli_creates_the_cluster_and_its_users(cluster, node):
     for user, rules in RULES.items():
         assert "OK" in cli(node, "bootstrap", "acl", "setuser", user, "on", f">{user}-password",
                            *rules.split())
+    cluster.wait()
 
 
 def test_redis_cli_has_the_rights_of_its_user(node):
@@ -106,8 +106,8 @@ def test_redis_cli_reshards(cluster, node):
         node, "tool", "--cluster", "reshard", node.address, "--cluster-yes",
         "--cluster-from", source, "--cluster-to", target, "--cluster-slots", 100)
     assert int(cli(node, "tool", "dbsize")) < keys
-    check = "--cluster", "check", node.address
-    wait_until(lambda: cli(node, "tool", *check, runner=attempt).returncode == 0, "the check", 60)
+    cluster.wait()
+    assert "All 16384 slots covered" in cli(node, "tool", "--cluster", "check", node.address)
 
 
 def test_libraries_read_after_the_reshard(node):

@@ -17,7 +17,7 @@ import pytest
 from Tests.Clients.test_spec import ZONES, ZonedCluster, lossless_writes, zone_of
 from Tests.Harness.processes import REFUSALS, Repeater, end, entered, wait_until
 from Tests.Harness.resp import SLOTS, tags
-from Tests.Harness.servers import LONG_TIMEOUTS, Problem, credentials, with_tls, with_token
+from Tests.Harness.servers import DEFAULT_TIMINGS, Problem, credentials, with_tls, with_token
 from Tests.Harness.tools import REPOSITORY, attempt, prepared, report
 
 SCRIPTS = 20
@@ -163,8 +163,8 @@ class Script(Repeater):
 def test_scripts_race_for_maintenances_and_kill_what_they_get(
         durability, replicas, served, size, pytestconfig):
     option, rounds = pytestconfig.option, size(10, 1)
-    timeouts = LONG_TIMEOUTS if option.small else {}
-    with RestartingCluster(replicas=replicas, durability=durability, **timeouts) as cluster:
+    timeouts = None if option.small else DEFAULT_TIMINGS
+    with RestartingCluster(replicas=replicas, durability=durability, timeouts=timeouts) as cluster:
         locks, began = {node: threading.Lock() for node in cluster.nodes}, time.monotonic()
         with served(cluster):
             with entered(Script(cluster, locks, number, rounds, option.seed)
@@ -212,7 +212,7 @@ def primaries_by_zone(cluster):
 
 def test_three_zones_restart_in_three_waves(served, pytestconfig, tmp_path):
     shards = 3 if pytestconfig.option.small else 8
-    cluster = RestartingCluster(shards=shards, replicas=2, durability="sync", **LONG_TIMEOUTS)
+    cluster = RestartingCluster(shards=shards, replicas=2, durability="sync")
     with cluster, Supervisor(cluster, tmp_path) as supervisor, served(cluster):
         began = time.monotonic()
         cluster.emberctl("rolling-restart", "--yes", "--exec",
@@ -238,7 +238,7 @@ def ansible_playbook():
 
 def test_the_ansible_playbook(ansible_playbook, served, tmp_path):
     """Each zone is a machine with two nodes. They have TLS, and the token is an operator's."""
-    settings = with_token() | with_tls() | LONG_TIMEOUTS
+    settings = with_token() | with_tls()
     with (RestartingCluster(shards=2, replicas=2, durability="sync", **settings) as cluster,
           Supervisor(cluster, tmp_path) as supervisor):
         machines = {zone: [node for node in cluster.nodes if zone_of(node) == zone]
@@ -249,8 +249,9 @@ def test_the_ansible_playbook(ansible_playbook, served, tmp_path):
             "vars": {"ember_host": "127.0.0.1", "ember_ca_file": str(credentials() / "ca.crt"),
                      "ansible_connection": "local", "ansible_become": False,
                      "ansible_python_interpreter": "{{ ansible_playbook_python }}"}}}))
+        operator_token = cluster.make_token("ansible", "operator")
 
-        def play(*options, token=cluster.make_token("ansible", "operator")):
+        def play(*options, token=operator_token):
             return attempt(
                 ansible_playbook, "--inventory", inventory, *options,
                 REPOSITORY / "deploy/ansible/rolling-restart.yml", EMBER_TOKEN=token,

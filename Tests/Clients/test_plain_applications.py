@@ -8,11 +8,15 @@ import pytest
 from Tests.Clients.plain_applications import APPLICATIONS
 from Tests.Harness.cluster import Cluster
 from Tests.Harness.processes import Process, entered, wait_until
-from Tests.Harness.servers import Peer
+from Tests.Harness.servers import DEFAULT_TIMINGS, Peer
 from Tests.Harness.tools import Failure, prepared, redis_server, report, require, run
 
 HERE = pathlib.Path(__file__).parent
 RUBY_PACKAGES = "ruby", "sidekiq", "/usr/share/doc/ruby-activesupport", "/usr/share/doc/ruby-redis"
+SIDEKIQ_THREADS = 2
+# As deploy/docs/sentinel.md says, a crash of the primary may lose one job for each connection that
+# waits in BRPOP. RQ recovers such a job, and a handover loses none.
+CRASH_LOSS_MAX = {"celery": 1, "rq": 0, "sidekiq": SIDEKIQ_THREADS}
 
 
 @pytest.fixture(scope="module")
@@ -49,6 +53,7 @@ class Queue:
 
     def __init__(self, name, database, python, cluster, directory):
         self.name = name
+        self.lost = set()
         self.directory = directory / name
         self.directory.mkdir()
         sentinels = ",".join(f"{host}:{port}" for host, port in cluster.sentinels())
@@ -56,7 +61,8 @@ class Queue:
                        "RECORDS": str(self.directory)}
         if name == "sidekiq":
             script = HERE / "sentinel_jobs.rb"
-            commands = ("ruby", script), ("sidekiq", "-r", script, "-q", "high", "-q", "low")
+            commands = [("ruby", script),
+                        ("sidekiq", "-r", script, "-c", SIDEKIQ_THREADS, "-q", "high", "-q", "low")]
         else:
             script = HERE / "sentinel_jobs.py"
             commands = [(python, script, name, role) for role in ("produce", "work")]
@@ -71,43 +77,48 @@ class Queue:
         known = self.records("added") | self.records("done")
         wait_until(lambda: self.records("done") - known, f"{self.name} runs a job", 90, self.worker)
 
-    def await_jobs(self):
-        """All jobs so far run. RQ takes over a minute to find one whose pop had no reply."""
-        added = self.records("added")
+    def check_jobs(self, after_crash=False):
+        """All jobs since the last check run, except those that a crash may lose. RQ takes over a
+        minute to find a job whose pop had no reply."""
+        self.await_progress()
+        added = self.records("added") - self.lost
         with contextlib.suppress(Failure):
             wait_until(lambda: added <= self.records("done"), "the jobs run", 120, self.worker)
         self.worker.check()
         lost = added - self.records("done")
-        assert not lost, f"{self.name} has lost jobs"
+        limit = CRASH_LOSS_MAX[self.name] if after_crash else 0
+        assert len(lost) <= limit, f"{self.name} has lost the jobs {sorted(lost)}"
+        self.lost |= lost
 
 
 def test_queues_live_through_failovers(applications_python, size, tmp_path):
     require(*RUBY_PACKAGES)
+    # The retry settings that the manual recommends cover a failover at the default timings.
     with Cluster(shards=1, replicas=2, keyspace="databases", has_sentinels=True,
-                 durability="sync") as cluster:
+                 durability="sync", timeouts=DEFAULT_TIMINGS) as cluster:
         cluster.configure(sync_without_replicas="refuse")
         shard, = cluster.list("/v1/shards", "shards")
         queues = [Queue(name, database, applications_python, cluster, tmp_path)
                   for database, name in enumerate(("celery", "rq", "sidekiq"))]
         with entered(process for queue in queues for process in (queue.producer, queue.worker)):
+            for queue in queues:
+                queue.check_jobs()
             for number in range(size(20, 2)):
-                for queue in queues:
-                    queue.await_progress()
-                    queue.await_jobs()
+                is_handover = number % 2 == 1
                 primary = cluster.primary_of("key")
                 # The workers keep their queues short. Nobody works on this one.
                 primary.ask("RPUSH", "backlog", *range(1_000))
-                if number % 2:
+                if is_handover:
                     cluster.operate("/v1/failovers", {"shard_id": shard["id"]})
                 else:
                     with primary.killed():
                         cluster.primary_of("key")
                     primary.await_start()
-                report("handover" if number % 2 else "kill -9")
+                report("handover" if is_handover else "kill -9")
                 cluster.await_health()
                 cluster.acknowledge_failovers()
                 assert cluster.primary_of("key").ask("LLEN", "backlog") == 1_000 * (number + 1)
+                for queue in queues:
+                    queue.check_jobs(after_crash=not is_handover)
             for queue in queues:
-                queue.await_progress()
-                queue.await_jobs()
-                report(f"{queue.name}: {len(queue.records('added'))} jobs")
+                report(f"{queue.name}: {len(queue.records('added'))} jobs, {len(queue.lost)} lost")

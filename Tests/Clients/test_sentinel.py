@@ -13,7 +13,8 @@ from Tests.Harness.cluster import Cluster
 from Tests.Harness.processes import (HOST, HTTP_OFFSET, Process, Repeater, entered, free_ports,
                                      wait_until)
 from Tests.Harness.resp import Connection, SentinelClient
-from Tests.Harness.servers import Peer, PeerSentinel, credentials, with_tls, with_token
+from Tests.Harness.servers import (DEFAULT_TIMINGS, Peer, PeerSentinel, credentials, with_tls,
+                                   with_token)
 from Tests.Harness.tools import REPOSITORY
 from Tests.Harness.workloads import Writer
 
@@ -27,8 +28,8 @@ def databases(**settings):
 def await_sentinels(cluster, **options):
     """Returns redis-py's `Sentinel` when each node counts the two others."""
     sentinel = redis.Sentinel(cluster.sentinels(), min_other_sentinels=2, **options)
-    wait_until(lambda: all(len(one.sentinel_sentinels(NAME)) == 2 for one in sentinel.sentinels),
-               "the sentinels know each other")
+    cluster.wait()
+    assert all(len(one.sentinel_sentinels(NAME)) == 2 for one in sentinel.sentinels)
     return sentinel
 
 
@@ -43,6 +44,13 @@ def shared_cluster():
 def cluster(shared_cluster):
     shared_cluster.await_health()
     return shared_cluster
+
+
+@pytest.fixture
+def timed_cluster():
+    """For the tests that print the length of an outage."""
+    with databases(timeouts=DEFAULT_TIMINGS) as cluster:
+        yield cluster
 
 
 class Counter(Writer):
@@ -73,7 +81,8 @@ def survive_handover_and_kill(cluster, counter):
 
 
 @pytest.mark.parametrize("protocol", [2, 3])
-def test_redis_py_follows_a_handover_and_a_kill(cluster, protocol):
+def test_redis_py_follows_a_handover_and_a_kill(timed_cluster, protocol):
+    cluster = timed_cluster
     client = SentinelClient(cluster.nodes, cluster.sentinels(), 5, min_other_sentinels=2,
                             protocol=protocol, sentinel_kwargs={"protocol": protocol})
     survive_handover_and_kill(cluster, Counter(cluster.nodes, f"count{protocol}", client))
@@ -129,7 +138,7 @@ class Neighbour(Counter):
 @pytest.mark.parametrize("durability", ["async", "sync"])
 def test_a_primary_that_is_cut_off_takes_no_write_beside_its_successor(durability, size):
     with Cluster(1, 2, keyspace="databases", has_sentinels=True, has_hosts=True,
-                 durability=durability) as cluster:
+                 durability=durability, timeouts=DEFAULT_TIMINGS) as cluster:
         def counter(key):
             return cluster.nodes, key, SentinelClient(cluster.nodes, cluster.sentinels(), 0.2,
                                                       socket_connect_timeout=0.2)
@@ -175,7 +184,8 @@ def test_redis_py_reads_from_the_replicas_that_are_in_sync(cluster):
     first, second = sentinel.discover_slaves(NAME)
     with cluster.at("{}:{}".format(*first)).killed():
         wait_until(lambda: sentinel.discover_slaves(NAME) == [second], "one replica is left")
-    wait_until(lambda: len(sentinel.discover_slaves(NAME)) == 2, "the replica is back", 60)
+    cluster.await_health()
+    assert len(sentinel.discover_slaves(NAME)) == 2
 
 
 def test_replies_have_the_fields_of_a_real_sentinel(cluster):
@@ -235,7 +245,8 @@ class Proxy(Process):
         return reply
 
 
-def test_haproxy_follows_a_handover_and_a_kill(cluster):
+def test_haproxy_follows_a_handover_and_a_kill(timed_cluster):
+    cluster = timed_cluster
     with Proxy(cluster.nodes) as proxy:
         survive_handover_and_kill(cluster, Counter(cluster.nodes, "proxied", proxy))
         assert "config :" not in proxy.log_text()

@@ -13,7 +13,7 @@ import pytest
 from Tests.Harness.cluster import SHARDS, Cluster
 from Tests.Harness.processes import Repeater, free_ports, wait_until
 from Tests.Harness.resp import SLOTS, Client, Router, tags
-from Tests.Harness.servers import LONG_TIMEOUTS, Node
+from Tests.Harness.servers import DEFAULT_TIMINGS, Node
 from Tests.Harness.tools import Failure, report
 from Tests.Harness.workloads import Ledger, writers
 
@@ -56,15 +56,7 @@ class ZonedCluster(Cluster):
         return self.get("/v1/cluster/plan")
 
     def await_shape(self, seconds=60):
-        try:
-            wait_until(lambda: self.get("/v1/cluster/plan?wait=5s")["is_in_shape"],
-                       "the shape of the spec", seconds, self)
-        except Failure:
-            report(self.plan())
-            raise
-        # The leader has answered, and the first node may be behind it.
-        self.get("/v1/cluster?consistency=linearizable")
-        self.await_health()
+        self.wait("--in-shape", "--healthy", "--nodes", len(self.nodes), seconds=seconds)
 
     def steps(self, kind=None):
         """The operations of the autopilot, by their ids."""
@@ -204,14 +196,15 @@ class FoundedCluster(ZonedCluster):
 @pytest.mark.parametrize("kind", [ZonedCluster, FoundedCluster], ids=["bootstrap", "founders"])
 def test_a_new_cluster_repairs_itself_at_the_defaults(kind):
     """Nobody sets a spec or a setting, so this takes the default wait of a minute."""
-    with kind(replicas=1, has_spec=True) as cluster:
+    with kind(replicas=1, has_spec=True, timeouts=DEFAULT_TIMINGS) as cluster:
         fill(cluster, 1_000)
         cluster.await_shape()
         assert cluster.steps() == {}, "the autopilot agrees with the first layout"
         victim = cluster.primaries()[-1]
         shard_id, survivors = victim.shard_id, cluster.copies(victim.shard_id) - {victim.id}
         cluster.lose(victim)
-        wait_until(lambda: cluster.copies(shard_id) == survivors, "a failover", 30, cluster)
+        cluster.wait("--allow-down", seconds=30)
+        assert cluster.copies(shard_id) == survivors
         [spare] = cluster.add_spares(zone_of(victim))
         wait_until(lambda: cluster.copies(shard_id) == survivors | {spare.id}, "a whole shard", 90,
                    cluster)
@@ -224,7 +217,7 @@ def test_a_new_cluster_repairs_itself_at_the_defaults(kind):
 def test_a_node_that_is_lost_for_good_is_replaced_in_time(size, pytestconfig):
     rounds, count = size(20, 3), 5_000 if pytestconfig.option.small else 300_000
     failovers, overheads = collections.Counter(), []
-    with ZonedCluster(replicas=1, durability="sync") as cluster:
+    with ZonedCluster(replicas=1, durability="sync", timeouts=DEFAULT_TIMINGS) as cluster:
         fill(cluster, count)
         cluster.specify()
         cluster.await_shape()
@@ -235,8 +228,7 @@ def test_a_node_that_is_lost_for_good_is_replaced_in_time(size, pytestconfig):
                 for ledger in ledgers:
                     ledger.client.servers[spare.address] = spare
                     ledger.await_writes(10)
-                wait_until(lambda: cluster.get("/v1/cluster")["failure_tolerance"],
-                           "a successor for the last voter that was lost")
+                cluster.wait()
                 seconds, copy = replace(cluster, victim, spare)
                 overheads.append(seconds - REPAIR_WAIT - copy)
                 report(f"kill {turn + 1} of {rounds}, {role}: the shard is whole after "
@@ -250,7 +242,7 @@ def test_a_node_that_is_lost_for_good_is_replaced_in_time(size, pytestconfig):
 
 def test_a_node_that_is_back_within_the_wait_is_not_replaced():
     wait = 10
-    with ZonedCluster(replicas=1) as cluster:
+    with ZonedCluster(replicas=1, timeouts=DEFAULT_TIMINGS) as cluster:
         fill(cluster, KEYS_PER_BATCH)
         # The first node takes the requests.
         victim = next(nodes[1] for nodes in cluster.shards().values()
@@ -286,7 +278,6 @@ def test_a_node_that_is_back_after_its_removal_becomes_a_spare():
         wait_until(lambda: cluster.is_spare(victim), "the node is a spare", 60, cluster)
         cluster.await_shape()
         # It can repair its former shard, and brings no old key along.
-        wait_until(lambda: cluster.get("/v1/cluster")["failure_tolerance"], "enough voters")
         replace(cluster, spare, victim)
         assert_keys(cluster, KEYS_PER_BATCH)
 
@@ -333,7 +324,7 @@ def assert_shape(cluster, shard_count, replicas):
 
 def test_one_request_grows_the_cluster_and_one_shrinks_it(size):
     count = size(300_000, 5_000)
-    with ZonedCluster(replicas=1, durability="sync", **LONG_TIMEOUTS) as cluster:
+    with ZonedCluster(replicas=1, durability="sync") as cluster:
         fill(cluster, count)
         cluster.add_spares(*ZONES * 3)
         for number, shape in enumerate(((5, 2), (3, 1))):
@@ -372,7 +363,7 @@ def test_advice_is_followed_only_when_the_plan_is_applied():
 
 
 def test_a_leaving_primary_is_emptied():
-    with ZonedCluster(replicas=1, durability="sync", **LONG_TIMEOUTS) as cluster:
+    with ZonedCluster(replicas=1, durability="sync") as cluster:
         fill(cluster, KEYS_PER_BATCH)
         cluster.specify()
         cluster.await_shape()
@@ -445,7 +436,7 @@ class MoveCounter(Repeater):
 
 
 def test_a_skewed_load_is_spread_and_no_slot_moves_twice(size):
-    with ZonedCluster(**LONG_TIMEOUTS) as cluster:
+    with ZonedCluster() as cluster:
         fill(cluster, KEYS_PER_BATCH)
         with MoveCounter(cluster) as counter, ZipfLoad(cluster.nodes) as load:
             before, began = load.imbalance(), time.monotonic()

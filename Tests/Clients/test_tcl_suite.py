@@ -9,20 +9,17 @@ stays in .build/tcl-suite. SUITE_OPTIONS go to the suite, such as "--only NAME".
 """
 
 import collections
-import concurrent.futures
-import functools
 import os
 import pathlib
 import re
 import shlex
 import shutil
 import tempfile
-import warnings
 
 import pytest
 
 from Tests.Harness.processes import HOST, free_ports
-from Tests.Harness.servers import LONG_TIMEOUTS, Node, credentials, with_secret
+from Tests.Harness.servers import Node, with_secret
 from Tests.Harness.tools import REPOSITORY, attempt, report, require, run
 
 VERSION = "redis-7.0.15"
@@ -38,11 +35,6 @@ KEYSPACE_OPTIONS = {"slots": ["--cluster-mode", "--singledb"],
 EXCEPTIONS = {"slots": ["tcl-exceptions.txt"],
               "databases": ["tcl-exceptions.txt", "tcl-exceptions-databases.txt"]}
 UNIT_SECONDS_MAX = 900
-# A unit and its node mostly wait for each other, so several run at a time.
-WORKERS = 4
-# Some tests of the suite measure time. So a unit with a fault runs again, alone, up to so many
-# times, and a warning says so. A node that ends fails the suite at once.
-REPETITIONS = 2
 # The name of a failure between two tests. It ends their block.
 OUTSIDE = "(outside of a test)"
 
@@ -94,7 +86,7 @@ def run_unit(unit, keyspace):
     """Returns the log. Each unit gets a new node, so that none suffers from the one before."""
     # The suite listens below its base port.
     port, *_, base_port = free_ports(40)
-    with Node(port=port, **with_secret(), **LONG_TIMEOUTS) as node:
+    with Node(port=port, **with_secret()) as node:
         if keyspace == "slots":
             node.take_all_slots()
         else:
@@ -127,38 +119,24 @@ def judge(log, patterns):
                if not any(matches(pattern, name) for name, _ in failed)})
 
 
-@functools.cache
-def begin(config, keyspace):
-    """Starts the first run of all units. Returns the future of each log."""
+def all_units():
     require("tclsh", "redis-cli")
     if not SOURCE.exists():
         with tempfile.TemporaryDirectory() as scratch:
             fetch_source(pathlib.Path(scratch))
-    listed = run("tclsh", "tests/test_helper.tcl", "--list-tests", cwd=SOURCE).split()
-    units = config.option.only or (
-        ["unit/type/incr"] if config.option.small
-        else [unit for unit in listed if read_exceptions(keyspace)[unit] != ["*"]])
-    credentials()  # The threads must not each make their own.
-    pool = concurrent.futures.ThreadPoolExecutor(WORKERS)
-    config.add_cleanup(lambda: pool.shutdown(cancel_futures=True))
-    return {unit: pool.submit(run_unit, unit, keyspace) for unit in units}
+    return run("tclsh", "tests/test_helper.tcl", "--list-tests", cwd=SOURCE).split()
 
 
-@pytest.mark.parametrize("keyspace", [
-    pytest.param("slots", marks=pytest.mark.ci(begin=lambda config: begin(config, "slots"))),
-    "databases"])
+@pytest.mark.parametrize("keyspace", KEYSPACE_OPTIONS)
 def test_only_the_listed_tests_fail(pytestconfig, keyspace):
+    """Each unit runs once. The units run one at a time, because some tests measure time."""
+    option = pytestconfig.option
     exceptions = read_exceptions(keyspace)
-    logs = {unit: future.result() for unit, future in begin(pytestconfig, keyspace).items()}
-    lasting = []
-    for unit in logs:
-        faults = judge(logs[unit], exceptions[unit])
-        for _ in range(REPETITIONS):
-            if faults:
-                warnings.warn(f"{unit} runs again, because of {faults}")
-                logs[unit] = run_unit(unit, keyspace)
-                faults = judge(logs[unit], exceptions[unit])
-        lasting += [f"{unit}: {name}: {message}" for name, message in faults.items()]
+    supported = [unit for unit in all_units() if exceptions[unit] != ["*"]]
+    units = option.only or (["unit/type/incr"] if option.small else supported)
+    logs = {unit: run_unit(unit, keyspace) for unit in units}
+    faults = [f"{unit}: {name}: {message}" for unit, log in logs.items()
+              for name, message in judge(log, exceptions[unit]).items()]
     passed = sum(len(re.findall(r"^\[ok\]", log, re.M)) for log in logs.values())
     report(f"{passed:,} tests of {len(logs)} units have passed")
-    assert passed and not lasting, "\n".join(lasting)
+    assert passed and not faults, "\n".join(faults)

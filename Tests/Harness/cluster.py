@@ -7,7 +7,7 @@ from Tests.Harness.network import network
 from Tests.Harness.processes import REFUSALS, end, free_ports, wait_until
 from Tests.Harness.resp import SLOTS
 from Tests.Harness.servers import Node, Peer
-from Tests.Harness.tools import Failure, product, run
+from Tests.Harness.tools import Failure, run
 
 SHARDS = 3
 
@@ -133,13 +133,15 @@ class Cluster(Group):
         if primary:
             self.call("PUT", f"/v1/nodes/{node.id}/replication", {"primary_id": primary.id})
 
-    def is_healthy(self):
-        """Whether each node is ready, and finds that every replica could take over."""
-        return all(node.get("/v1/cluster")["health"] == "healthy" and node.read("/readyz")
-                   for node in self.nodes)
+    def wait(self, *options, seconds=60):
+        """Runs `emberctl wait`. If a node has crashed meanwhile, the failure shows its log."""
+        try:
+            self.nodes[0].wait(*options, seconds=seconds)
+        finally:
+            self.check()
 
     def await_health(self, seconds=60):
-        wait_until(self.is_healthy, "a healthy cluster", seconds, self)
+        self.wait("--healthy", "--nodes", len(self.nodes), seconds=seconds)
 
     def leader(self):
         """The node that leads, as some node knows it; None when none does."""
@@ -228,8 +230,7 @@ class Cluster(Group):
         return self.post("/v1/tokens", {"name": name, "user": name})["secret"]
 
     def emberctl(self, *words):
-        return run(product("emberctl"), *words,
-                   EMBER_ENDPOINTS=self.nodes[0].url.partition("//")[2])
+        return self.nodes[0].emberctl(*words)
 
 
 class PeerCluster(Group):

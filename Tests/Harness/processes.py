@@ -26,7 +26,12 @@ REFUSALS = OSError, redis.RedisError
 
 
 def wait_until(claim, what, seconds=20, process=None, interval=0.05):
-    """Returns the first true value of `claim`. A refusal counts as false."""
+    """Returns the first true value of `claim`. A refusal counts as false.
+
+    It waits for an event, such as the start of a process. To wait until a cluster has settled, use
+    `Cluster.wait`. Check data once after that, because polling would hide a key that is missing for
+    a while.
+    """
     deadline = time.monotonic() + seconds
     while True:
         try:

@@ -14,11 +14,13 @@ import urllib.request
 
 from Tests.Harness.processes import HOST, HTTP_OFFSET, Process, free_ports, wait_until
 from Tests.Harness.resp import SLOTS, Connection, TLSConnection
-from Tests.Harness.tools import name_of, product, run
+from Tests.Harness.tools import REPOSITORY, name_of, product, run
 
-# Settings with which a busy machine causes no election and no failover.
-LONG_TIMEOUTS = {"heartbeat_interval_ms": 400, "election_timeout_ms": 3_000, "lease_ms": 10_000,
-                 "probe_interval_ms": 1_500, "probe_timeout_ms": 1_000}
+# Variables with which a busy machine causes no election and no failover.
+GENEROUS_TIMEOUTS = dict(
+    re.findall(r"^(\w+)=(.*)$", (REPOSITORY / "Tests/timeouts.env").read_text(), re.M))
+# What users get. Only benchmarks and tests about timing ask for it.
+DEFAULT_TIMINGS = {}
 
 
 @functools.cache
@@ -101,11 +103,8 @@ class Server(Process):
         return self.info("replication").get("master_link_status") == "up"
 
     def take_all_slots(self):
-        def has_them():
-            self.attempt("CLUSTER ADDSLOTSRANGE", 0, SLOTS - 1)
-            return self.serves()
-
-        wait_until(has_them, f"{self.name} serves all slots", 120, self)
+        self.ask("CLUSTER ADDSLOTSRANGE", 0, SLOTS - 1)
+        self.await_slots()
 
     @property
     def id(self):
@@ -118,6 +117,9 @@ class Peer(Server):
     def __init__(self, program="redis-server", port=None, **settings):
         defaults = {"cluster_enabled": "yes", "save": "", "repl_diskless_sync_delay": 0}
         super().__init__(name_of(program), program, port, defaults | settings)
+
+    def await_slots(self):
+        wait_until(self.serves, f"{self.name} serves all slots", 120, self)
 
 
 class PeerSentinel(Server):
@@ -156,9 +158,13 @@ class Problem(OSError):
 class Node(Server):
     """Its clients use the token and the certificate that its settings name."""
 
-    def __init__(self, program=None, port=None, host=None, **settings):
+    # For nodes that are created without `timeouts`. The benchmarks replace it.
+    timeouts = GENEROUS_TIMEOUTS
+
+    def __init__(self, program=None, port=None, host=None, timeouts=None, **settings):
         super().__init__("ember-node", program or product("ember-node"), port,
                          {"data_dir": "data"} | settings, host.address if host else HOST)
+        self.environment |= self.timeouts if timeouts is None else timeouts
         self.data = self.directory / "data"
         self.host = host
         if host:
@@ -184,12 +190,28 @@ class Node(Server):
         return TLSConnection(self.port, self.endpoint[0], timeout, **self.login,
                              ssl_ca_certs=credentials() / "ca.crt")
 
+    def emberctl(self, *words):
+        """The output of an `emberctl` command that is sent to this node, and must succeed."""
+        variables = {"EMBER_ENDPOINTS": self.url}
+        if self.token:
+            variables["EMBER_TOKEN"] = self.token
+        if self.url.startswith("https:"):
+            variables["EMBER_CA_FILE"] = str(credentials() / "ca.crt")
+        return run(product("emberctl"), *words, **variables)
+
+    def wait(self, *options, seconds=60):
+        """Waits until its cluster has settled. The options are those of `emberctl wait`."""
+        self.emberctl("wait", *options, "--timeout", f"{seconds}s")
+
+    def await_slots(self):
+        self.wait("--healthy", seconds=120)
+
     def take_all_databases(self):
         """Forms a cluster of this node alone, with the keyspace `databases`."""
         self.call("POST", "/v1/cluster/bootstrap?wait=60s",
                   {"nodes": [{"address": self.address}], "keyspace": "databases",
                    "write_spec": False})
-        wait_until(lambda: self.read("/role/primary"), f"{self.name} takes writes", 120, self)
+        self.await_slots()
 
     @property
     def sentinel(self):

@@ -1,4 +1,4 @@
-"""The values `archive`, `sentinel` and `haproxy` of the Helm chart, as `helm template` renders them."""
+"""What `helm template` renders for the chart's values `archive`, `sentinel` and `haproxy`."""
 
 import json
 import os
