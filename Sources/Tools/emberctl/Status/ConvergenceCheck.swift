@@ -10,6 +10,10 @@ import APIDocuments
 struct ConvergenceCheck {
     /// The number of learners that the leader keeps beside the voters, if it has enough members.
     private static let standbyCount = 2
+    /// Even the last request outlasts a forwarded one, so that the error names the silent member.
+    private static let requestTimeoutMin = Duration.seconds(4)
+    /// How long the replicas of a shard get to reach one offset, before the check starts over.
+    private static let catchUpTimeout = Duration.seconds(1)
     /// These operations change members or roles, so they count even with ``allowsOperations``.
     private static let membershipKinds: Set<OperationKind> = [
         .bootstrap, .join, .failover, .membership,
@@ -40,7 +44,7 @@ struct ConvergenceCheck {
     func request(_ path: String, query: [String: String] = [:]) -> APIRequest {
         var request = APIRequest("GET", path, query: query)
         request.isRetried = false
-        request.timeout = min(request.timeout, max(deadline - .now, .seconds(1)))
+        request.timeout = min(request.timeout, max(deadline - .now, Self.requestTimeoutMin))
         return request
     }
 
@@ -61,7 +65,7 @@ struct ConvergenceCheck {
             let found = try obstacles(at: node, in: topology)
             guard found.isEmpty else { return found }
         }
-        return try topology.shards.flatMap { try missingLinks(of: $0, in: topology) }
+        return try topology.shards.flatMap { try replicationObstacles(of: $0, in: topology) }
     }
 
     private func absence(of node: TopologyNodeDocument, in topology: TopologyDocument) -> String? {
@@ -134,16 +138,26 @@ struct ConvergenceCheck {
         return !allowsOperations || Self.membershipKinds.contains(kind)
     }
 
-    /// After a failover or a restart, the log lists a replica as in sync before its link is up.
-    private func missingLinks(
+    /// The log lists a replica as in sync even while it reconnects, or lacks the last writes.
+    private func replicationObstacles(
         of shard: ShardDocument, in topology: TopologyDocument
     ) throws -> [String] {
         let replicas = shard.replica_ids.filter { topology.node(withID: $0)?.health == "alive" }
         guard !replicas.isEmpty else { return [] }
-        let links: ShardReplicationDocument = try get("/v1/shards/\(shard.id)/replication")
-        let connected = links.replicas.filter { $0.link == "connected" }.map { $0.node_id }
-        return replicas.filter { !connected.contains($0) }.map {
-            "\(topology.name(ofNode: $0)) is not connected to its primary"
+        let path = "/v1/shards/\(shard.id)/replication"
+        var links: ShardReplicationDocument = try get(path)
+        // The target is fixed, because replicas are always a little behind while clients write.
+        let target = links.offset
+        let end = ContinuousClock.now + Self.catchUpTimeout
+        while true {
+            let connected = links.replicas.filter { $0.link == "connected" }
+            let caughtUp = connected.filter { ($0.offset ?? 0) >= target }.map { $0.node_id }
+            let behind = replicas.filter { !caughtUp.contains($0) }
+            guard !behind.isEmpty, ContinuousClock.now < end else {
+                return behind.map { "\(topology.name(ofNode: $0)) is behind its primary" }
+            }
+            try Interrupt.sleep(.milliseconds(20))
+            links = try get(path)
         }
     }
 
