@@ -9,6 +9,7 @@ extension RealProcesses {
                 let primary = nodes[0].client
                 let replica = nodes[1].client
                 #expect(try await primary.redis("SET", "bar", "1") == "OK")
+                try await Cluster.wait(nodes.map(\.client))
                 let shard = try await Cluster.shard(of: primary.id, seenFrom: primary)
                 let link = try await replica.get("/v1/shards/\(shard)/replication").json
                 #expect(link["replicas"].list.count == 1)

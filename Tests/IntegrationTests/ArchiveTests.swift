@@ -28,11 +28,14 @@ private struct ArchivedCluster {
         try await eventually("the archive has a window") {
             try await !get("/v1/archive")["windows"].list.isEmpty
         }
+        try await Cluster.wait(clients)
     }
 
     /// Starts an operation, and returns it when it has ended. A failure is a problem.
     func operate(_ path: String, _ body: String? = nil) async throws -> JSON {
-        try await clients[clients.count - 1].send("POST", path + "?wait=30s", body).json
+        let reply = try await clients[clients.count - 1].send("POST", path + "?wait=30s", body)
+        try await Cluster.wait(clients)
+        return try reply.json
     }
 
     /// The counts of created, replaced and kept keys.
@@ -186,13 +189,8 @@ extension RealProcesses {
                 ])
             // The first base is a backup, too, and there is one at a time.
             try await cluster.waitForWindow()
-            let operation = try await eventually("a backup succeeds") { () -> JSON? in
-                let operation = try await cluster.operate("/v1/backups")
-                guard operation["state"].string == "succeeded" else {
-                    throw TestFailure("\(operation)")
-                }
-                return operation
-            }
+            let operation = try await cluster.operate("/v1/backups")
+            try #require(operation["state"].string == "succeeded", "\(operation)")
             let id = try #require(operation["id"].string)
             let verification = try await cluster.operate("/v1/backups/\(id)/verify")
             #expect(verification["state"].string == "succeeded", "\(verification)")

@@ -15,16 +15,9 @@ extension RealProcesses {
                     #expect(json["nodes"].list.count == 3)
                     #expect(json["shards"].list.allSatisfy { ($0["slot_count"].int ?? 0) >= 5_461 })
                 }
-                try await eventually(
-                    "all nodes have the same topology",
-                    holds: {
-                        var seen: Set<String> = []
-                        for client in clients {
-                            seen.insert(try await client.get("/v1/topology").text)
-                        }
-                        guard seen.count == 1 else { throw TestFailure("\(seen)") }
-                        return true
-                    })
+                var seen: Set<String> = []
+                for client in clients { seen.insert(try await client.get("/v1/topology").text) }
+                #expect(seen.count == 1, "\(seen)")
                 #expect(try await clients[0].get("/v1/cluster/spec").status == 404)
                 #expect(try await clients[1].redisCluster("set", "foo", "bar") == "OK")
                 #expect(try await clients[0].redisCluster("get", "foo") == "bar")
@@ -43,7 +36,7 @@ extension RealProcesses {
                 defer { nodes.forEach { $0.destroy() } }
                 for node in nodes {
                     try await node.start()
-                    try await Cluster.waitUntilLed(node.client)
+                    try await Cluster.wait([node.client])
                 }
                 let clients = nodes.map(\.client)
                 let manifest = Cluster.manifest(clients).dropLast() + #","replicas_per_shard":1}"#
@@ -53,7 +46,7 @@ extension RealProcesses {
                 #expect(zones == ["b", "a", "a", "b"], "\(plan.text)")
                 let done = try await clients[0].send("POST", path + "?wait=30s", "\(manifest)")
                 #expect(try done.json["state"].string == "succeeded", "\(done.text)")
-                try await Cluster.waitUntilHealthy(clients)
+                try await Cluster.wait(clients, "--healthy")
                 let list = "/v1/cluster/problems"
                 try await eventually(
                     "nothing is wrong with the replicas",
@@ -96,6 +89,7 @@ extension RealProcesses {
                 let spec = try await clients[0].get("/v1/cluster/spec")
                 #expect(try spec.json["modes"]["shape"].string == "auto", "\(spec.text)")
                 #expect(try await clients[0].send("DELETE", "/v1/cluster/spec").status < 300)
+                try await Cluster.wait(clients)
                 // Without the key, and asked of another node.
                 let again = try await clients[2].send("POST", target, manifest)
                 #expect(again.status == 200, "\(again.text)")

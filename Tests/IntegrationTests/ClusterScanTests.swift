@@ -12,23 +12,19 @@ private struct Scans {
 
     init(through client: NodeClient) { self.client = client }
 
-    /// Reads the next page of each. A refused call is repeated, as a client would.
+    /// Reads the next page of each.
     mutating func read(_ count: Int) async throws {
-        let client = client
         if let token {
-            let page = try await eventually("a page of keys comes") { () -> JSON? in
-                let reply = try await client.get("/v1/keys?page_size=\(count)&page_token=\(token)")
-                return reply.status == 200 ? try reply.json : nil
-            }
+            let reply = try await client.get("/v1/keys?page_size=\(count)&page_token=\(token)")
+            try #require(reply.status == 200, "\(reply.text)")
+            let page = try reply.json
             keys[0].formUnion(page["keys"].list.compactMap { $0["name"]["key"].string })
             self.token = page["next_page_token"].string
         }
         guard let cursor else { return }
-        let lines = try await eventually("CLUSTERSCAN \(cursor) answers") { () -> [String]? in
-            let lines = try await client.redisCluster("CLUSTERSCAN", cursor, "COUNT", "\(count)")
-                .split(separator: "\n").map(String.init)
-            return lines.first == "0" || lines.first?.contains("-{") == true ? lines : nil
-        }
+        let lines = try await client.redisCluster("CLUSTERSCAN", cursor, "COUNT", "\(count)")
+            .split(separator: "\n").map(String.init)
+        try #require(lines.first == "0" || lines.first?.contains("-{") == true, "\(lines)")
         keys[1].formUnion(lines.dropFirst())
         self.cursor = lines[0] == "0" ? nil : lines[0]
     }
@@ -54,24 +50,24 @@ extension RealProcesses {
                 for _ in 0..<2 { try await scans.read(10) }
 
                 try await moveHalf(from: source, to: target)
+                try await Cluster.wait(nodes.map(\.client), "--allow-operations")
                 try await scans.read(10)
-                try await eventually(
-                    "the replica takes over",
-                    holds: {
-                        _ = try await replica.redis("CLUSTER", "FAILOVER")
-                        return try await replica.redis("ROLE").hasPrefix("master")
-                    })
+                #expect(try await replica.redis("CLUSTER", "FAILOVER") == "OK")
+                try await Cluster.wait(nodes.map(\.client), "--allow-operations")
+                #expect(try await replica.redis("ROLE").hasPrefix("master"))
                 // The source's 30 keys begin again, and then the target's half follows.
                 for _ in 0..<3 { try await scans.read(16) }
                 #expect(scans.cursor?.contains(".") == true, "\(scans.cursor ?? "")")
 
                 try await nodes[2].kill()
                 try await nodes[2].start()
+                try await Cluster.wait(nodes.map(\.client), "--allow-operations")
                 try await scans.read(10)
                 let shard = try await Cluster.shard(of: target.id, seenFrom: replica)
                 let move = #"{"slots":["12182"],"target_shard_id":"\#(shard)"}"#
                 let moved = try await replica.send("POST", "/v1/migrations?wait=30s", move)
                 #expect(moved.status == 200, "\(moved.text)")
+                try await Cluster.wait(nodes.map(\.client), "--allow-operations")
 
                 for _ in 0..<20 { try await scans.read(10) }
                 #expect(scans.token == nil && scans.cursor == nil)
@@ -82,12 +78,8 @@ extension RealProcesses {
 
         private func moveHalf(from source: NodeClient, to target: NodeClient) async throws {
             let targetID = try await target.id
-            try await eventually(
-                "the slot is open",
-                holds: {
-                    try await source.redis("CLUSTER", "SETSLOT", "5061", "MIGRATING", targetID)
-                        == "OK"
-                })
+            let opened = try await source.redis("CLUSTER", "SETSLOT", "5061", "MIGRATING", targetID)
+            #expect(opened == "OK")
             let migrate = ["MIGRATE", "127.0.0.1", "\(target.port)", "", "0", "30000", "KEYS"]
             let moved = try await run(
                 ["redis-cli", "-p", "\(source.port)"] + migrate + Self.inOneSlot.prefix(30))

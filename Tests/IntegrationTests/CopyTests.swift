@@ -1,4 +1,5 @@
 import Foundation
+import Glibc
 import TestKit
 import Testing
 
@@ -15,14 +16,10 @@ extension RealProcesses {
                     .compactMap(\.["address"].string)
                 let copy = TestNode(port: try Ports.base(for: 1), data: original.data + "-copy")
                 defer { copy.destroy() }
-                // The node may rename a file while it is copied.
-                try await eventually(
-                    "the directory is copied",
-                    holds: {
-                        try? FileManager.default.removeItem(atPath: copy.data)
-                        try FileManager.default.copyItem(atPath: original.data, toPath: copy.data)
-                        return true
-                    })
+                // A running node could rename a file while it is copied.
+                try await original.suspend()
+                try FileManager.default.copyItem(atPath: original.data, toPath: copy.data)
+                original.send(SIGCONT)
                 try copy.launch()
                 let ending = try await eventually("the end of the copy") {
                     // At most one of the two serves.

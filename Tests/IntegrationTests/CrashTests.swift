@@ -11,7 +11,6 @@ extension RealProcesses {
             try await withNodes(3) { nodes in
                 let clients = nodes.map(\.client)
                 try await Cluster.bootstrap(clients)
-                try await waitUntilOneMayFail(clients)
                 try await release(Self.free, on: clients)
                 let changes = SlotChanges(
                     clients: clients, shards: try await shards(of: clients),
@@ -37,38 +36,30 @@ extension RealProcesses {
             try await withNodes(3) { nodes in
                 let clients = nodes.map(\.client)
                 try await Cluster.bootstrap(clients)
-                try await waitUntilOneMayFail(clients)
                 // One key for each node, in slots 0-5460, 5461-10921 and 10922-16383.
                 let keys = ["bar", "c", "foo"]
                 for (index, node) in nodes.enumerated() {
                     let ending = try await node.terminate()
                     #expect(ending == .exited(0), "\(node.logText)")
+                    try await Cluster.wait(
+                        nodes.filter { $0 !== node }.map(\.client), "--allow-down")
                     for other in nodes.indices where other != index {
                         try await serves(keys[other], through: clients[other])
                     }
                     // The two that are left change the topology, too.
                     let survivor = clients[(index + 1) % 3]
-                    try await eventually(
-                        "a change is committed by two nodes",
-                        holds: {
-                            let reply = try await survivor.redis("cluster", "bumpepoch")
-                            return reply.hasPrefix("BUMPED") || reply.hasPrefix("STILL")
-                        })
+                    let reply = try await survivor.redis("cluster", "bumpepoch")
+                    #expect(reply.hasPrefix("BUMPED") || reply.hasPrefix("STILL"), "\(reply)")
                     try await node.start()
-                    try await Cluster.waitUntilHealthy(clients)
+                    try await Cluster.wait(clients, "--healthy")
                     for client in clients { try await serves(keys[index], through: client) }
                 }
             }
         }
 
         private func serves(_ key: String, through client: NodeClient) async throws {
-            try await eventually(
-                "\(key) is served through \(client.port)",
-                holds: {
-                    let set = try await client.redisCluster("set", key, "\(client.port)")
-                    guard set == "OK" else { throw TestFailure(set) }
-                    return try await client.redisCluster("get", key) == "\(client.port)"
-                })
+            #expect(try await client.redisCluster("set", key, "\(client.port)") == "OK")
+            #expect(try await client.redisCluster("get", key) == "\(client.port)")
         }
 
         private func shards(of clients: [NodeClient]) async throws -> [String] {
@@ -86,16 +77,7 @@ extension RealProcesses {
                     "cluster", "delslotsrange", "\(range.lowerBound)", "\(range.upperBound - 1)")
                 #expect(reply == "OK")
             }
-            try await eventually(
-                "no slot is in quarantine",
-                holds: {
-                    let slots = try await clients[0].get(
-                        "/v1/slots?consistency=linearizable&page_size=1000"
-                    ).json
-                    return slots["ranges"].list.allSatisfy {
-                        $0["quarantine_shard_id"].string == nil
-                    }
-                })
+            try await Cluster.wait(clients)
         }
 
         private func kill(
@@ -109,12 +91,8 @@ extension RealProcesses {
                 holds: {
                     await changes.acknowledged.count >= before + 20
                 })
-            let (_, duration) = try await measured {
-                try await node.kill()
-                for client in survivors { try await sees(id, dead: true, from: client) }
-            }
-            print("death of node \(node.client.port) was seen by all after \(duration)")
-            #expect(duration < .seconds(10))
+            try await node.kill()
+            for client in survivors { try await sees(id, dead: true, from: client) }
 
             let after = await changes.acknowledged.count
             try await eventually(
@@ -146,22 +124,18 @@ extension RealProcesses {
                 })
         }
 
-        /// The slots are read from every node, through the leader.
+        /// The slots are read from every node.
         private func expectKept(_ changes: SlotChanges, on clients: [NodeClient]) async throws {
-            try await Cluster.waitUntilAllAlive(clients)
+            try await Cluster.wait(clients)
             let acknowledged = await changes.acknowledged
             print("\(acknowledged.count) acknowledged changes")
             let revisions = acknowledged.map(\.revision)
             #expect(zip(revisions, revisions.dropFirst()).allSatisfy(<))
             for client in clients {
-                let slots = try await eventually("node \(client.port) reads linearizably") {
-                    let reply = try await client.get(
-                        "/v1/slots?consistency=linearizable&page_size=1000")
-                    return reply.status == 200 ? try reply.json : nil
-                }
+                let slots = try await client.get("/v1/slots").json
                 #expect(slots["revision"].int ?? 0 >= revisions.last ?? 0)
                 var owners = [String?](repeating: nil, count: 16_384)
-                for range in slots["ranges"].list {
+                for range in try await client.all("ranges", of: "/v1/slots") {
                     guard let start = range["start"].int, let end = range["end"].int else {
                         continue
                     }

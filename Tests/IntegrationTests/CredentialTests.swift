@@ -37,11 +37,9 @@ extension RealProcesses {
         private func call(
             _ node: TestNode, _ method: String, _ target: String, _ body: String? = nil
         ) async throws -> JSON {
-            try await eventually("\(method) \(target)") {
-                let reply = try await node.client.send(method, target, body, bearer(Self.bootstrap))
-                guard reply.status < 300 else { throw TestFailure(reply.text) }
-                return try reply.json
-            }
+            let reply = try await node.client.send(method, target, body, bearer(Self.bootstrap))
+            guard reply.status < 300 else { throw TestFailure(reply.text) }
+            return try reply.json
         }
 
         /// B48 of the field reports.
@@ -59,7 +57,7 @@ extension RealProcesses {
                 defer { nodes.forEach { $0.destroy() } }
                 for node in nodes[..<2] { try await start(node) }
                 try await nodes[2].start()
-                let tokens = try await form(nodes)
+                let tokens = try await form(nodes, tokenFile: folder + "/token")
                 try await revoke(tokens.old, keeping: tokens.new, on: nodes)
                 try await restartAlone(nodes, old: tokens.old, new: tokens.new)
 
@@ -109,9 +107,11 @@ extension RealProcesses {
                         .text
                 }
                 let certificate = ["--cert", pair.certificate, "--key", pair.key]
-                try await eventually(
-                    "a name without a user is nobody",
-                    holds: { try await curl("whoami", certificate).contains("unauthenticated") })
+                let login = ["--ca-file", authority.file, "--token-file", folder + "/token"]
+                try await Cluster.wait(at: "https://127.0.0.1:\(port + 1_000)", login)
+                // A name without a user is nobody.
+                let unknown = try await curl("whoami", certificate)
+                #expect(unknown.contains("unauthenticated"))
                 let put = [
                     "-XPUT", "--oauth2-bearer", Self.bootstrap, "--json", #"{"role":"viewer"}"#,
                 ]
@@ -142,11 +142,20 @@ extension RealProcesses {
             }
         }
 
-        private func form(_ nodes: [TestNode]) async throws -> (old: String, new: String) {
+        private func form(_ nodes: [TestNode], tokenFile: String) async throws -> (
+            old: String, new: String
+        ) {
+            func wait(for members: ArraySlice<TestNode>) async throws {
+                try await Cluster.wait(members.map(\.client), "--token-file", tokenFile)
+            }
+            for node in nodes[..<2] { try await wait(for: [node]) }
+            try await Cluster.wait([nodes[2].client])
             let manifest = Cluster.manifest(nodes[..<2].map(\.client))
             try await call(nodes[0], "POST", "/v1/cluster/bootstrap?wait=30s", manifest)
+            try await wait(for: nodes[..<2])
             let user = #"{"role":"admin","passwords":["\#(Self.password)"]}"#
             try await call(nodes[1], "PUT", "/v1/users/app", user)
+            try await wait(for: nodes[..<2])
             var secrets: [String] = []
             for name in ["old", "new"] {
                 let body = #"{"name":"\#(name)","user":"app"}"#
@@ -157,9 +166,8 @@ extension RealProcesses {
             }
             let late = #"{"address":"\#(nodes[2].client.address)"}"#
             try await call(nodes[0], "POST", "/v1/nodes?wait=30s", late)
-            try await eventually(
-                "the late node knows the token",
-                holds: { try await status(nodes[2], as: secrets[0]) == 200 })
+            try await wait(for: nodes[...])
+            #expect(try await status(nodes[2], as: secrets[0]) == 200)
             #expect(try await status(nodes[2], as: nil) == 401)
             return (secrets[0], secrets[1])
         }

@@ -21,13 +21,6 @@ import Testing
         return socket
     }
 
-    private func primary(among nodes: [TestNode]) async throws -> TestNode {
-        try await eventually("a node takes writes") { () -> TestNode? in
-            for node in nodes where try await ask(node, "DEL nothing") == "0" { return node }
-            return nil
-        }
-    }
-
     @Test func `its keys outlive a restart, a handover and a kill`() async throws {
         try await withDatabases(options: ["--persistence", "everysec"]) { nodes in
             let first = nodes[0]
@@ -42,11 +35,9 @@ import Testing
             let waiting = try await block(at: first)
             try await nodes[1].kill()
             try await nodes[1].start()
-            try await eventually(
-                "the replica serves reads",
-                holds: { try await ask(nodes[1], "MGET a b", "DBSIZE") == "1 2 2" })
+            try await Cluster.wait(nodes.map(\.client), "--healthy")
+            #expect(try await ask(nodes[1], "MGET a b", "DBSIZE") == "1 2 2")
             #expect(try await ask(nodes[1], "INCR a").hasPrefix("READONLY "))
-            try await Cluster.waitUntilHealthy(nodes.map(\.client))
             #expect(waiting.isIdle)
 
             let shard = try await first.client.get("/v1/shards").json["shards"][0]["id"].string
@@ -57,11 +48,10 @@ import Testing
             #expect(try await ask(first, "INCR a").hasPrefix("READONLY "))
             #expect(try await ask(first, "ROLE").hasPrefix("slave "))
 
-            let second = try await primary(among: nodes)
+            let second = try await currentPrimary(among: nodes)
             #expect(try await ask(second, "INCR a", "WAIT 2 0") == "2 2")
-            for node in nodes { try await waitUntilReady(node.client) }
             try await second.kill()
-            let third = try await primary(among: nodes.filter { $0 !== second })
+            let third = try await currentPrimary(among: nodes.filter { $0 !== second })
             #expect(try await ask(third, "MGET a b", "SELECT 0", "DBSIZE") == "2 2 OK 0")
 
             // Without a majority the lease ends.

@@ -22,21 +22,15 @@ extension RealProcesses {
         {
             try await withFolder { folder in
                 let port = try Ports.base(for: 1)
-                let process = Process()
-                process.executableURL = URL(filePath: "/bin/sh")
-                process.arguments = [
-                    "-c", "ulimit -n \(limit); exec \"$0\" \"$@\"", try Environment.node,
+                let command = try [
+                    "sh", "-c", "ulimit -n \(limit); exec \"$0\" \"$@\"", Environment.node,
                     "--data-dir", folder + "/node", "--port", "\(port)",
                 ]
-                process.standardError = FileHandle.nullDevice
-                try process.run()
-                defer {
-                    process.terminate()
-                    process.waitUntilExit()
-                }
+                let null = try #require(FileHandle(forWritingAtPath: "/dev/null"))
+                let process = try ChildProcess(command, in: "/", output: null, errors: null)
+                defer { process.destroy() }
                 let client = NodeClient(port: port)
-                try await eventually(
-                    "the node serves", holds: { try await client.get("/readyz").status == 200 })
+                try await Cluster.wait([client])
                 try await body(client)
             }
         }

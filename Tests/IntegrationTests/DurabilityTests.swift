@@ -35,6 +35,7 @@ extension RealProcesses {
                 let reply = try await clients[1].send(
                     "PATCH", "/v1/cluster/config", #"{"durability":"sync"}"#)
                 #expect(reply.status == 200, "\(reply.text)")
+                try await Cluster.wait(clients)
                 let writer = Writer()
                 let writing = Task { await writer.run(clients) }
                 // Without a replica in sync the primary refuses, so each write shows that there is
@@ -50,11 +51,11 @@ extension RealProcesses {
                     try await nodes[victim].kill()
                     try await expectProgress("without node \(victim)")
                     try await nodes[victim].start()
-                    try await Cluster.waitUntilLed(clients[victim])
+                    try await Cluster.wait(clients)
                 }
                 await writer.stop()
                 await writing.value
-                let primary = try await waitForPrimary(among: nodes).client
+                let primary = try await currentPrimary(among: nodes).client
                 let written = await writer.acknowledged.map(String.init)
                 for start in stride(from: 0, to: written.count, by: 500) {
                     let part = written[start..<min(start + 500, written.count)]

@@ -6,11 +6,9 @@ extension RealProcesses {
     /// Failures that users of other clusters have reported.
     @Suite struct FieldReports {
         private func write(_ value: String, at client: NodeClient, replicas: Int) async throws {
-            try await eventually(
-                "the key is set", holds: { try await client.redis("SET", "k", value) == "OK" })
-            try await eventually(
-                "\(replicas) replicas have it",
-                holds: { try await client.redis("WAIT", "\(replicas)", "1000") == "\(replicas)" })
+            let commands = "SET k \(value)\nWAIT \(replicas) 30000\n"
+            let replies = try await run(["redis-cli", "-p", "\(client.port)"], input: commands).line
+            #expect(replies == "OK\n\(replicas)")
         }
 
         /// B8 and B12: valkey-io/valkey 2301, StackExchange.Redis 1938.
@@ -19,9 +17,8 @@ extension RealProcesses {
         {
             try await withShard { nodes in
                 for heir in [1, 2, 0].map({ nodes[$0].client }) {
-                    try await eventually(
-                        "a handover begins",
-                        holds: { try await heir.redis("CLUSTER", "FAILOVER") == "OK" })
+                    try await Cluster.wait(nodes.map(\.client))
+                    #expect(try await heir.redis("CLUSTER", "FAILOVER") == "OK")
                     try await eventually(
                         "all nodes send writers to node \(heir.port)",
                         holds: {
@@ -50,7 +47,7 @@ extension RealProcesses {
                 #expect(try await nodes[0].client.redis("WAIT", "2", "200") == "1")
                 try await nodes[0].kill()
                 try await nodes[1].start()
-                let primary = try await waitForPrimary(among: nodes[1...])
+                let primary = try await currentPrimary(among: nodes[1...])
                 #expect(try await primary.client.redis("GET", "k") == "counted")
             }
         }
@@ -60,7 +57,7 @@ extension RealProcesses {
             let old = "first+secret+first+secret+first"
             let new = "second+secret+second+secret+2nd"
             try await withSecret(old) { options, path in
-                try await withShard(options: options + ["--lease-ms", "10000"]) { nodes in
+                try await withShard(options: options) { nodes in
                     for (step, ring) in ["\(old)\n\(new)", "\(new)\n\(old)", new].enumerated() {
                         try ring.write(toFile: path, atomically: false, encoding: .utf8)
                         for node in nodes {
@@ -88,13 +85,13 @@ extension RealProcesses {
                 try await write("kept", at: nodes[0].client, replicas: 2)
                 let id = try await nodes[0].client.id
                 try await nodes[0].kill()
-                try await eventually(
-                    "the node is forgotten",
-                    holds: {
-                        _ = try await nodes[1].client.redis("CLUSTER", "FORGET", id)
-                        return try await !Cluster.members(seenFrom: nodes[1].client).contains(id)
-                    })
-                let primary = try await waitForPrimary(among: nodes[1...])
+                // The node may refuse now, but if it agrees, the key must survive too.
+                _ = try await nodes[1].client.redis("CLUSTER", "FORGET", id)
+                try await Cluster.wait(nodes[1...].map(\.client), "--allow-down")
+                if try await Cluster.members(seenFrom: nodes[1].client).contains(id) {
+                    #expect(try await nodes[1].client.redis("CLUSTER", "FORGET", id) == "OK")
+                }
+                let primary = try await currentPrimary(among: nodes[1...])
                 #expect(try await primary.client.redis("GET", "k") == "kept")
                 try await nodes[0].start()
                 try await eventually(
@@ -123,7 +120,7 @@ extension RealProcesses {
                             "most voters are not alive")
                     })
                 for node in nodes[1...] { node.send(SIGCONT) }
-                #expect(try await waitForPrimary(among: nodes).client.redis("GET", "k") == "kept")
+                #expect(try await currentPrimary(among: nodes).client.redis("GET", "k") == "kept")
             }
         }
 
@@ -138,21 +135,19 @@ extension RealProcesses {
                 defer { swapped.forEach { $0.destroy() } }
                 for node in swapped { try await node.start() }
                 let all = swapped + [nodes[2]]
-                let primary = try await waitForPrimary(among: all)
+                let primary = try await currentPrimary(among: all)
                 #expect(try await primary.client.redis("GET", "k") == "kept")
                 try await write("next", at: primary.client, replicas: 2)
                 for node in all where node !== primary {
                     let role = "slave\n127.0.0.1\n\(primary.client.port)\nconnected"
-                    try await eventually(
-                        "the replica names the new port",
-                        holds: { try await node.client.redis("ROLE").hasPrefix(role) })
+                    #expect(try await node.client.redis("ROLE").hasPrefix(role))
                 }
             }
         }
 
         /// B20: redis/redis 4896.
         @Test func `a primary that loses its last slot stays a primary`() async throws {
-            try await withNodes(2, options: Migration.longTimeouts) { nodes in
+            try await withNodes(2) { nodes in
                 let source = nodes[0].client
                 let target = nodes[1].client
                 try await Cluster.bootstrap([source, target])
@@ -160,17 +155,11 @@ extension RealProcesses {
                 let body = #"{"slots":[{"start":0,"end":8191}],"target_shard_id":"\#(shard)"}"#
                 let reply = try await source.send("POST", "/v1/migrations", body)
                 #expect(reply.status == 202, "\(reply.text)")
-                try await eventually(
-                    "the target has all slots",
-                    holds: { try await source.redis("CLUSTER", "NODES").contains(" 0-16383") })
+                try await Cluster.wait([source, target])
+                #expect(try await source.redis("CLUSTER", "NODES").contains(" 0-16383"))
                 let job = try #require(try reply.json["id"].string)
-                try await eventually(
-                    "the migration has ended",
-                    holds: {
-                        try await source.get("/v1/operations/\(job)").json["state"].string
-                            == "succeeded"
-                    })
-                try await Cluster.waitUntilLed(source)
+                let operation = try await source.get("/v1/operations/\(job)").json
+                #expect(operation["state"].string == "succeeded")
                 #expect(try await source.redis("ROLE").hasPrefix("master"))
             }
         }

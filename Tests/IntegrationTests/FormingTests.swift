@@ -47,10 +47,11 @@ extension RealProcesses {
                 holds: { try await get(path, of: node).contains(text) })
         }
 
-        private func waitUntilReady(_ node: TestNode) async throws {
-            try await eventually(
-                "the node is ready: \(node.logText)",
-                holds: { try await get("/readyz", of: node).hasSuffix(" 200") })
+        private func waitForCluster(of node: TestNode, in folder: String) async throws {
+            let login = ["--ca-file", authority.file, "--token-file", folder + "/token"]
+            try await Cluster.wait(
+                at: "https://localhost:\(node.client.httpPort)",
+                ["--healthy", "--nodes", "4"] + login)
         }
 
         @Test func `secured founders form, and a wiped one goes back to its shard`() async throws {
@@ -70,35 +71,30 @@ extension RealProcesses {
                 try await eventually("a log line", holds: { nodes[1].logText.contains(silence) })
 
                 try nodes[0].launch()
-                for node in nodes { try await waitUntilReady(node) }
+                try await waitForCluster(of: nodes[0], in: folder)
                 try await expect(#""shape":"auto""#, in: "/v1/cluster/spec", of: nodes[0])
                 // The first node is the coordinator, and the primary of this key's slot.
                 let key = "{06S}k"
-                try await eventually(
-                    "a write", holds: { try await redis(nodes[0], "SET", key, "v") == "OK" })
-                try await eventually(
-                    "the replica has the key",
-                    holds: {
-                        var counts: [String] = []
-                        for node in nodes { counts.append(try await redis(node, "DBSIZE")) }
-                        return counts.count { $0 == "1" } == 2
-                    })
+                #expect(try await redis(nodes[0], "SET", key, "v") == "OK")
+                try await waitForCluster(of: nodes[0], in: folder)
+                var counts: [String] = []
+                for node in nodes { counts.append(try await redis(node, "DBSIZE")) }
+                #expect(counts.sorted() == ["0", "0", "1", "1"])
                 let shard = try await redis(nodes[0], "CLUSTER", "MYSHARDID")
 
                 try await nodes[0].kill()
                 try FileManager.default.removeItem(atPath: nodes[0].data)
                 try nodes[0].launch()
-                try await waitUntilReady(nodes[0])
+                // A rolling replacement needs this probe to fail until the node has its role.
+                try await eventually("the node is ready: \(nodes[0].logText)") {
+                    try await get("/readyz", of: nodes[0]).hasSuffix(" 200")
+                }
                 #expect(try await redis(nodes[0], "CLUSTER", "MYSHARDID") == shard)
                 #expect(try await redis(nodes[0], "ROLE").hasPrefix("slave"))
-                try await eventually(
-                    "the key is kept", holds: { try await redis(nodes[0], "GET", key) == "v" })
-                try await eventually(
-                    "the former member is removed",
-                    holds: {
-                        try await redis(nodes[0], "CLUSTER", "NODES").split(separator: "\n").count
-                            == 4
-                    })
+                try await waitForCluster(of: nodes[0], in: folder)
+                #expect(try await redis(nodes[0], "GET", key) == "v")
+                let members = try await redis(nodes[0], "CLUSTER", "NODES").split(separator: "\n")
+                #expect(members.count == 4)
             }
         }
     }

@@ -4,7 +4,7 @@ import Testing
 extension RealProcesses.Import {
     @Test func `all databases of a Redis are taken over, through a handover`() async throws {
         let redis = try RedisServer(
-            isCluster: false, options: ["--repl-diskless-sync-delay", "0", "--databases", "32"])
+            isCluster: false, options: ["--databases", "32"])
         let source = Int(redis.port)
         func send(_ commands: String...) throws {
             let words = commands.map { $0.split(separator: " ").map { Array($0.utf8) } }
@@ -48,10 +48,7 @@ extension RealProcesses.Import {
             try send("select 5", "flushdb", "set new 5", "select 1", "append large z")
             try await cutOver(id, client)
 
-            var primary = nodes[0]
-            for node in nodes where try await node.client.redis("role").hasPrefix("master") {
-                primary = node
-            }
+            let primary = try await currentPrimary(among: nodes)
             try await expectSameDatabases(primary.client.port)
             #expect(try await ask(source, "info stats").contains("sync_full:1"))
 

@@ -3,15 +3,14 @@ import Testing
 
 /// Sources that fail over, refuse or are newer, and a node that stops.
 extension RealProcesses.Import {
-    private static let atOnce = ["--repl-diskless-sync-delay", "0"]
     private static let needsServers: Comment =
         "set EMBER_TEST_SERVERS to the paths of other versions of Redis and Valkey, with colons"
 
     @Test func `the import goes on at a promoted replica, and from another node`() async throws {
-        let primary = try RedisServer(isCluster: false, options: Self.atOnce)
+        let primary = try RedisServer(isCluster: false)
         let replica = try RedisServer(
             isCluster: false,
-            options: ["--replicaof", "127.0.0.1", "\(primary.port)"] + Self.atOnce)
+            options: ["--replicaof", "127.0.0.1", "\(primary.port)"])
         let old = Int(primary.port)
         let new = Int(replica.port)
         try await fill(through: [old], count: 300)
@@ -89,8 +88,7 @@ extension RealProcesses.Import {
         .enabled(if: !RedisServer.otherPrograms.isEmpty, needsServers),
         arguments: RedisServer.otherPrograms)
     func `slots of a newer server move to a new primary`(program: String) async throws {
-        let servers = try (0..<3).map { _ in try RedisServer(options: Self.atOnce, program: program)
-        }
+        let servers = try (0..<3).map { _ in try RedisServer(program: program) }
         let ports = servers.map { Int($0.port) }
         try await formCluster(ports)
         // `{b}` is in slot 3300, and `{a}` in 15495.
@@ -146,7 +144,7 @@ extension RealProcesses.Import {
     func `the types of a newer server are imported, or left out and named`(program: String)
         async throws
     {
-        let redis = try RedisServer(isCluster: false, options: Self.atOnce, program: program)
+        let redis = try RedisServer(isCluster: false, program: program)
         let source = Int(redis.port)
         // Each server knows some of these.
         for command in [
@@ -165,8 +163,9 @@ extension RealProcesses.Import {
             let text = try await client.get("/v1/imports/\(id)").text
             let hasVectors = try await ask(source, "exists v") == "1"
             #expect(text.contains("keys of type vectorset") == hasVectors)
-            try await eventually(
-                "the stream arrives", holds: { try await client.redis("type", "s") == "stream" })
+            try await eventually("the stream arrives") {
+                try await client.redis("type", "s") == "stream"
+            }
             try await ask(source, "del s a b v h key:1")
             try await cutOver(id, client)
             try await expectSameKeys(in: [source], and: [client])

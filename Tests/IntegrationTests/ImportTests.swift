@@ -17,7 +17,7 @@ extension RealProcesses {
                 try await wait(for: "following", id, clients[0])
                 try await nodes[1].kill()
                 try await nodes[1].start()
-                try await Cluster.waitUntilHealthy(clients)
+                try await Cluster.wait(clients, "--healthy", "--allow-operations")
                 // The copy begins anew, because the node may have lost keys.
                 try await waitForCopies(2, of: source)
                 try await wait(for: "following", id, clients[0])
@@ -66,7 +66,7 @@ extension RealProcesses {
                 let client = nodes[0].client
                 let data = nodes[0].data
                 #expect(try await client.redis("cluster", "addslotsrange", "0", "16383") == "OK")
-                try await Cluster.waitUntilHealthy([client])
+                try await Cluster.wait([client], "--healthy")
                 for (value, name) in [("new", "newer.rdb"), ("old", nil)] {
                     #expect(try await client.redis("set", "k", value) == "OK")
                     #expect(try await client.redis("save") == "OK")

@@ -6,11 +6,6 @@ import Testing
 extension RealProcesses {
     /// Key files that are damaged, and disks that fill up.
     @Suite struct KeyDisks {
-        /// Whether this machine lets us mount a small file system. Asked once.
-        static let mayMount =
-            "unshare -m mount -t tmpfs x /mnt >/dev/null 2>&1"
-            .withCString { Glibc.system($0) } == 0
-
         private func shell(_ line: String) async throws -> String {
             try await run(["bash", "-c", line]).line
         }
@@ -31,10 +26,10 @@ extension RealProcesses {
                 """)
         }
 
-        private func waitForKeys(_ count: Int, at client: NodeClient) async throws {
-            try await eventually(
-                "node \(client.port) has \(count) keys",
-                holds: { try await client.redis("DBSIZE") == "\(count)" })
+        /// Each node has so many keys once the cluster has settled.
+        private func expectKeys(_ count: Int, at nodes: [TestNode]) async throws {
+            try await Cluster.wait(nodes.map(\.client))
+            for node in nodes { #expect(try await node.client.redis("DBSIZE") == "\(count)") }
         }
 
         @Test func `a lone node stops at damage, and goes on when its operator says so`()
@@ -44,7 +39,6 @@ extension RealProcesses {
                 let node = nodes[0]
                 let client = nodes[0].client
                 try await Cluster.bootstrap([client])
-                try await waitForPrimary(among: nodes)
                 try await fill(client, count: 100, size: 20_000)
                 #expect(try await node.terminate() == .exited(0))
                 try await damage(node)
@@ -52,7 +46,7 @@ extension RealProcesses {
                 #expect(try await eventually("the node ends") { node.ending } != .exited(0))
                 #expect(node.logText.contains("keys-0000000000000001 is damaged"))
                 try await node.start(with: ["--repair-keys"])
-                try await waitForPrimary(among: nodes)
+                try await Cluster.wait([client], "--healthy")
                 #expect((30...60).contains(Int(try await client.redis("DBSIZE")) ?? 0))
                 let items = try await client.get("/v1/set_aside").json["items"].list
                 #expect(items.map(\.["reason"].string) == ["damaged"])
@@ -67,7 +61,7 @@ extension RealProcesses {
         {
             try await withShard(options: ["--restart-wait-ms", "100"]) { nodes in
                 try await fill(nodes[0].client, count: 100, size: 1_000)
-                for node in nodes { try await waitForKeys(100, at: node.client) }
+                try await expectKeys(100, at: nodes)
                 for node in nodes.reversed() { _ = try await node.terminate() }
                 try await damage(nodes[0])
                 // The second node only makes a quorum.
@@ -82,8 +76,8 @@ extension RealProcesses {
                     "the node names its damage",
                     holds: { try await nodes[0].client.get("/readyz").text.contains("damaged") })
                 try await nodes[2].start()
-                #expect(try await waitForPrimary(among: nodes) === nodes[2])
-                for node in nodes { try await waitForKeys(100, at: node.client) }
+                #expect(try await currentPrimary(among: nodes) === nodes[2])
+                try await expectKeys(100, at: nodes)
             }
         }
 
@@ -93,17 +87,10 @@ extension RealProcesses {
             try await withShard(options: ["--restart-wait-ms", "600000"]) { nodes in
                 let client = nodes[0].client
                 let data = nodes[0].data
-                let shard = try await Cluster.shard(of: client.id, seenFrom: client)
                 try await fill(client, count: 10, size: 1_000)
                 _ = try await shell("cp -a \(data)/keys \(data)/backup")
                 try await fill(client, count: 100, size: 1_000)
-                for node in nodes { try await waitForKeys(100, at: node.client) }
-                try await eventually(
-                    "both replicas are in sync",
-                    holds: {
-                        try await client.get("/v1/shards/\(shard)").json["in_sync_replica_ids"]
-                            .list.count == 2
-                    })
+                try await expectKeys(100, at: nodes)
                 try await killAtOnce(nodes)
                 // The second node only makes a quorum.
                 _ = try await shell(
@@ -113,11 +100,11 @@ extension RealProcesses {
                     "the shard says that it waits",
                     holds: { try await client.get("/v1/failovers").text.contains("no_candidate") })
                 try await nodes[2].start()
-                for node in nodes { try await waitForKeys(100, at: node.client) }
+                try await expectKeys(100, at: nodes)
             }
         }
 
-        @Test(.enabled(if: mayMount, "needs `mount -t tmpfs` as root"))
+        @Test(.needsRootToMount)
         func `a full primary keeps what it has acknowledged, and hands its shard over`()
             async throws
         {
@@ -129,17 +116,18 @@ extension RealProcesses {
                 _ = try await shell("mount -t tmpfs -o size=8m x \(folder)")
                 defer { _ = umount2(folder, Int32(MNT_DETACH)) }
                 try await small.start()
-                try await waitUntilReady(small.client)
-                try await eventually(
-                    "the small node leads",
-                    holds: {
-                        _ = try await small.client.redis("CLUSTER", "FAILOVER")
-                        return try await small.client.redis("EXISTS", "k") == "0"
-                    })
+                try await Cluster.wait(nodes.map(\.client), "--healthy")
+                #expect(try await small.client.redis("CLUSTER", "FAILOVER") == "OK")
+                #expect(try await currentPrimary(among: nodes) === small)
                 let count = try await fill(small.client, count: 500, size: 10_000)
                 #expect((100..<500).contains(count))
-                let next = try await waitForPrimary(among: nodes[1...])
-                try await waitForKeys(count, at: next.client)
+                // This cluster does not settle, because the full node cannot follow its successor.
+                let next = try await eventually("another node is the primary") { () -> TestNode? in
+                    for node in nodes[1...]
+                    where try await node.client.get("/role/primary").status == 200 { return node }
+                    return nil
+                }
+                #expect(try await next.client.redis("DBSIZE") == "\(count)")
                 #expect(try await next.client.redis("SET", "more", "1") == "OK")
                 #expect(try await small.terminate() == .exited(0))
             }

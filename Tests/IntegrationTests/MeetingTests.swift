@@ -40,17 +40,7 @@ extension RealProcesses {
                     }
                 }
                 for client in clients {
-                    try await eventually(
-                        "node \(client.port) serves in a cluster whose nodes are all alive",
-                        holds: {
-                            let cluster = try await client.get("/v1/cluster").json
-                            let joining = cluster["conditions"].list.first {
-                                $0["type"].string == "not_joining"
-                            }
-                            let ready = try await client.get("/readyz").status == 200
-                            return ready && joining?["is_ok"].bool == true
-                                && cluster["nodes"]["alive"].int == cluster["node_count"].int
-                        })
+                    try await Cluster.wait([client])
                 }
             }
         }
@@ -69,7 +59,7 @@ extension RealProcesses {
                     return try await group.reduce(into: []) { $0.append($1) }
                 }
                 #expect(states == ["succeeded", "succeeded", "succeeded"])
-                try await Cluster.waitUntilHealthy(clients)
+                try await Cluster.wait(clients, "--healthy")
             }
         }
 
@@ -103,7 +93,7 @@ extension RealProcesses {
                 let newcomer = TestNode(port: clients[2].port, data: nodes[2].data + "-new")
                 defer { newcomer.destroy() }
                 try await newcomer.start()
-                try await Cluster.waitUntilLed(newcomer.client)
+                try await Cluster.wait([newcomer.client])
 
                 let body = #"{"address":"\#(clients[2].address)"}"#
                 let refused = try await clients[0].send("POST", "/v1/nodes?wait=30s", body)
@@ -114,15 +104,11 @@ extension RealProcesses {
                 let taken = try await clients[0].send("POST", "/v1/nodes?wait=30s", taking)
                 #expect(try taken.json["state"].string == "succeeded", "\(taken.text)")
                 // The slot of foo is still the lost node's, and nobody is sent in a circle.
+                try await Cluster.wait(clients, "--allow-down")
                 for client in clients {
                     let answer = try await client.redis("get", "foo")
-                    #expect(!answer.hasPrefix("MOVED"), "\(client.port): \(answer)")
-                    try await eventually(
-                        "\(client.port) knows that the slot is not served",
-                        holds: {
-                            try await client.redis("get", "foo")
-                                == "CLUSTERDOWN The cluster is down"
-                        })
+                    #expect(
+                        answer == "CLUSTERDOWN The cluster is down", "\(client.port): \(answer)")
                 }
             }
         }

@@ -26,7 +26,7 @@ extension RealProcesses {
                 try await isAlone(clients[2])
 
                 let others = [clients[0], clients[1], clients[3]]
-                try await Cluster.waitUntilHealthy(others)
+                try await Cluster.wait(others, "--healthy")
                 #expect(try await Cluster.members(seenFrom: last).count == 3)
                 #expect(try await entry.redisCluster("set", "foo", "bar") == "OK")
                 #expect(try await last.redis("get", "foo") == "bar")
@@ -43,17 +43,14 @@ extension RealProcesses {
                 let id = try await clients[2].id
                 #expect(try await clients[1].redis("cluster", "forget", id) == "OK")
                 try await isAlone(clients[2])
-                try await Cluster.waitUntilLed(clients[0])
+                try await Cluster.wait([clients[0]])
                 #expect(try await Cluster.members(seenFrom: clients[0]).count == 2)
 
                 let port = "\(clients[2].port)"
                 #expect(try await clients[0].redis("cluster", "meet", "127.0.0.1", port) == "OK")
+                try await Cluster.wait(clients)
                 for client in clients {
-                    try await eventually(
-                        "node \(client.port) knows three",
-                        holds: {
-                            try await Cluster.members(seenFrom: client).count == 3
-                        })
+                    #expect(try await Cluster.members(seenFrom: client).count == 3)
                 }
             }
         }
@@ -90,32 +87,22 @@ extension RealProcesses {
                 "POST", "/v1/nodes?wait=30s", #"{"address":"\#(client.address)"}"#)
             #expect(reply.status == 200, "\(reply.text)")
             #expect(try reply.json["state"].string == "succeeded", "\(reply.text)")
+            try await Cluster.wait(members)
             for member in members {
-                try await eventually(
-                    "node \(member.port) knows \(members.count)",
-                    holds: {
-                        try await Cluster.members(seenFrom: member).count == members.count
-                    })
+                #expect(try await Cluster.members(seenFrom: member).count == members.count)
             }
         }
 
-        /// The owner of a moment ago has a lease: until it has let go, the answer is `retryable`.
         private func assign(
             _ slots: ClosedRange<Int>, to client: NodeClient, through entry: NodeClient
         ) async throws {
             let shard = try await Cluster.shard(of: client.id, seenFrom: entry)
             let range = #"{"start":\#(slots.lowerBound),"end":\#(slots.upperBound)}"#
             let body = #"{"assignments":[{"shard_id":"\#(shard)","slots":[\#(range)]}]}"#
-            try await eventually(
-                "the slots are assigned",
-                holds: {
-                    let reply = try await entry.send(
-                        "PUT", "/v1/slots/assignments?override=loses_keys", body)
-                    if reply.status == 200 { return true }
-                    let isRetryable = try reply.json["retryable"].bool == true
-                    #expect(isRetryable, "\(reply.text)")
-                    throw TestFailure(reply.text)
-                })
+            try await Cluster.wait([entry, client])
+            let reply = try await entry.send(
+                "PUT", "/v1/slots/assignments?override=loses_keys", body)
+            #expect(reply.status == 200, "\(reply.text)")
         }
 
         private func isAlone(_ client: NodeClient) async throws {

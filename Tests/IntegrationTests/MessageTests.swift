@@ -33,7 +33,6 @@ extension RealProcesses {
                 // A node that has just started gets the subscriptions a moment later.
                 func arrives(_ text: String) async throws {
                     try await eventually("\(text) arrives") { () -> Bool? in
-                        // A node that has just started refuses clients until it knows its users.
                         let reply = try await publisher.redis("publish", "news", text)
                         guard reply == "0" else { throw TestFailure(reply) }
                         return try lines().contains(text) ? true : nil
@@ -42,6 +41,7 @@ extension RealProcesses {
                 try await arrives("before")
                 try await nodes[1].kill()
                 try await nodes[1].start()
+                try await Cluster.wait(nodes.map(\.client))
                 try await arrives("after")
             }
         }

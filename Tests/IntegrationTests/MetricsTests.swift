@@ -3,7 +3,7 @@ import TestKit
 import Testing
 
 extension RealProcesses {
-    @Suite struct Metrics {
+    @Suite(.sharedCluster(shards: 1)) struct Metrics {
         @Test(
             .enabled(
                 if: Tool.installed("promtool") != nil,
@@ -92,17 +92,13 @@ extension RealProcesses {
         }
 
         private func withBusyNode(_ body: (NodeClient) async throws -> Void) async throws {
-            try await withNodes(1) { nodes in
-                let client = nodes[0].client
-                let reply = try await client.redis("cluster", "addslotsrange", "0", "16383")
-                #expect(reply == "OK")
-                for command in ["set a 1", "setex b 999 1", "get a", "get", "cluster nodes"] {
-                    let words = command.components(separatedBy: " ")
-                    _ = try await run(["redis-cli", "-p", "\(client.port)"] + words)
-                }
-                _ = try await client.get("/v1/nodes/nobody")
-                try await body(client)
+            let client = try await SharedCluster.emptied()[0]
+            for command in ["set a 1", "setex b 999 1", "get a", "get", "cluster nodes"] {
+                let words = command.components(separatedBy: " ")
+                _ = try await run(["redis-cli", "-p", "\(client.port)"] + words)
             }
+            _ = try await client.get("/v1/nodes/nobody")
+            try await body(client)
         }
     }
 }

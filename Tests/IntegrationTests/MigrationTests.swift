@@ -4,20 +4,14 @@ import Testing
 
 extension RealProcesses {
     @Suite struct Migration {
-        /// Writers, nodes and disks share one machine here. With the usual times a lease could run
-        /// out because its process gets no turn.
-        static let longTimeouts = [
-            "--election-timeout-ms", "1500", "--lease-ms", "6000",
-        ]
-
         @Test func `slots move under load, and clients see redirects only`() async throws {
-            try await withNodes(3, options: Self.longTimeouts) { nodes in
+            try await withNodes(3) { nodes in
                 let clients = nodes.map(\.client)
                 try await Cluster.bootstrap(Array(clients[..<2]))
                 let joined = try await clients[0].send(
                     "POST", "/v1/nodes?wait=30s", #"{"address":"\#(clients[2].address)"}"#)
                 #expect(try joined.json["state"].string == "succeeded", "\(joined.text)")
-                try await Cluster.waitUntilLed(clients[2])
+                try await Cluster.wait(clients)
                 let ports = clients.map(\.port)
                 let writers = (0..<2).map { ClusterWriter(number: $0, through: ports) }
 
@@ -35,21 +29,15 @@ extension RealProcesses {
 
         private func rebalance(_ client: NodeClient, _ order: String) async throws {
             let reply = try await client.send("POST", "/v1/rebalances?wait=60s", order)
-            let id = try reply.json["id"].string ?? ""
-            try await eventually(
-                "the slots have moved",
-                holds: {
-                    let progress = try await client.get("/v1/operations/\(id)").json
-                    return progress["state"].string == "succeeded"
-                        && progress["migration"]["slots_moved"].int
-                            == progress["migration"]["slots_total"].int
-                })
+            try #require(try reply.json["state"].string == "succeeded", "\(reply.text)")
+            let progress = try reply.json["migration"]
+            #expect(progress["slots_moved"].int == progress["slots_total"].int)
+            try await Cluster.wait([client])
         }
 
         private func count(_ clients: [NodeClient]) async throws -> [Int] {
             var counts: [Int] = []
             for client in clients {
-                try await Cluster.waitUntilLed(client)
                 counts.append(Int(try await client.redis("dbsize")) ?? -1)
             }
             return counts
@@ -75,7 +63,6 @@ extension RealProcesses {
                 try await rebalance(clients[0], #"{"strategy":"memory","threshold_percent":0}"#)
                 var bytes: [Int] = []
                 for client in clients {
-                    try await Cluster.waitUntilLed(client)
                     let slots = try await client.all("slots", of: "/v1/slots/stats?node_id=self")
                     bytes.append(slots.compactMap { $0["memory_bytes"].int }.reduce(0, +))
                 }
@@ -109,6 +96,7 @@ extension RealProcesses {
                 let job = try await clients[0].send(
                     "POST", "/v1/migrations?wait=60s&override=no_memory", all)
                 #expect(job.status == 424, "\(job.text)")
+                try await Cluster.wait(clients)
                 // Slot 15495, and most of the tenth that is left.
                 for number in 0..<60 {
                     #expect(connections.ask(["SET", "{a}\(number)", value], in: "") == "+OK")

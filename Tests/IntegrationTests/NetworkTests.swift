@@ -4,7 +4,7 @@ import Testing
 extension RealProcesses {
     /// A cluster while links, routes and addresses fail or change.
     @Suite struct Network {
-        @Test(.enabled(if: Hosts.areAllowed, Hosts.reason))
+        @Test(.needsRootForNetworks)
         func `three hosts find back after a lost link and after a cut`() async throws {
             try await withHosts(3) { nodes in
                 let last = nodes[2]
@@ -30,8 +30,8 @@ extension RealProcesses {
                 // Until the end it can be reached by streams alone.
                 try await last.setDatagrams(areAllowed: false)
                 try await last.heal()
-                try await eventually(
-                    "it serves again", holds: { try await last.redis("set", key, "x") == "OK" })
+                try await last.waitForCluster()
+                #expect(try await last.redis("set", key, "x") == "OK")
                 try await sees(last, "alive", on: nodes[0])
                 try await sees(nodes[0], "alive", on: last)
                 try await last.setDatagrams(areAllowed: true)
@@ -48,14 +48,11 @@ extension RealProcesses {
                     let ipv6Node = TestNode(port: port, in: folder, options: ["--bind", "::1"])
                     defer { ipv6Node.destroy() }
                     try ipv6Node.launch()
+                    try await Cluster.wait(at: "http://[::1]:\(ipv6Node.client.httpPort)", [])
                     let entry = nodes[0].client
                     let other = nodes[1].client
                     for (host, port) in [("127.0.0.1", other.port), ("::1", port)] {
-                        try await eventually(
-                            "\(host):\(port) joins",
-                            holds: {
-                                try await entry.redis("cluster", "meet", host, "\(port)") == "OK"
-                            })
+                        #expect(try await entry.redis("cluster", "meet", host, "\(port)") == "OK")
                     }
                     for client in [entry, other] {
                         try await eventually(
@@ -80,6 +77,7 @@ extension RealProcesses {
             let body = #"{"nodes":[\#(listed)]}"#
             let job = try await nodes[0].send("POST", "/v1/cluster/bootstrap?wait=30s", body)
             #expect(job["state"].string == "succeeded", "\(job)")
+            try await nodes[0].waitForCluster()
             for node in nodes { try await seesAllAlive(node) }
         }
 

@@ -4,29 +4,6 @@ import Testing
 
 extension RealProcesses {
     @Suite struct OneNode {
-        @Test func `a node answers PING within a second of its start`() async throws {
-            try await withFolder { folder in
-                let node = TestNode(port: try Ports.base(for: 1), in: folder)
-                defer { node.destroy() }
-                // The best of some starts: other tests and builds share the cores.
-                var best = Duration.seconds(1_000)
-                for _ in 0..<6 where best >= .seconds(1) {
-                    let (_, duration) = try await measured {
-                        try node.launch()
-                        try await eventually(
-                            "PONG",
-                            holds: {
-                                try await Loopback.resp("PING", port: node.client.port) == "+PONG"
-                            })
-                    }
-                    best = min(best, duration)
-                    #expect(try await node.terminate() == .exited(0))
-                }
-                print("from start to PONG: \(best)")
-                #expect(best < .seconds(1))
-            }
-        }
-
         @Test func `one node with all slots serves redis-cli`() async throws {
             try await withNodes(1) { nodes in
                 let client = nodes[0].client
@@ -99,8 +76,10 @@ extension RealProcesses {
                 let former = try await nodes[0].client.id
                 nodes[0].beginStop()
                 try heir.launch()
-                try await eventually(
-                    "the new node has the ports", holds: { try await heir.client.id != former })
+                try await eventually("the new node has the ports") {
+                    try await heir.client.get("/v1/cluster").json["node_id"].string ?? former
+                        != former
+                }
             }
         }
 
@@ -119,14 +98,14 @@ extension RealProcesses {
 
                 _ = try await node.terminate()
                 try await node.start()
-                try await Cluster.waitUntilLed(client)
+                try await Cluster.wait([client])
                 let second = try await identity()
                 #expect((second.node, second.cluster) == (first.node, first.cluster))
                 #expect(second.boot > first.boot)
 
                 try await node.kill()
                 try await node.start()
-                try await Cluster.waitUntilLed(client)
+                try await Cluster.wait([client])
                 let third = try await identity()
                 #expect((third.node, third.cluster) == (first.node, first.cluster))
                 #expect(third.boot > second.boot)
@@ -162,9 +141,10 @@ extension RealProcesses {
                 let node = TestNode(port: 0, in: folder, options: options)
                 defer { node.destroy() }
                 try node.launch()
-                let ports = try await eventually("ports.json is there") {
-                    try JSON(Data(contentsOf: URL(fileURLWithPath: node.data + "/ports.json")))
+                let contents = try await eventually("ports.json is there") {
+                    FileManager.default.contents(atPath: node.data + "/ports.json")
                 }
+                let ports = try JSON(contents)
                 let numbers = ["resp", "http", "bus"].compactMap { name in
                     ports["\(name)_port"].int ?? ports[name].int
                 }

@@ -20,6 +20,7 @@ private struct HalfMovedSlot {
         #expect(
             try await source.redis("CLUSTER", "SETSLOT", "5061", "MIGRATING", target.id) == "OK")
         for number in 0..<moved { #expect(try await migrate(number) == "OK") }
+        try await Cluster.wait([source, target], "--allow-operations")
     }
 
     func migrate(_ number: Int, host: String = "127.0.0.1", timeout: Int = 30_000) async throws
@@ -39,47 +40,18 @@ private struct HalfMovedSlot {
 }
 
 extension NodeClient {
-    fileprivate func waitUntilClosed(withKeys count: Int) async throws {
-        try await eventually(
-            "node \(port) has closed the slot with \(count) keys",
-            holds: {
-                guard try await !redis("CLUSTER", "NODES").contains("[") else { return false }
-                return try await redis("CLUSTER", "COUNTKEYSINSLOT", "5061") == "\(count)"
-            })
+    fileprivate func expectClosed(withKeys count: Int) async throws {
+        try await Cluster.wait([self], "--allow-down")
+        #expect(try await !redis("CLUSTER", "NODES").contains("["))
+        #expect(try await redis("CLUSTER", "COUNTKEYSINSLOT", "5061") == "\(count)")
     }
 
-    /// For commands that may be repeated. A node refuses them while it waits for another one.
-    fileprivate func waitForReply(_ reply: String, to words: String...) async throws {
-        try await eventually(
-            "node \(port) answers \(reply) to \(words)",
-            holds: { try await run(["redis-cli", "-c", "-p", "\(port)"] + words).line == reply })
-    }
-
-    /// A client that begins here finds every key.
+    /// A client that begins here finds every key, once the cluster has settled.
     fileprivate func expectKeys() async throws {
+        try await Cluster.wait([self], "--allow-down", "--allow-operations")
         for number in 0..<10 {
-            try await eventually(
-                "key \(number) is read through node \(port)",
-                holds: { try await redisCluster("GET", "{bar}\(number)") == "\(number)" })
+            #expect(try await redisCluster("GET", "{bar}\(number)") == "\(number)")
         }
-    }
-}
-
-extension TestNode {
-    /// Returns when all threads have stopped. That is a moment after the signal.
-    fileprivate func suspend() async throws {
-        let info = try await client.redis("INFO", "server")
-        let pid = try #require(info.firstMatch(of: /process_id:(\d+)/)).1
-        send(SIGSTOP)
-        try await eventually(
-            "node \(client.port) has stopped",
-            holds: {
-                try FileManager.default.contentsOfDirectory(atPath: "/proc/\(pid)/task").allSatisfy
-                {
-                    try String(contentsOfFile: "/proc/\(pid)/task/\($0)/stat", encoding: .utf8)
-                        .contains(") T ")
-                }
-            })
     }
 }
 
@@ -91,14 +63,13 @@ extension RealProcesses {
         ) async throws {
             try await withNodes(3, options: options) { nodes in
                 try await Cluster.bootstrap(nodes.map(\.client))
-                try await waitUntilOneMayFail(nodes.map(\.client))
                 try await body(nodes)
             }
         }
 
         @Test func `random commands get the replies of a cluster of redis-server`() async throws {
             let servers = try (0..<3).map { _ in try RedisServer() }
-            try await withThree(options: Migration.longTimeouts) { nodes in
+            try await withThree { nodes in
                 let ports = nodes.map { "\($0.client.port)" } + servers.map { "\($0.port)" }
                 let script = try await runPython(
                     "open_slots", ["1", "500"] + ports, within: .seconds(300))
@@ -121,11 +92,9 @@ extension RealProcesses {
                     try await source.redis("CLUSTER", "DELSLOTS", "5061").contains("in the way"))
                 let job = try await slot.job
                 #expect(try await source.send("POST", "/v1/operations/\(job)/cancel").status == 200)
-                try await eventually(
-                    "the source serves the key",
-                    holds: { try await source.redis("GET", "{bar}new") == "made there" })
-                try await source.waitUntilClosed(withKeys: 11)
-                try await target.waitUntilClosed(withKeys: 0)
+                try await source.expectClosed(withKeys: 11)
+                #expect(try await source.redis("GET", "{bar}new") == "made there")
+                try await target.expectClosed(withKeys: 0)
                 #expect(
                     try await source.get("/v1/operations/\(job)").json["state"].string
                         == "cancelled")
@@ -139,7 +108,7 @@ extension RealProcesses {
                 #expect(try await migrate(to: nodes[2].client).status == 409)
                 let reply = try await migrate(to: target)
                 #expect(try reply.json["state"].string == "succeeded", "\(reply.text)")
-                try await target.waitUntilClosed(withKeys: 11)
+                try await target.expectClosed(withKeys: 11)
                 try await source.expectKeys()
             }
         }
@@ -154,8 +123,8 @@ extension RealProcesses {
                 #expect(try await !run(check).succeeded)
                 let fix = try await run(["redis-cli", "--cluster", "fix", clients[2].address])
                 #expect(fix.succeeded, "\(fix)")
-                try await eventually(
-                    "the tool is content", holds: { try await run(check).succeeded })
+                try await Cluster.wait(clients)
+                #expect(try await run(check).succeeded)
                 try await clients[2].expectKeys()
                 var count = 0
                 for client in clients { count += Int(try await client.redis("DBSIZE")) ?? 0 }
@@ -169,21 +138,19 @@ extension RealProcesses {
                 let target = nodes[1].client
                 let slot = try await HalfMovedSlot(from: source, to: target)
                 try await nodes[1].suspend()
-                // The stopped node may have been the leader, which renews the source's lease.
-                try await eventually(
-                    "the key is under way",
-                    holds: { try await slot.migrate(9, timeout: 200).hasPrefix("IOERR") })
-                try await source.waitForReply("9", to: "GET", "{bar}9")
+                #expect(try await slot.migrate(9, timeout: 200).hasPrefix("IOERR"))
+                #expect(try await source.redisCluster("GET", "{bar}9") == "9")
                 try await nodes[0].kill()
                 nodes[1].send(SIGCONT)
                 try await nodes[0].start()
+                try await Cluster.wait(nodes.map(\.client), "--allow-operations")
                 try await source.expectKeys()
-                try await eventually(
-                    "the key is removed", holds: { try await source.redis("DEL", "{bar}9") == "1" })
-                try await source.waitForReply("0", to: "EXISTS", "{bar}9")
-                try await source.waitForReply("OK", to: "SET", "{bar}9", "9")
+                #expect(try await source.redis("DEL", "{bar}9") == "1")
+                #expect(try await source.redisCluster("EXISTS", "{bar}9") == "0")
+                #expect(try await source.redisCluster("SET", "{bar}9", "9") == "OK")
                 try await nodes[1].kill()
                 try await nodes[1].start()
+                try await Cluster.wait(nodes.map(\.client), "--allow-operations")
                 try await source.expectKeys()
                 #expect(try await target.redis("CLUSTER", "COUNTKEYSINSLOT", "5061") == "5")
             }
@@ -191,38 +158,23 @@ extension RealProcesses {
 
         @Test func `an open slot outlives the failover of both sides`() async throws {
             try await withReplicas { nodes in
-                for node in nodes { try await waitUntilReady(node.client) }
-                // Only a listed replica takes over while a slot is open.
-                for client in nodes[..<2].map(\.client) {
-                    let path =
-                        "/v1/shards/\(try await Cluster.shard(of: client.id, seenFrom: client))"
-                    try await eventually(
-                        "the replica of node \(client.port) is in sync",
-                        holds: {
-                            try await client.get(path).json["in_sync_replica_ids"].list.count == 1
-                        })
-                }
                 _ = try await HalfMovedSlot(from: nodes[0].client, to: nodes[1].client)
                 let source = nodes[3].client
                 let target = nodes[4].client
                 // A replica has no answer for a key that it lacks.
                 let reader = ClusterConnections([source.port])
-                try await eventually(
-                    "the replica sends its client on",
-                    holds: {
-                        let reader = ClusterConnections([source.port])
-                        return reader.ask(["READONLY"], in: "") == "+OK"
-                            && reader.ask(["GET", "{bar}0"], in: "") == "0" && reader.redirects == 2
-                    })
+                let redirected = ClusterConnections([source.port])
+                #expect(redirected.ask(["READONLY"], in: "") == "+OK")
+                #expect(redirected.ask(["GET", "{bar}0"], in: "") == "0")
+                #expect(redirected.redirects == 2)
                 #expect(reader.ask(["READONLY"], in: "") == "+OK")
                 #expect((reader.ask(["GET", "{bar}9"], in: ""), reader.redirects) == ("9", 0))
                 for (old, new) in [(nodes[0], source), (nodes[1], target)] {
                     try await old.kill()
-                    try await eventually(
-                        "node \(new.port) has the open slot",
-                        holds: { try await new.redis("CLUSTER", "NODES").contains("[5061-") })
                     try await source.expectKeys()
+                    #expect(try await new.redis("CLUSTER", "NODES").contains("[5061-"))
                     try await old.start()
+                    try await Cluster.wait(nodes.map(\.client), "--allow-operations")
                 }
                 let id = try await target.id
                 let refusal = try await target.redis("CLUSTER", "SETSLOT", "5061", "NODE", id)
@@ -233,7 +185,7 @@ extension RealProcesses {
                     #expect(reply == "OK")
                 }
                 #expect(try await target.redis("CLUSTER", "SETSLOT", "5061", "NODE", id) == "OK")
-                try await target.waitUntilClosed(withKeys: 10)
+                try await target.expectClosed(withKeys: 10)
                 try await target.expectKeys()
             }
         }
@@ -248,15 +200,13 @@ extension RealProcesses {
                 #expect(
                     try await client.send("POST", path + "/cancel?unsafe").text.contains("alive"))
                 try await nodes[gone].kill()
-                try await eventually(
-                    "the slot is closed",
-                    holds: { try await client.send("POST", path + "/cancel?unsafe").status == 200 })
+                try await Cluster.wait([client], "--allow-down", "--allow-operations")
+                let closed = try await client.send("POST", path + "/cancel?unsafe")
+                #expect(closed.status == 200, "\(closed.text)")
                 #expect(try await client.get(path).text.contains("are lost"))
-                try await client.waitUntilClosed(withKeys: left)
+                try await client.expectClosed(withKeys: left)
                 let key = gone == 0 ? 0 : 9
-                try await eventually(
-                    "the rest is served",
-                    holds: { try await client.redis("GET", "{bar}\(key)") == "\(key)" })
+                #expect(try await client.redis("GET", "{bar}\(key)") == "\(key)")
                 try await nodes[gone].start()
                 try await eventually(
                     "the side that is back has set its keys aside",
@@ -281,9 +231,7 @@ extension RealProcesses {
             while reply == "OK", moved < 9 {
                 moved += 1
                 let set = "head -c 2000001 /dev/zero | redis-cli -x -p \(source.port) SET {bar}"
-                try await eventually(
-                    "key \(moved) is large",
-                    holds: { try await run(["bash", "-c", set + "\(moved)"]).line == "OK" })
+                #expect(try await run(["bash", "-c", set + "\(moved)"]).line == "OK")
                 reply = try await slot.migrate(moved)
             }
             #expect(reply.hasPrefix("ERR Target instance replied with error: \(code)"), "\(reply)")
@@ -292,23 +240,24 @@ extension RealProcesses {
             #expect(try await source.redis("CLUSTER", "COUNTKEYSINSLOT", "5061") == "\(10 - moved)")
             #expect(try await target.redis("CLUSTER", "COUNTKEYSINSLOT", "5061") == "\(moved)")
             try await makeRoom()
-            try await eventually(
-                "the key moves", holds: { try await slot.migrate(moved) == "OK" })
+            try await Cluster.wait(nodes.map(\.client), "--healthy", "--allow-operations")
+            #expect(try await slot.migrate(moved) == "OK")
             try await nodes[1].kill()
             try await nodes[1].start()
-            try await source.waitForReply("2000001", to: "STRLEN", "{bar}\(moved)")
+            try await Cluster.wait(nodes.map(\.client), "--allow-operations")
+            #expect(try await source.redisCluster("STRLEN", "{bar}\(moved)") == "2000001")
             #expect(try await source.redis("CLUSTER", "COUNTKEYSINSLOT", "5061") == "\(9 - moved)")
         }
 
         @Test func `a key that does not fit into the target's memory stays`() async throws {
             try await withThree(options: ["--max-memory", "8000000"]) { nodes in
                 try await expectRefusal(with: "OOM", in: nodes) {
-                    try await nodes[0].client.waitForReply("1", to: "DEL", "{bar}0")
+                    #expect(try await nodes[0].client.redisCluster("DEL", "{bar}0") == "1")
                 }
             }
         }
 
-        @Test(.enabled(if: KeyDisks.mayMount, "needs `mount -t tmpfs` as root"))
+        @Test(.needsRootToMount)
         func `a key that does not fit on the target's disk stays`() async throws {
             try await withThree { nodes in
                 let folder = nodes[1].data + "/keys"
@@ -320,7 +269,7 @@ extension RealProcesses {
                 defer { _ = umount2(folder, Int32(MNT_DETACH)) }
                 try #require(try await run(["bash", "-c", script]).succeeded)
                 try await nodes[1].start()
-                for node in nodes { try await waitUntilReady(node.client) }
+                try await Cluster.wait(nodes.map(\.client), "--healthy")
                 try await expectRefusal(with: "MISCONF", in: nodes) {
                     _ = try await run(["mount", "-o", "remount,size=200m", folder])
                 }
@@ -328,7 +277,7 @@ extension RealProcesses {
         }
 
         @Test func `redis-py loses nothing while redis-cli reshards`() async throws {
-            try await withThree(options: Migration.longTimeouts) { nodes in
+            try await withThree { nodes in
                 let source = nodes[0].client
                 let target = nodes[1].client
                 let ids = [try await source.id, try await target.id]
@@ -336,6 +285,7 @@ extension RealProcesses {
                     [Environment.python, "-c", Self.reshard, "\(source.port)"] + ids,
                     within: .seconds(300))
                 #expect(script.succeeded, "\(script)")
+                try await Cluster.wait(nodes.map(\.client))
                 #expect(try await source.redis("DBSIZE") == "0")
                 #expect(try await target.redis("DBSIZE") == script.line)
                 let check = try await run(["redis-cli", "--cluster", "check", source.address])

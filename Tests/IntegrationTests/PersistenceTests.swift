@@ -11,20 +11,17 @@ extension RealProcesses {
             for tag in Self.tags {
                 let pairs = (0..<Self.keyCount).flatMap { ["{tag\(tag)}\($0)", "\(value)-\($0)"] }
                 let command = ["redis-cli", "-c", "-p", "\(client.port)", "MSET"] + pairs
-                try await eventually(
-                    "keys are set", holds: { try await run(command).line == "OK" })
+                #expect(try await run(command).line == "OK")
             }
         }
 
         private func expect(_ value: String, through client: NodeClient) async throws {
+            try await Cluster.wait([client], "--healthy")
             let expected = (0..<Self.keyCount).map { "\(value)-\($0)" }
             for tag in Self.tags {
                 let keys = (0..<Self.keyCount).map { "{tag\(tag)}\($0)" }
                 let command = ["redis-cli", "-c", "-p", "\(client.port)", "MGET"] + keys
-                let found = try await eventually("tag \(tag) is served") {
-                    let lines = try await run(command).line.split(separator: "\n").map(String.init)
-                    return lines.count == Self.keyCount ? lines : nil
-                }
+                let found = try await run(command).line.split(separator: "\n").map(String.init)
                 #expect(found == expected)
             }
         }

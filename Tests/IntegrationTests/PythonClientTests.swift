@@ -3,39 +3,32 @@ import TestKit
 import Testing
 
 extension RealProcesses {
-    @Suite struct PythonClient {
+    @Suite(.sharedCluster(shards: 3)) struct PythonClient {
         @Test func `redis-py sets and gets ten thousand keys, pipelined and not`() async throws {
-            try await withNodes(3) { nodes in
-                let clients = nodes.map(\.client)
-                try await Cluster.bootstrap(clients)
-                let script = try await run(
-                    [Environment.python, "-c", Self.tenThousandKeys, "\(clients[0].port)"],
-                    within: .seconds(150))
-                #expect(script.succeeded, "\(script)")
-                print(script.line)
-                var keys = 0
-                for client in clients { keys += Int(try await client.redis("dbsize")) ?? 0 }
-                #expect(keys == 20_000)
-            }
+            let clients = try await SharedCluster.emptied()
+            let script = try await run(
+                [Environment.python, "-c", Self.tenThousandKeys, "\(clients[0].port)"],
+                within: .seconds(150))
+            #expect(script.succeeded, "\(script)")
+            print(script.line)
+            var keys = 0
+            for client in clients { keys += Int(try await client.redis("dbsize")) ?? 0 }
+            #expect(keys == 20_000)
         }
 
         @Test func `redis-py's transactions are atomic, and see other writers`() async throws {
-            try await withNodes(3) { nodes in
-                let clients = nodes.map(\.client)
-                try await Cluster.bootstrap(clients)
-                let script = try await run(
-                    [Environment.python, "-c", Self.transactions, "\(clients[0].port)"],
-                    within: .seconds(90))
-                #expect(script.succeeded, "\(script)")
-                #expect(script.line == "200 increments")
-            }
+            let clients = try await SharedCluster.emptied()
+            let script = try await run(
+                [Environment.python, "-c", Self.transactions, "\(clients[0].port)"],
+                within: .seconds(90))
+            #expect(script.succeeded, "\(script)")
+            #expect(script.line == "200 increments")
         }
 
         @Test func `redis-py and glide work with replicas`()
             async throws
         {
             try await withReplicas { nodes in
-                for node in nodes { try await waitUntilReady(node.client) }
                 for text in [Self.glideTransactions, Self.replicas] {
                     let script = try await run(
                         [Environment.python, "-c", text, "\(nodes[0].client.port)"],
@@ -69,6 +62,7 @@ extension RealProcesses {
                     #expect(script.succeeded, "\(script)")
                     #expect(script.line == "1 node, 16384 slots")
                 }
+                try await Cluster.wait(nodes.map(\.client), "--healthy")
                 #expect(try await client.redisCluster("set", "foo", "bar") == "OK")
             }
         }

@@ -60,7 +60,11 @@ extension RealProcesses {
                 return try await run(["redis-cli", "-p", "\(port)"] + words).line
             }
             #expect(try await ask("cluster addslotsrange 0 16383") == "OK")
-            try await eventually("a write") { try await ask("set a 1 ex 1000") == "OK" }
+            // Redis serves its slots only two seconds after its start.
+            try await eventually("the slots are served") {
+                try await ask("cluster info").contains("cluster_state:ok")
+            }
+            #expect(try await ask("set a 1 ex 1000") == "OK")
             for line in ["config set slowlog-log-slower-than 0", "get a", "get b", "get"] {
                 _ = try await ask(line)
             }

@@ -8,21 +8,22 @@ extension RealProcesses {
         @Test func `it adds a shard, gives it slots by weight, and removes it under load`()
             async throws
         {
-            try await withNodes(3, options: Migration.longTimeouts) { nodes in
+            try await withNodes(3) { nodes in
                 let clients = nodes.map(\.client)
                 let entry = clients[0].address
                 try await Cluster.bootstrap(Array(clients[..<2]))
                 let ports = clients[..<2].map(\.port)
                 let writers = [ClusterWriter(number: 0, through: ports)]
                 try await tool("add-node", clients[2].address, entry)
-                try await Cluster.waitUntilHealthy(clients)
+                try await Cluster.wait(clients, "--healthy")
                 let new = try await clients[2].id
 
                 try await tool(
                     "rebalance", entry, "--cluster-use-empty-masters", "--cluster-weight",
                     "\(new)=0.013")
                 #expect((103...108).contains(try await slotCount(of: clients[2])))
-                try await eventually("all nodes agree") { try await tool("check", entry) }
+                try await Cluster.wait(clients)
+                try await tool("check", entry)
                 try await tool("rebalance", entry, "--cluster-weight", "\(new)=0")
                 try await tool("del-node", entry, new)
 
@@ -32,7 +33,7 @@ extension RealProcesses {
         }
 
         @Test func `it removes a primary that has a replica and no slots`() async throws {
-            try await withNodes(3, options: Migration.longTimeouts) { nodes in
+            try await withNodes(3) { nodes in
                 let clients = nodes.map(\.client)
                 let entry = clients[0].address
                 let empty = try await clients[1].id
@@ -41,8 +42,7 @@ extension RealProcesses {
                 try await tool(
                     "add-node", clients[2].address, entry, "--cluster-slave", "--cluster-master-id",
                     empty)
-                try await waitUntilReady(clients[2])
-                _ = try await clients[0].get("/v1/slots?consistency=linearizable")
+                try await Cluster.wait(clients)
 
                 // The shard keeps its replica while slots are on their way to it.
                 let shard = try await Cluster.shard(of: empty, seenFrom: clients[0])
@@ -84,12 +84,11 @@ extension RealProcesses {
                 }
                 // And a slot has lost its owner.
                 #expect(try await source.redis("cluster", "delslots", "7") == "OK")
-                _ = try await target.get("/v1/slots?consistency=linearizable")
+                try await Cluster.wait([source, target], "--allow-operations")
 
                 try await tool("fix", source.address)
-                let check = try await eventually("all nodes agree") {
-                    try await tool("check", source.address)
-                }
+                try await Cluster.wait([source, target])
+                let check = try await tool("check", source.address)
                 #expect(check.contains("1 keys in 2 masters"), "\(check)")
                 #expect(try await source.redisCluster("get", "b") == "kept")
             }
@@ -114,18 +113,17 @@ extension RealProcesses {
         }
 
         @Test func `it creates a cluster with replicas, and adds another one`() async throws {
-            try await withNodes(7, options: Migration.longTimeouts) { nodes in
+            try await withNodes(7) { nodes in
                 let clients = nodes.map(\.client)
                 try await tool(
                     ["create"] + clients[..<6].map(\.address) + ["--cluster-replicas", "1"])
-                try await Cluster.waitUntilHealthy(Array(clients[..<6]))
+                try await Cluster.wait(Array(clients[..<6]), "--healthy")
                 #expect(try await clients[0].redis("set", "b", "1") == "OK")
                 try await tool(
                     "add-node", clients[6].address, clients[0].address, "--cluster-slave",
                     "--cluster-master-id", clients[0].id)
-                try await eventually(
-                    "the new replica has the key",
-                    holds: { try await clients[6].redis("dbsize") == "1" })
+                try await Cluster.wait(clients, "--healthy")
+                #expect(try await clients[6].redis("dbsize") == "1")
                 let check = try await tool("check", clients[6].address)
                 #expect(check.components(separatedBy: "   replicates ").count == 5, "\(check)")
             }

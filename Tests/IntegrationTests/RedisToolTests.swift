@@ -34,7 +34,7 @@ extension RealProcesses {
                 within: .seconds(90))
             #expect(created.succeeded, "\(created)")
             #expect(created.text.contains("[OK] All 16384 slots covered."), "\(created)")
-            try await Cluster.waitUntilHealthy(clients)
+            try await Cluster.wait(clients, "--healthy")
         }
 
         private func checkAgrees(_ entry: String) async throws {
@@ -80,12 +80,9 @@ extension RealProcesses {
             let added = try await tool("add-node", client.address, clients[0].address)
             #expect(added.succeeded, "\(added)")
             #expect(added.text.contains("[OK] New node added correctly."), "\(added)")
+            try await Cluster.wait(clients)
             for client in clients {
-                try await eventually(
-                    "node \(client.port) knows four",
-                    holds: {
-                        try await Cluster.members(seenFrom: client).count == 4
-                    })
+                #expect(try await Cluster.members(seenFrom: client).count == 4)
             }
             try await checkAgrees(client.address)
         }

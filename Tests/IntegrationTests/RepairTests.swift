@@ -24,12 +24,10 @@ extension RealProcesses {
 
                 try await nodes[0].kill()
                 let remaining = try await [survivor.id, spare.id].sorted()
-                try await eventually(
-                    "the lost node is removed",
-                    holds: { try await Cluster.members(seenFrom: survivor) == remaining })
+                try await Cluster.wait([survivor, spare], "--in-shape")
+                #expect(try await Cluster.members(seenFrom: survivor) == remaining)
                 let plan = try await spare.get("/v1/cluster/plan?wait=10s").json
                 #expect(plan["is_in_shape"].bool == true, "\(plan)")
-                try await Cluster.waitUntilLed(survivor)
                 #expect(try await survivor.redis("GET", "kept") == "1")
                 #expect(try await spare.redis("DBSIZE") == "1")
 

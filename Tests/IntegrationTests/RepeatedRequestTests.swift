@@ -20,7 +20,6 @@ extension RealProcesses {
                 var answered = 0
                 var unanswered = 0
                 for round in 0..<rounds {
-                    try await waitUntilOneMayFail(clients)
                     let victim = nodes[round % 3]
                     let other = clients[(round + 1 + round % 2) % 3]
                     let victimID = try await victim.client.id
@@ -31,10 +30,10 @@ extension RealProcesses {
                     // From before the request has arrived to after its reply.
                     try await Task.sleep(for: .microseconds(round * 9_700 % 40_000))
                     try await victim.kill()
-                    let id = try await eventually("round \(round) is answered") { () -> String? in
-                        let reply = try await other.send("POST", "/v1/rebalances", "{}", fields)
-                        return reply.status < 300 ? try reply.json["id"].string : nil
-                    }
+                    try await Cluster.wait([other], "--allow-down")
+                    let reply = try await other.send("POST", "/v1/rebalances", "{}", fields)
+                    try #require(reply.status < 300, "round \(round): \(reply.text)")
+                    let id = try #require(try reply.json["id"].string)
                     made.append(id)
                     let first = await request.value.flatMap { try? $0.json["id"].string }
                     #expect(first ?? id == id, "round \(round)")
@@ -43,9 +42,9 @@ extension RealProcesses {
                         if first == nil { unanswered += 1 } else { answered += 1 }
                     }
                     try await victim.start()
+                    try await Cluster.wait(clients, "--healthy")
                 }
                 print("\(rounds) kills: \(unanswered) between commit and reply, \(answered) later")
-                try await waitUntilOneMayFail(clients)
                 for client in clients { try await expectOnly(made, at: client) }
             }
         }
@@ -68,10 +67,9 @@ extension RealProcesses {
 
         @Test func `changes by both ports are in the audit and the log of every node`() async throws
         {
-            try await withNodes(3, options: Migration.longTimeouts) { nodes in
+            try await withNodes(3) { nodes in
                 let clients = nodes.map(\.client)
                 try await Cluster.bootstrap(clients)
-                try await waitUntilOneMayFail(clients)
                 var leaders: [String] = []
                 for client in clients {
                     let reply = try await client.send(

@@ -1,21 +1,24 @@
+import TestKit
 import Testing
 
 extension RealProcesses {
     @Suite struct RollingRestart {
-        /// Stop, start, wait for `/readyz`: the loop of the manual.
+        /// Stop, start, wait for `/readyz`: the manual promises that this loop is enough.
         private func restart(_ node: TestNode) async throws {
             #expect(try await node.terminate() == .exited(0))
             try await node.start()
-            try await waitUntilReady(node.client)
+            try await eventually("the node is ready") {
+                try await node.client.get("/readyz").status == 200
+            }
         }
 
         @Test(arguments: ["async", "sync"])
         func `it loses no write, and clients see redirects only`(durability: String) async throws {
-            try await withReplicas(options: Migration.longTimeouts) { nodes in
-                for node in nodes { try await waitUntilReady(node.client) }
+            try await withReplicas { nodes in
                 let settings = #"{"durability":"\#(durability)","sync_without_replicas":"degrade"}"#
                 let reply = try await nodes[0].client.send("PATCH", "/v1/cluster/config", settings)
                 #expect(reply.status == 200, "\(reply.text)")
+                try await Cluster.wait(nodes.map(\.client), "--healthy")
                 let ports = nodes.map(\.client.port)
                 let writers = (0..<3).map { ClusterWriter(number: $0, through: ports) }
                 // A primary that leads the log, the replica that takes over from it and hands back,

@@ -17,13 +17,12 @@ extension RealProcesses {
                 try await tool(
                     as: "bootstrap", Self.token,
                     ["create"] + clients.map(\.address) + ["--cluster-yes"])
+                try await wait(at: clients[0], "--healthy", "--nodes", "3")
                 for name in ["shop", "tool"] {
                     let rules = try Self.rules(of: name)
                     for client in clients {
                         let words = ["acl", "setuser", name, "on", ">\(Self.password)"] + rules
-                        try await eventually("\(name) is made") {
-                            try await admin(client, words) == "OK" ? true : nil
-                        }
+                        #expect(try await admin(client, words) == "OK")
                     }
                 }
                 try await useLibraries(at: clients[0])
@@ -38,10 +37,9 @@ extension RealProcesses {
                         "reshard", "localhost:\(clients[0].port)", "--cluster-from", source,
                         "--cluster-to", target, "--cluster-slots", "22", "--cluster-yes",
                     ])
+                try await wait(at: clients[0])
                 #expect(try await admin(clients[0], ["dbsize"]) != before)
-                let check = try await eventually("all nodes agree") {
-                    try await tool(as: "tool", Self.password, ["check", entry])
-                }
+                let check = try await tool(as: "tool", Self.password, ["check", entry])
                 #expect(check.contains("2000 keys in 3 masters"))
 
                 try await importKeys(into: clients)
@@ -128,7 +126,7 @@ extension RealProcesses {
             _ count: Int, _ body: ([TestNode]) async throws -> Void
         ) async throws {
             try await withFolder { folder in
-                var options = Migration.longTimeouts
+                var options: [String] = []
                 for name in ["cluster-secret", "bootstrap-token"] {
                     let text = name == "cluster-secret" ? "0123456789abcdefghijklmn" : Self.token
                     _ = FileManager.default.createFile(
@@ -143,12 +141,16 @@ extension RealProcesses {
                 defer { nodes.forEach { $0.destroy() } }
                 for node in nodes {
                     try await node.start()
-                    try await eventually(
-                        "the node is closed",
-                        holds: { try await node.client.redis("ping").hasPrefix("NOAUTH") })
+                    try await wait(at: node.client)
+                    #expect(try await node.client.redis("ping").hasPrefix("NOAUTH"))
                 }
                 try await body(nodes)
             }
+        }
+
+        private func wait(at client: NodeClient, _ flags: String...) async throws {
+            try await Cluster.wait(
+                at: client.url, flags, under: ["env", "EMBER_TOKEN=\(Self.token)"])
         }
 
         private func admin(_ client: NodeClient, _ words: [String]) async throws -> String {

@@ -49,12 +49,12 @@ extension RealProcesses {
                         ]
                     })
 
+                try await Cluster.wait(nodes.map(\.client), "--healthy")
                 try await successor.kill()
                 let rest = nodes.filter { $0 !== successor }
                 let last = try await namedPrimary(among: rest)
-                try await eventually(
-                    "the named node takes writes",
-                    holds: { try await last.client.redis("SET", "k", "v") == "OK" })
+                try await Cluster.wait(rest.map(\.client), "--allow-down")
+                #expect(try await last.client.redis("SET", "k", "v") == "OK")
                 try await eventually(
                     "the killed node is down",
                     holds: {

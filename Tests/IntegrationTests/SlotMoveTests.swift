@@ -30,13 +30,13 @@ extension RealProcesses {
                 #expect(info.contains("cluster_state:ok"), "\(info)")
 
                 #expect(try await give(5061, to: clients[1], through: clients[0]).status == 200)
-                try await Cluster.waitUntilLed(clients[1])
+                try await Cluster.wait(clients)
                 #expect(try await clients[0].redisCluster("set", "bar", "new") == "OK")
                 #expect(try await clients[0].redisCluster("del", "bar") == "1")
                 #expect(
                     try await clients[1].send("DELETE", Self.path + "&slots=5061").status == 200)
                 #expect(try await give(5061, to: clients[0], through: clients[1]).status == 200)
-                try await Cluster.waitUntilLed(clients[0])
+                try await Cluster.wait(clients)
                 #expect(try await clients[0].redis("get", "bar") == "")
                 #expect(try await clients[0].redis("cluster", "countkeysinslot", "5061") == "0")
             }
@@ -48,7 +48,7 @@ extension RealProcesses {
                 try await Cluster.bootstrap(Array(clients[..<2]))
                 #expect(
                     try await clients[1].send("DELETE", Self.path + "&slots=5061").status == 200)
-                try await Cluster.waitUntilLed(clients[2])
+                try await Cluster.wait(Array(clients[..<2]))
                 #expect(try await clients[2].redis("cluster", "addslots", "5061", "1") == "OK")
                 #expect(try await clients[2].redis("set", "bar", "brought") == "OK")
                 // A join that is refused leaves the node as it was.
@@ -56,15 +56,9 @@ extension RealProcesses {
                 _ = try await clients[2].redis("cluster", "meet", "127.0.0.1", port)
                 #expect(try await clients[2].redis("get", "bar") == "brought")
                 #expect(try await clients[2].redis("cluster", "delslots", "1") == "OK")
-                // Refused while the former owner of the slot may still serve it.
-                try await eventually(
-                    "the node joins",
-                    holds: {
-                        try await clients[2].redis("cluster", "meet", "127.0.0.1", port) == "OK"
-                    })
-                try await eventually(
-                    "the key is served in the cluster",
-                    holds: { try await clients[0].redisCluster("get", "bar") == "brought" })
+                #expect(try await clients[2].redis("cluster", "meet", "127.0.0.1", port) == "OK")
+                try await Cluster.wait(clients, "--healthy")
+                #expect(try await clients[0].redisCluster("get", "bar") == "brought")
                 #expect(try await clients[2].redis("dbsize") == "1")
             }
         }

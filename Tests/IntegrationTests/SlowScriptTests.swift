@@ -9,8 +9,7 @@ extension RealProcesses {
             try await withNodes(1, options: options) { nodes in
                 let client = nodes[0].client
                 #expect(try await client.redis("CLUSTER", "ADDSLOTSRANGE", "0", "16383") == "OK")
-                try await eventually(
-                    "it serves", holds: { try await client.redis("SET", "k", "old") == "OK" })
+                #expect(try await client.redis("SET", "k", "old") == "OK")
                 try await body(nodes[0])
             }
         }
@@ -53,13 +52,14 @@ extension RealProcesses {
             try await withShard(replicaCount: 1, options: options) { nodes in
                 let replica = nodes[1].client
                 #expect(try await nodes[0].client.redis("SET", "k", "v") == "OK")
+                try await Cluster.wait(nodes.map(\.client))
                 async let reply = replica.redis("EVAL_RO", "while 1 do pcall(type) end", "0")
                 try await eventually(
                     "the script is slow",
                     holds: { try await !metrics(replica).contains("ember_keyspace_keys") })
                 try await nodes[0].kill()
                 #expect(try await reply.contains("TRYAGAIN"))
-                try await waitForPrimary(among: [nodes[1]])
+                try await Cluster.wait([replica], "--allow-down")
                 #expect(try await replica.redis("GET", "k") == "v")
                 let slow = "for i = 1, 1e8 do end return 1"
                 #expect(try await replica.redis("EVAL_RO", slow, "0") == "1")

@@ -45,19 +45,22 @@ extension RealProcesses {
                 }
                 defer { nodes.forEach { $0.destroy() } }
                 for node in nodes { try node.launch() }
-                for node in nodes { try await waitUntilReady(node) }
+                for node in nodes { try await waitForCluster(at: node.client.port) }
                 try await body(nodes)
             }
         }
 
-        /// A probe has no certificate.
-        private func waitUntilReady(_ node: TestNode, port: Int? = nil) async throws {
-            let url = "https://127.0.0.1:\((port ?? node.client.port) + 1_000)/readyz"
-            try await eventually(
-                "the node is ready: \(node.logText)",
-                holds: {
-                    try await run(["curl", "-sf", "--cacert", authority.file, url]).succeeded
-                })
+        /// - Parameter port: The Redis port with TLS of any member.
+        private func waitForCluster(at port: Int, _ flags: String...) async throws {
+            let url = "https://127.0.0.1:\(port + 1_000)"
+            let login = [
+                "--ca-file", authority.file, "--cert-file", pair.certificate, "--key-file",
+                pair.key,
+            ]
+            try await Cluster.wait(at: url, login + flags)
+            // A probe needs no client certificate.
+            let probe = try await run(["curl", "-sf", "--cacert", authority.file, url + "/readyz"])
+            #expect(probe.succeeded, "\(probe)")
         }
 
         @Test func `redis-cli forms and reshards a cluster that speaks only TLS`() async throws {
@@ -67,9 +70,8 @@ extension RealProcesses {
                 let created = try await redis(
                     ports[0], "--cluster create \(addresses) --cluster-yes")
                 try #require(created.contains("All 16384 slots covered"), "\(created)")
-                try await eventually(
-                    "a redirected write",
-                    holds: { try await redis(ports[2], "-c SET {06S}k v") == "OK" })
+                try await waitForCluster(at: ports[0], "--healthy")
+                #expect(try await redis(ports[2], "-c SET {06S}k v") == "OK")
                 let from = try await redis(ports[0], "CLUSTER MYID")
                 let to = try await redis(ports[1], "CLUSTER MYID")
                 let moved = try await redis(
@@ -104,16 +106,14 @@ extension RealProcesses {
                 let begun = try await api(
                     here, Self.imports, #"{"source":"127.0.0.1:\#(there)","tls":true}"#)
                 let id = try JSON(Data(begun.utf8))["id"].string ?? begun
-                try await eventually("the copy", holds: { try await redis(here, "DBSIZE") == "2" })
+                try await eventually("the import follows its source") {
+                    try await api(here, "\(Self.imports)/\(id)").contains(#""phase":"following""#)
+                }
+                #expect(try await redis(here, "DBSIZE") == "2")
                 #expect(try await redis(there, "SET c 3") == "OK")
-                try await eventually(
-                    "the cut-over",
-                    holds: {
-                        let url =
-                            "https://127.0.0.1:\(here + 1_000)/v1/operations/\(id)/cutover?wait=30s"
-                        return try await run(["curl", "-s", "-XPOST", url] + credentials).text
-                            .contains("succeeded")
-                    })
+                let url = "https://127.0.0.1:\(here + 1_000)/v1/operations/\(id)/cutover?wait=30s"
+                let cutover = try await run(["curl", "-s", "-XPOST", url] + credentials)
+                #expect(cutover.text.contains("succeeded"), "\(cutover)")
                 #expect(try await redis(here, "GET c") == "3")
 
                 #expect(try await redis(there, "CLIENT UNPAUSE") == "OK")
@@ -131,13 +131,10 @@ extension RealProcesses {
             let target = nodes[0].client
             let from = try await source.id
             let to = try await target.id
-            try await eventually(
-                "the slot opens",
-                holds: {
-                    _ = try await target.redis("CLUSTER", "SETSLOT", "15495", "IMPORTING", from)
-                    _ = try await source.redis("CLUSTER", "SETSLOT", "15495", "MIGRATING", to)
-                    return try await source.redis("GET", "{a}b") == "ASK 15495 \(target.address)"
-                })
+            #expect(
+                try await target.redis("CLUSTER", "SETSLOT", "15495", "IMPORTING", from) == "OK")
+            #expect(try await source.redis("CLUSTER", "SETSLOT", "15495", "MIGRATING", to) == "OK")
+            #expect(try await source.redis("GET", "{a}b") == "ASK 15495 \(target.address)")
             let redirect = try await redis(source.port + 500, "GET {a}b")
             #expect(redirect == "ASK 15495 127.0.0.1:\(target.port + 500)")
             #expect(try await source.redis("CLUSTER", "SETSLOT", "15495", "STABLE") == "OK")
@@ -168,7 +165,7 @@ extension RealProcesses {
                                 "--http-port", round == 1 ? "\(port + 1_000)" : "0",
                                 "--bus-port", "\(port + 10_000)", "--tls-auto-reload-interval", "1",
                             ])
-                        try await waitUntilReady(node, port: port + 500)
+                        try await waitForCluster(at: port + 500)
                     }
                     try await expectRedirect(to: ports[1] + 500) {
                         try await redis(ports[0] + 500, "GET a")

@@ -12,14 +12,14 @@ extension RealProcesses {
             #expect(try await nodes[0].client.redis("WAIT", "2", "30000") == "2")
             if losesWrite {
                 // The sockets to the stopped replicas take only a part of this value.
-                for node in nodes[1...] { node.send(SIGSTOP) }
+                for node in nodes[1...] { try await node.suspend() }
                 let value = String(repeating: "v", count: Self.valueLength)
                 let command = ["redis-cli", "-p", "\(nodes[0].client.port)", "-x", "SET", "lost"]
                 #expect(try await run(command, input: value).line == "OK")
             }
             try await nodes[0].kill()
             for node in nodes[1...] { node.send(SIGCONT) }
-            let client = try await waitForPrimary(among: nodes[1...]).client
+            let client = try await currentPrimary(among: nodes[1...]).client
             #expect(try await client.redis("EXISTS", "kept") == "1")
             #expect(try await client.redis("EXISTS", "lost") == "0")
             let records = try await client.get("/v1/failovers").json["operations"].list
@@ -29,7 +29,7 @@ extension RealProcesses {
         }
 
         private static let valueLength = 48_000_000
-        /// The primary serves on while the others are stopped, also on a slow machine.
+        /// These tests stop the other two voters, and the primary must serve on without a renewal.
         private let longLease = ["--lease-ms", "30000", "--persistence", "none"]
 
         @Test func `the record of a failover names the exact loss`() async throws {
@@ -42,7 +42,7 @@ extension RealProcesses {
 
         /// Its value waits at the primary while the replicas are stopped.
         private func appendWhileStopped(_ byteCount: Int, in nodes: [TestNode]) async throws {
-            for node in nodes[1...] { node.send(SIGSTOP) }
+            for node in nodes[1...] { try await node.suspend() }
             let command = ["redis-cli", "-p", "\(nodes[0].client.port)", "-x", "APPEND", "long"]
             let reply = try await run(command, input: String(repeating: "v", count: byteCount))
             #expect(Int(reply.line) != nil, "\(reply.line)")
@@ -59,7 +59,7 @@ extension RealProcesses {
                     try await appendWhileStopped(500_000, in: nodes)
                     try await nodes[0].kill()
                     for node in nodes[1...] { node.send(SIGCONT) }
-                    let successor = try await waitForPrimary(among: nodes[1...]).client
+                    let successor = try await currentPrimary(among: nodes[1...]).client
                     #expect(try await successor.redis("STRLEN", "long") == "500000")
                 }
             }
@@ -85,7 +85,7 @@ extension RealProcesses {
 
         @Test func `a lost witness is replaced, and the new one seals its message`() async throws {
             try await withSecret("secret+secret+secret+secret+secr") { options, _ in
-                try await withShard(options: options + longLease) { nodes in
+                try await withShard(options: options) { nodes in
                     let first = try #require(nodes[0].children.first)
                     kill(first, SIGKILL)
                     try await eventually(

@@ -1,5 +1,12 @@
 import Glibc
 
+/// A server has refused a connection, or has not answered on it.
+package struct SocketFailure: Error, CustomStringConvertible {
+    package let description: String
+
+    package init(_ description: String) { self.description = description }
+}
+
 /// A blocking socket on the loopback, for tests that choose every byte.
 package final class RawSocket: Sendable {
     package enum Kind {
@@ -89,18 +96,8 @@ package final class RawSocket: Sendable {
         return socket.call(bind, with: UInt16(port))
     }
 
-    /// A port that nobody had a moment ago.
-    package static func freePort() throws -> UInt16 {
-        let socket = RawSocket(.stream)
-        guard socket.call(bind, with: 0) else { throw Self.failure("no free port") }
-        var name = sockaddr()
-        var length = socklen_t(MemoryLayout<sockaddr>.size)
-        withExtendedLifetime(socket) { _ = getsockname(socket.descriptor, &name, &length) }
-        return UInt16(bigEndian: unsafeBitCast(name, to: sockaddr_in.self).sin_port)
-    }
-
-    private static func failure(_ what: String) -> TestFailure {
-        TestFailure("\(what): \(String(cString: strerror(errno)))")
+    private static func failure(_ what: String) -> SocketFailure {
+        SocketFailure("\(what): \(String(cString: strerror(errno)))")
     }
 
     private func set(_ option: Int32, to value: some BitwiseCopyable) {

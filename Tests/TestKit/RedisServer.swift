@@ -28,17 +28,18 @@ package final class RedisServer {
         }
         directory = try TemporaryDirectory()
         if let snapshot { try directory.write(snapshot, to: "dump.rdb") }
-        let busPort = try RawSocket.freePort()
-        port = try RawSocket.freePort()
+        port = UInt16(try Ports.base(for: 1))
         let output = Pipe()
         process.executableURL = URL(filePath: program)
         process.currentDirectoryURL = URL(filePath: directory.path)
         if let clock { process.environment = clock.environment }
         process.arguments = [
             "--bind", "127.0.0.1", "--port", "\(port)", "--save", "", "--appendonly", "no",
+            // By default Redis waits five seconds for more replicas before it sends a snapshot.
+            "--repl-diskless-sync-delay", "0",
         ]
         if isCluster {
-            process.arguments! += ["--cluster-enabled", "yes", "--cluster-port", "\(busPort)"]
+            process.arguments! += ["--cluster-enabled", "yes"]
         }
         // The allocator's thread spins when the clock stands still.
         if clock != nil { process.arguments! += ["--jemalloc-bg-thread", "no"] }
@@ -120,10 +121,10 @@ package final class RedisServer {
 
     // MARK: Starting and ending
 
-    /// Reads what the server says until it says that it is ready, for ten seconds at most.
+    /// Reads what the server says until it says that it is ready.
     private static func waitUntilReady(_ output: Pipe) throws {
         let descriptor = output.fileHandleForReading.fileDescriptor
-        let deadline = ContinuousClock.now + .seconds(10)
+        let deadline = ContinuousClock.now + testTimeout
         var said = ""
         var chunk = [UInt8](repeating: 0, count: 4_096)
         while !said.contains("Ready to accept connections") {

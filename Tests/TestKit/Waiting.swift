@@ -1,8 +1,20 @@
 /// Limits are for a debug build on a loaded machine, not for what is expected.
 package let testTimeout = Duration.seconds(60)
 
-/// Polls until there is an answer other than nil or false. It retries after an error, and reports
-/// the last one at the limit.
+/// A probe of `eventually` throws this to say what it has seen instead of the awaited state.
+package struct NotYet: Error, CustomStringConvertible {
+    package let description: String
+
+    package init(_ description: String) { self.description = description }
+}
+
+/// Polls until there is an answer other than nil or false.
+///
+/// Use it for state that arrives later, such as a log line or a finding. Do not use it to repeat a
+/// write or a check of keys: a key that is missing for a while is a bug, and would pass.
+///
+/// It also polls on after ``NotYet``, and after a ``SocketFailure`` because the server may still be
+/// starting. Any other error fails at once.
 @discardableResult
 package func eventually<T>(
     _ what: @autoclosure () -> String = "a condition", within limit: Duration = testTimeout,
@@ -15,7 +27,7 @@ package func eventually<T>(
         do {
             if let answer = try await probe(), answer as? Bool != false { return answer }
             lastError = nil
-        } catch {
+        } catch let error where error is NotYet || error is SocketFailure {
             lastError = error
         }
         guard ContinuousClock.now < deadline else {
@@ -25,11 +37,4 @@ package func eventually<T>(
         // This is the polling interval, not a wait for the condition.
         try await Task.sleep(for: .milliseconds(20))
     }
-}
-
-/// How long something took.
-package func measured<T>(_ work: () async throws -> T) async rethrows -> (T, Duration) {
-    let start = ContinuousClock.now
-    let result = try await work()
-    return (result, ContinuousClock.now - start)
 }

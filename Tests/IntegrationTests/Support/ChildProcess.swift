@@ -88,7 +88,9 @@ final class ChildProcess {
     }
 
     func waitForEnd(within limit: Duration) async throws -> Ending {
-        try await eventually("the end of process \(pid)", within: limit) { poll() }
+        // Most programs end within a few milliseconds, and tests run thousands of them.
+        for _ in 0..<20 where poll() == nil { try await Task.sleep(for: .milliseconds(2)) }
+        return try await eventually("the end of process \(pid)", within: limit) { poll() }
     }
 
     /// Ends it and the rest of its group, whatever they do.

@@ -16,55 +16,29 @@ enum Cluster {
     static func bootstrap(_ clients: [NodeClient], keyspace: String? = nil) async throws {
         let reply = try await clients[0].send(
             "POST", "/v1/cluster/bootstrap?wait=30s", manifest(clients, keyspace: keyspace))
-        let state = try reply.json["state"].string
-        guard reply.status == 200 || reply.status == 202 else {
+        guard try reply.json["state"].string == "succeeded" else {
             throw TestFailure("bootstrap: \(reply.status) \(reply.text)")
         }
-        if state != "succeeded" {
-            let id = try reply.json["id"].string ?? ""
-            try await eventually(
-                "the bootstrap succeeds",
-                holds: {
-                    try await clients[0].get("/v1/operations/\(id)").json["state"].string
-                        == "succeeded"
-                })
-        }
-        try await waitUntilHealthy(clients)
+        try await wait(clients, "--healthy")
     }
 
-    /// Until each of them has applied all earlier changes, and sees a healthy cluster.
-    static func waitUntilHealthy(_ clients: [NodeClient]) async throws {
-        for client in clients {
-            try await eventually(
-                "node \(client.port) sees a healthy cluster",
-                holds: {
-                    let cluster = try await client.get("/v1/cluster?consistency=linearizable").json
-                    guard cluster["health"].string == "healthy" else {
-                        throw TestFailure("\(cluster["conditions"])")
-                    }
-                    return true
-                })
-        }
+    /// Waits until the cluster of these running nodes has settled.
+    ///
+    /// - Parameter flags: Further arguments of `emberctl wait`.
+    static func wait(_ clients: [NodeClient], _ flags: String...) async throws {
+        try await wait(at: clients[0].url, ["--nodes", "\(clients.count)"] + flags)
     }
 
-    /// Until each of them sees all nodes alive.
-    static func waitUntilAllAlive(_ clients: [NodeClient]) async throws {
-        for client in clients {
-            try await eventually(
-                "node \(client.port) sees \(clients.count) nodes alive",
-                holds: {
-                    try await client.get("/v1/cluster").json["nodes"]["alive"].int == clients.count
-                })
-        }
-    }
-
-    /// Until the node has a leader and has applied what that leader had committed.
-    static func waitUntilLed(_ client: NodeClient) async throws {
-        try await eventually(
-            "node \(client.port) has a leader",
-            holds: {
-                try await client.get("/v1/cluster?consistency=linearizable").status == 200
-            })
+    /// Runs `emberctl wait`, and throws with its reasons if it times out.
+    ///
+    /// - Parameter wrapper: A command that starts `emberctl`, such as `ip netns exec`.
+    static func wait(at url: String, _ arguments: [String], under wrapper: [String] = [])
+        async throws
+    {
+        let timeout = "\(testTimeout.components.seconds)s"
+        let command = [Tool.built("emberctl"), "wait", "--endpoints", url, "--timeout", timeout]
+        let output = try await run(wrapper + command + arguments, within: testTimeout * 2)
+        guard output.succeeded else { throw TestFailure("emberctl wait at \(url): \(output)") }
     }
 
     /// The node's health as `client` sees it; nil for a node that it does not know.

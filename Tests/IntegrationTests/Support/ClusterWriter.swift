@@ -127,6 +127,7 @@ extension [ClusterWriter] {
     @discardableResult
     func stopAndCheck(through ports: [Int]) async -> Int {
         // A writer that has had little of the processor needs longer than the change under test.
+        // If it never gets that far, the checks below fail and show its errors.
         _ = try? await eventually("all have written", holds: { allSatisfy { $0.keyCount > 100 } })
         var ledgers: [ClusterWriter.Ledger] = []
         for writer in self { ledgers.append(await writer.stop()) }

@@ -27,13 +27,17 @@ enum Environment {
     }
 
     /// Our own environment without what would change the programs' behaviour: settings of
-    /// `ember-node`, of git, and the terminal that `redis-cli` would colour for.
-    static let forChildren: [String: String] = {
+    /// `ember-node`, of git, and the terminal that `redis-cli` would colour for. Every node that
+    /// a child starts inherits the generous timeouts, unless the test has `.defaultTimings`.
+    static var forChildren: [String: String] {
         var kept = variables.filter { !$0.key.hasPrefix("EMBER_") && !$0.key.hasPrefix("GIT_") }
         kept["LC_ALL"] = "C.UTF-8"
         kept["TERM"] = "dumb"
+        guard !DefaultTimingsTrait.isActive else { return kept }
+        kept.merge(GenerousTimeouts.variables) { _, new in new }
+        kept.merge(Stalls.variables) { _, new in new }
         return kept
-    }()
+    }
 
     private static let variables = ProcessInfo.processInfo.environment
 }

@@ -1,28 +1,13 @@
 import Foundation
 import Glibc
 import TestKit
-import Testing
 
 /// Hosts of their own on this machine: network namespaces whose links to one switch can be cut.
-/// Needs root; a test that uses them says `.enabled(if: Hosts.areAllowed, Hosts.reason)`.
+/// A test that uses them has the trait `.needsRootForNetworks`.
 enum Hosts {
-    static let reason: Comment = "needs network namespaces: `ip netns add` as root"
-
-    /// Whether this machine lets us make one. Asked once.
-    static let areAllowed: Bool = {
-        guard let ip else { return false }
-        let name = "ember-\(getpid())-try"
-        return system("\(ip) netns add \(name) && \(ip) netns exec \(name) true") == 0
-            && system("\(ip) netns del \(name)") == 0
-    }()
-
     /// Often not in the PATH of those who are not root.
     fileprivate static let ip = ["/usr/sbin/ip", "/sbin/ip", "/usr/bin/ip"].first(
         where: FileManager.default.isExecutableFile(atPath:))
-
-    private static func system(_ line: String) -> Int32 {
-        line.withCString { Glibc.system("(\(String(cString: $0))) >/dev/null 2>&1") }
-    }
 }
 
 /// Nodes at 10.99.1.1, 10.99.1.2, …, port 7501, each on a host of its own. Nothing is left
@@ -126,8 +111,9 @@ final class HostedNode {
         ]
         process = try ChildProcess(
             inside + command + options, in: "/", output: output, errors: output)
-        try await eventually(
-            "node \(number) answers", holds: { try await get("/livez").int != 0 })
+        try await eventually("node \(number) answers") {
+            try await run(["curl", "-sf", "http://\(ip):8501/livez"]).succeeded
+        }
     }
 
     /// Sends SIGKILL and waits until the process has ended.
@@ -154,9 +140,14 @@ final class HostedNode {
         try await IntegrationTests.run(inside + command, within: limit)
     }
 
+    /// Runs `emberctl wait --healthy` on this host.
+    func waitForCluster() async throws {
+        try await Cluster.wait(at: "http://\(ip):8501", ["--healthy"], under: inside)
+    }
+
     /// What `redis-cli` prints.
     func redis(_ arguments: String...) async throws -> String {
-        try await run(["timeout", "5", "redis-cli", "-h", ip, "-p", "7501"] + arguments).line
+        try await run(["redis-cli", "-h", ip, "-p", "7501"] + arguments).line
     }
 
     /// The document of a GET, whatever its status.

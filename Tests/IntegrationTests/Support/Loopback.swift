@@ -31,12 +31,12 @@ enum Loopback {
 
     /// The first line of the reply to an inline RESP command.
     static func resp(
-        _ command: String, port: Int, within limit: Duration = .seconds(2)
+        _ command: String, port: Int, within limit: Duration = testTimeout
     ) async throws -> String {
         let newline = UInt8(ascii: "\n")
         let bytes = try await exchange(command + "\r\n", port, limit) { $0.contains(newline) }
         guard let end = bytes.firstIndex(of: newline) else {
-            throw TestFailure("port \(port) closed the connection")
+            throw SocketFailure("port \(port) closed the connection")
         }
         return String(decoding: bytes[..<end], as: UTF8.self)
             .trimmingCharacters(in: .whitespacesAndNewlines)
@@ -61,7 +61,7 @@ enum Loopback {
 
     private static func parse(_ bytes: [UInt8]) throws -> Reply {
         guard let end = bytes.firstRange(of: Array("\r\n\r\n".utf8)) else {
-            throw TestFailure("the reply has no end of its head")
+            throw SocketFailure("the reply has no end of its head")
         }
         let lines = String(decoding: bytes[..<end.lowerBound], as: UTF8.self)
             .components(separatedBy: "\r\n")

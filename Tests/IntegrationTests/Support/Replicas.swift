@@ -10,7 +10,7 @@ func withReplicas(options: [String] = [], _ body: ([TestNode]) async throws -> V
         for (client, primary) in zip(clients[3...], clients) {
             try await add(client, asReplicaOf: primary)
         }
-        try await Cluster.waitUntilHealthy(clients)
+        try await Cluster.wait(clients, "--healthy")
         try await body(nodes)
     }
 }
@@ -26,8 +26,7 @@ func withShard(
         for client in clients.dropFirst(1 + replicaCount) {
             try await add(client, through: clients[0])
         }
-        try await Cluster.waitUntilHealthy(clients)
-        try await waitUntilOneMayFail(clients)
+        try await Cluster.wait(clients, "--healthy")
         try await body(nodes)
     }
 }
@@ -37,23 +36,7 @@ func withDatabases(options: [String] = [], _ body: ([TestNode]) async throws -> 
     try await withNodes(3, options: options) { nodes in
         let clients = nodes.map(\.client)
         try await Cluster.bootstrap(clients, keyspace: "databases")
-        try await waitUntilOneMayFail(clients)
         try await body(nodes)
-    }
-}
-
-/// Until each node is ready, and knows enough voters to go on without any one of them.
-func waitUntilOneMayFail(_ clients: [NodeClient]) async throws {
-    for client in clients {
-        try await waitUntilReady(client)
-        try await eventually(
-            "node \(client.port) knows that one node may fail",
-            holds: {
-                let cluster = try await client.get("/v1/cluster?consistency=linearizable").json
-                guard (cluster["failure_tolerance"].int ?? 0) >= 1 else { return false }
-                // A joint configuration still needs the first node, which was the only voter.
-                return try await client.get("/v1/raft").json["is_joint"].bool == false
-            })
     }
 }
 
@@ -65,21 +48,17 @@ private func add(_ client: NodeClient, through member: NodeClient) async throws 
 
 private func add(_ client: NodeClient, asReplicaOf primary: NodeClient) async throws {
     try await add(client, through: primary)
-    let id = try await primary.id
-    try await eventually(
-        "node \(client.port) becomes a replica",
-        holds: { try await client.redis("CLUSTER", "REPLICATE", id) == "OK" })
+    try await Cluster.wait([primary, client])
+    #expect(try await client.redis("CLUSTER", "REPLICATE", primary.id) == "OK")
 }
 
-/// The one of these nodes that serves the only shard, as soon as one does.
-@discardableResult
-func waitForPrimary(among nodes: some Collection<TestNode>) async throws -> TestNode {
-    try await eventually("a node serves the shard") { () -> TestNode? in
-        for node in nodes where try await node.client.redis("EXISTS", "no such key") == "0" {
-            return node
-        }
-        return nil
-    }
+/// Waits until the cluster has settled, and returns the primary of its only shard.
+///
+/// - Parameter nodes: The members that run. The others may be down.
+func currentPrimary(among nodes: some Collection<TestNode>) async throws -> TestNode {
+    try await Cluster.wait(nodes.map(\.client), "--allow-down")
+    for node in nodes where try await node.client.redis("DEL", "no such key") == "0" { return node }
+    throw TestFailure("the cluster has settled, but none of these nodes takes writes")
 }
 
 /// Runs the body with the options that give a node this secret, and with the path of its file.
@@ -90,15 +69,4 @@ func withSecret(_ secret: String, _ body: ([String], String) async throws -> Voi
         chmod(path, 0o600)
         try await body(["--cluster-secret-file", path], path)
     }
-}
-
-/// What a script waits for before it stops the next node.
-func waitUntilReady(_ client: NodeClient) async throws {
-    try await eventually(
-        "node \(client.port) is ready",
-        holds: {
-            let reply = try await client.get("/readyz")
-            guard reply.status == 200 else { throw TestFailure(reply.text) }
-            return true
-        })
 }

@@ -6,6 +6,7 @@ import TestKit
 struct NodeClient: Sendable {
     let port: Int
     var httpPort: Int { port + 1_000 }
+    var url: String { "http://127.0.0.1:\(httpPort)" }
     var address: String { "127.0.0.1:\(port)" }
 
     func get(_ target: String, _ fields: [String: String] = [:]) async throws -> Loopback.Reply {
@@ -102,6 +103,16 @@ final class TestNode {
 
     func send(_ signal: Int32) { process?.send(signal) }
 
+    /// Sends SIGSTOP, and returns when all threads have stopped, which takes a moment.
+    func suspend() async throws {
+        let tasks = "/proc/\(process?.pid ?? 0)/task"
+        send(SIGSTOP)
+        try await eventually("node \(client.port) has stopped") {
+            try FileManager.default.contentsOfDirectory(atPath: tasks).compactMap { pid_t($0) }
+                .allSatisfy(Stalls.isStopped)
+        }
+    }
+
     /// The processes that the node has started, also those that have ended and are not removed.
     var children: [pid_t] {
         let tasks = "/proc/\(process?.pid ?? 0)/task"
@@ -149,10 +160,8 @@ func withNodes<T>(
         }
         defer { nodes.forEach { $0.destroy() } }
         do {
-            for node in nodes {
-                try await node.start()
-                try await Cluster.waitUntilLed(node.client)
-            }
+            for node in nodes { try node.launch() }
+            for node in nodes { try await Cluster.wait([node.client]) }
             return try await body(nodes)
         } catch {
             for node in nodes {

@@ -129,7 +129,7 @@ final class HTTPClient: @unchecked Sendable {
 
     private func fill() throws {
         let bytes = try socket.receive()
-        guard !bytes.isEmpty else { throw TestFailure("no reply: closed") }
+        guard !bytes.isEmpty else { throw SocketFailure("no reply: closed") }
         pending += bytes
     }
 

@@ -84,7 +84,7 @@ private final class ObservingApplication: HTTPApplication {
                 #expect((client.status == 0) == isSpoken, "\(client.text)")
             }
             let plain = try HTTPClient(port: server.port)
-            await #expect(throws: TestFailure.self) { try await plain.get("/livez") }
+            await #expect(throws: SocketFailure.self) { try await plain.get("/livez") }
         }
     }
 

@@ -108,6 +108,8 @@ import Testing
         for _ in 0..<5 { await hang() }
         #expect(begun.load(ordering: .relaxed) == threadCount)
         for _ in 0..<threadCount { gate.signal() }
-        try await eventually { try await calls.run(within: testTimeout, holding: 1) { _ in true } }
+        try await eventually("the hanging calls have made room") { () -> Bool? in
+            try? await calls.run(within: testTimeout, holding: 1) { _ in true }
+        }
     }
 }

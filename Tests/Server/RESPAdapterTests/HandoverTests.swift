@@ -76,7 +76,10 @@ import Testing
             #expect(NodeClock.now() >= end)
         }
     }
+}
 
+/// The request must reach the node within the one second that the lease lasts.
+@Suite struct LateReplyTimingTests {
     /// Stands for a process that is stopped between a command and its reply: the thread waits for
     /// the partition's lock until the lease is over.
     @Test func `a reply that comes after the lease does not leave`() async throws {

@@ -50,11 +50,12 @@ struct ConvergenceCheck {
 
     /// Returns at the first step that finds an obstacle, because the later steps depend on it.
     private func firstObstacles() throws -> [String] {
-        // 1) The members, as of everything that was committed before this check began.
+        // 1) Members and slots, with everything that was committed before this check began.
         let topology: TopologyDocument = try get("/v1/topology", ["consistency": "linearizable"])
         guard let leader = topology.leader_id else { return ["no leader is known"] }
         let absences = topology.nodes.compactMap { absence(of: $0, in: topology) }
         guard absences.isEmpty else { return absences }
+        if let obstacle = try quarantineObstacle(in: topology) { return [obstacle] }
 
         // 2) The voters. The next step then shows that every member knows them.
         let raft: RaftDocument = try get("/v1/raft", ["node_id": leader])
@@ -78,6 +79,15 @@ struct ConvergenceCheck {
         }
         guard node.role == "primary", hasLiveReplica else { return nil }
         return "\(state), and no replica has taken over"
+    }
+
+    /// A slot that was taken from a shard cannot be assigned until that shard has let go of it.
+    private func quarantineObstacle(in topology: TopologyDocument) throws -> String? {
+        guard !topology.unassigned_slots.isEmpty else { return nil }
+        let ranges = try client.list(
+            "/v1/slots", \SlotListDocument.ranges, query: ["state": "unassigned"])
+        let shards: [String] = ranges.compactMap { $0.quarantine_shard_id }
+        return shards.first.map { "\(topology.name(ofShard: $0)) may still serve its former slots" }
     }
 
     private func votingObstacle(

@@ -3,7 +3,21 @@ import ClusterService
 import EmberCluster
 import Logging
 import NodeRuntime
+import RaftConsensus
+import TestKit
 import Testing
+
+extension EngineSettings {
+    /// The defaults, with the timings of `Tests/timeouts.env`.
+    static var generous: EngineSettings {
+        var settings = EngineSettings()
+        settings.raft.electionTimeout = GenerousTimeouts.duration("EMBER_ELECTION_TIMEOUT_MS")
+        settings.raft.heartbeatInterval = GenerousTimeouts.duration("EMBER_HEARTBEAT_INTERVAL_MS")
+        settings.overrides = [.election, .heartbeat]
+        settings.leaseLength = GenerousTimeouts.duration("EMBER_LEASE_MS")
+        return settings
+    }
+}
 
 /// A node in this process: the runtime with real sockets, threads and files, and the service on it.
 struct TestNode {
@@ -16,7 +30,7 @@ struct TestNode {
     ///   - busPort: 0 takes any.
     static func start(
         _ path: String, respPort: UInt16 = 7_001, busPort: Int = 0,
-        settings: EngineSettings = EngineSettings(), protection: BusProtection? = nil,
+        settings: EngineSettings = .generous, protection: BusProtection? = nil,
         data: any DataSide = EmptyDataSide()
     ) async throws -> TestNode {
         let runtime = try NodeRuntime.open(DataDirectory(path), log: quietLog)
@@ -56,15 +70,10 @@ struct TestNode {
         }
     }
 
-    /// Takes the slots as soon as there is a leader. A busy machine may have none for a moment.
+    /// Takes the slots as soon as there is a leader.
     func addSlots(_ slots: SlotSet) async throws {
-        let deadline = runtime.now().advanced(by: .seconds(20))
-        while true {
-            do {
-                return try await service.addSlotsHere(slots)
-            } catch ClusterError.noLeader where runtime.now() < deadline {}
-            try await Task.sleep(for: .milliseconds(10))
-        }
+        await sees("it knows a leader") { $0.leader != nil }
+        try await service.addSlotsHere(slots)
     }
 
     func meet(_ other: TestNode) async throws -> NodeID {

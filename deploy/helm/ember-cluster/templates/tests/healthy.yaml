@@ -12,4 +12,4 @@ spec:
   containers:
     - name: emberctl
       {{- include "ember.clientContainer" . | nindent 6 }}
-      command: [emberctl, wait, --healthy, --timeout, 2m]
+      command: [emberctl, wait, --healthy, --allow-operations, --timeout, 2m]

@@ -3,7 +3,8 @@ import TestKit
 import Testing
 
 extension RealProcesses {
-    @Suite struct ShortLease {
+    /// A lease of 450 ms holds only on an idle machine.
+    @Suite(.defaultTimings) struct ShortLeaseTimingTests {
         /// The cluster's findings as JSON.
         private func problems(at node: TestNode) async throws -> String {
             try await node.client.get("/v1/cluster/problems").text
@@ -11,11 +12,8 @@ extension RealProcesses {
 
         private func setLease(_ length: Int, through node: TestNode) async throws {
             let body = #"{"lease_ms":\#(length)}"#
-            try await eventually(
-                "the lease is \(length) ms",
-                holds: {
-                    try await node.client.send("PATCH", "/v1/cluster/config", body).status == 200
-                })
+            let reply = try await node.client.send("PATCH", "/v1/cluster/config", body)
+            #expect(reply.status == 200, "\(reply.text)")
         }
 
         @Test func `the timings follow the lease, and a frozen primary is replaced`() async throws {
@@ -31,19 +29,12 @@ extension RealProcesses {
                 try await eventually(
                     "the lease fits the timings of all nodes",
                     holds: { try await !problems(at: nodes[1]).contains("lease_too_short") })
-                // On a busy machine the primary may have changed meanwhile.
-                let old = try await waitForPrimary(among: nodes)
-                old.send(SIGSTOP)
+                let old = try await currentPrimary(among: nodes)
+                try await old.suspend()
                 defer { old.send(SIGCONT) }
                 let others = nodes.filter { $0.client.port != old.client.port }
-                try await eventually(
-                    "another node serves the key",
-                    holds: {
-                        for node in others where try await node.client.redis("GET", "kept") == "1" {
-                            return true
-                        }
-                        return false
-                    })
+                let successor = try await currentPrimary(among: others)
+                #expect(try await successor.client.redis("GET", "kept") == "1")
             }
         }
     }

@@ -6,7 +6,7 @@ import Testing
 @testable import ClusterEngine
 
 /// The timings follow the lease, and delays that are too long for it are reported (DESIGN D5).
-@Suite struct LeaseTimingTests {
+@Suite struct LeaseTimingRuleTests {
     /// Election timeout, heartbeat, probe interval and probe timeout, in milliseconds.
     private func timings(_ raft: RaftSettings?, _ gossip: GossipSettings?) -> [Int64] {
         guard let raft, let gossip else { return [] }
