@@ -159,7 +159,10 @@ let control: [Target] = [
     // Values of every kind that is ever written, for the tests and the fuzzers.
     .target(
         name: "WireSpecimens",
-        dependencies: ["EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec"],
+        dependencies: [
+            "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
+            "Keyspace", "ArchiveReplay", "ClusterService",
+        ],
         path: "Tests/Control/WireSpecimens", swiftSettings: strict),
 ]
 
@@ -251,7 +254,7 @@ let node: [Target] = [
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "KeyImport", "ClusterEngine",
             "DataPath", "SecretHashing", "BackupExport", "LuaSandbox", "AccessControl", "RDBFormat",
-            "KeyArchive", "ArchiveReplay",
+            "KeyArchive", "ArchiveReplay", "WireCodec",
         ]),
     Layer.node.target(
         "NodeDriver",

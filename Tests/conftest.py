@@ -24,8 +24,6 @@ def pytest_addoption(parser):
     add("--screenshots", metavar="DIR", help="the browser leaves some there")
     add("--against-redis", action="store_true",
         help="the applications run on redis-server, which checks the checks")
-    add("--upgrade-from", default="e58169c5", metavar="COMMIT",
-        help="the earlier version, by default 0.6.0; OLD_NODE=/path/to/ember-node skips its build")
 
 
 def pytest_configure():

@@ -78,10 +78,6 @@ import Testing
         }
     }
 
-    @Test func `a setting that 0.6.0 does not know needs a later level`() {
-        #expect(ClusterSetting.all.allSatisfy { ($0.level == .oldest) == ($0.tag < 7) })
-    }
-
     @Test func `parameters change one by one`() {
         var journal = Journal(members: 1)
         let both = ClusterCommand.configure(SettingsChange(parameters: ["a": "1", "b": ""]))

@@ -45,7 +45,6 @@ import Testing
         expectRefusal(of: layOut, in: journal, saying: "has the keyspace slots")
         journal.expectChange(.unassignSlots(first.slots, from: nil))
         expectRefusal(of: layOut, in: journal, saying: "empty data directories")
-        expectRefusal(of: layOut, in: Journal(nodes: 2), saying: "feature level 7")
         journal = Journal(members: 2)
         journal.expectChange(.automate(.specify(ClusterSpec(shardCount: 2, replicasPerShard: 0))))
         journal.expectRefusal(.oneShard, of: layOut)

@@ -2,6 +2,9 @@ import EmberCluster
 import Testing
 
 @Suite struct FeatureLevelTests {
+    /// The level of an imaginary next release.
+    private let next = FeatureLevel(number: FeatureLevel.highest.number + 1, release: "next")
+
     private func founded() -> Journal {
         var journal = Journal()
         journal.expectChange(.found(founder: node(1), address: address(1), at: .oldest))
@@ -88,18 +91,28 @@ import Testing
                     id: node(3), address: address(3), slots: SlotSet(), nonce: 1)))
         journal.expectRefusal(
             .notReady("a node was admitted while the others were asked"),
-            of: .raiseLevel(.seventh, seen: seen))
-        journal.expectChange(.raiseLevel(.seventh, seen: journal.index))
-        #expect(journal.state.featureLevel == .seventh)
-        journal.expect(.unchanged, of: .raiseLevel(.seventh, seen: journal.index))
-        journal.expect(.unchanged, of: .raiseLevel(.sixth, seen: journal.index))
+            of: .raiseLevel(next, seen: seen))
+        journal.expectChange(.raiseLevel(next, seen: journal.index))
+        #expect(journal.state.featureLevel == next)
+        journal.expect(.unchanged, of: .raiseLevel(next, seen: journal.index))
+        journal.expect(.unchanged, of: .raiseLevel(.oldest, seen: journal.index))
+    }
+
+    @Test func `a setting is refused below its level, and taken after the rise`() {
+        var journal = Journal()
+        let earlier = FeatureLevel(number: FeatureLevel.oldest.number - 1, release: "earlier")
+        journal.expectChange(.found(founder: node(1), address: address(1), at: earlier))
+        let change = ClusterCommand.configure(SettingsChange(\.failsOver, false))
+        journal.expectRefusal(.needs(.oldest), of: change)
+        journal.expectChange(.raiseLevel(.oldest, seen: journal.index))
+        journal.expectChange(change)
     }
 
     @Test func `an admission from before the level rose is asked for again`() {
         var journal = founded()
         var early = admission(2, nonce: 1)
         early.level = FeatureLevel.oldest.number
-        journal.expectChange(.raiseLevel(.seventh, seen: journal.index))
+        journal.expectChange(.raiseLevel(next, seen: journal.index))
         journal.expectRefusal(
             .notReady("the feature level of the cluster has just risen"), of: .admitNode(early))
     }

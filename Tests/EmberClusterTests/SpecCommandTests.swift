@@ -140,25 +140,4 @@ import Testing
             .invalidArgument(pointer: "/host", message: "a host has at most 63 bytes"),
             of: describe(host: String(repeating: "h", count: 64)))
     }
-
-    @Test func `all that the planner has brought needs level 7`() {
-        func job(by author: String, for purpose: Job.Purpose? = nil) -> ClusterCommand {
-            var job = Job(
-                id: JobID(high: 1, low: 1), kind: .migration(MigrationPlan([])), createdAt: 0,
-                createdBy: author)
-            job.purpose = purpose
-            return .createJob(job)
-        }
-        let new: [ClusterCommand] = [
-            .automate(.specify(spec)), .automate(.specify(nil)), .automate(.pause(pause)),
-            .automate(.resume(.autopilot)), describe(host: ""), describe(isLeaving: false), plan(1),
-            job(by: Job.autopilot), job(by: "test", for: .step(.load, reason: "r")),
-            step(MemberChange(.add, node(1), shard: shard(2))),
-        ]
-        for command in new { #expect(command.level == .seventh, "\(command)") }
-        let old: [ClusterCommand] = [
-            .automate(.resume(.failover)), describe(), job(by: "test", for: .drain(node(1))),
-        ]
-        for command in old { #expect(command.level == .sixth, "\(command)") }
-    }
 }

@@ -45,12 +45,13 @@ enum ImportRules {
             "DataPath", "RDBFormat", "KeyArchive", "ArchiveReplay",
         ],
 
-        // Use cases speak the words of the machines, and know no wire, no disk and no adapter.
+        // Use cases speak the words of the machines, and know no disk and no adapter. They use the
+        // wire codec for their questions to other nodes.
         "ClusterService": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
             "Keyspace", "KeyImport", "ClusterEngine", "Synchronization", "DataPath",
             "SecretHashing", "BackupExport", "LuaSandbox", "AccessControl", "RDBFormat",
-            "KeyArchive", "ArchiveReplay",
+            "KeyArchive", "ArchiveReplay", "WireCodec",
         ],
         // What an I/O thread decides, without the thread.
         "DataPath": [

@@ -2,6 +2,9 @@
 clients write values of every type. Each step moves slots with keys, so entries, streams and copies
 pass between the versions in both directions. No acknowledged write may be lost, every replica must
 equal its primary, and no node may refuse what another one says.
+
+OLD_NODE names the binary of the earlier version. Until there is a release, the default is this
+version. The test then still replaces every node under load, but has no feature level to raise.
 """
 
 import contextlib
@@ -16,15 +19,11 @@ import redis
 
 from Tests.Harness.cluster import Cluster
 from Tests.Harness.processes import Repeater, wait_until
-from Tests.Harness.resp import SLOTS, Client, slot_of
+from Tests.Harness.resp import Client, slot_of
 from Tests.Harness.servers import Node, Problem
-from Tests.Harness.tools import REPOSITORY, prepared, product, report, require, run
+from Tests.Harness.tools import product, report
 
-OLD_LEVEL, NEW_LEVEL = 6, 7
 LIBRARY = "#!lua name=greeter\nredis.register_function('greet', function() return 'hello' end)"
-# A busy machine must not cause failovers: with async durability they may lose writes.
-TIMING = {"election_timeout_ms": 1_000, "lease_ms": 5_000, "probe_interval_ms": 1_000,
-          "probe_timeout_ms": 900}
 LEVEL = "/v1/cluster/feature_level"
 # Their slots are in all three shards.
 TAGS = "abcdef"
@@ -91,17 +90,12 @@ class Load(Repeater):
 
 class Upgrade(Cluster):
     def __init__(self, old):
-        super().__init__(replicas=1, program=old, **TIMING)
+        super().__init__(replicas=1, program=old)
         self.tags = itertools.cycle(TAGS)
 
     def launch(self):
         super().launch()
         self.load = Load(self.nodes)
-
-    def is_healthy(self):
-        seen = [node.get("/v1/cluster") for node in self.nodes if node.read("/readyz")]
-        return all(view["nodes"]["alive"] == len(self.nodes) and view["slots_assigned"] == SLOTS
-                   and view["revision"] == seen[0]["revision"] for view in seen)
 
     def install(self, program, *nodes):
         for node in nodes:
@@ -146,22 +140,22 @@ class Upgrade(Cluster):
             self.operate("/v1/failovers", {"shard_id": node.shard_id})
 
 
-def check_level_is_held_back(node, old_node):
-    plan = node.call("PUT", LEVEL + "?dry_run=true", {"level": NEW_LEVEL})
+def check_level_is_held_back(node, old_node, level):
+    plan = node.call("PUT", LEVEL + "?dry_run=true", {"level": level})
     assert [blocker["subject"] for blocker in plan["blockers"]] == [f"node:{old_node.id}"]
     with pytest.raises(Problem) as refusal:
-        node.call("PUT", LEVEL, {"level": NEW_LEVEL})
+        node.call("PUT", LEVEL, {"level": level})
     assert refusal.value.status == 422
 
 
-def check_old_is_refused(old, member, other):
-    with Node(old, **TIMING) as newcomer:
+def check_old_is_refused(old, member, other, level):
+    with Node(old) as newcomer:
         target = {"address": newcomer.address}
         try:
             answer = json.dumps(other.call("POST", "/v1/nodes?wait=10s", target))
         except Problem as problem:
             answer = str(problem)
-        assert f"feature level {NEW_LEVEL}" in answer
+        assert f"feature level {level}" in answer
     member.stop()
     member.program = old
     member.start()
@@ -171,17 +165,8 @@ def check_old_is_refused(old, member, other):
 
 
 @pytest.fixture
-def old(pytestconfig):
-    if program := os.environ.get("OLD_NODE"):
-        return program
-    require("/usr/include/mimalloc.h")  # 0.6.0 links it.
-    commit = pytestconfig.option.upgrade_from
-    tree = REPOSITORY / ".build/upgrade" / commit
-    if not tree.exists():
-        # Git still lists the tree after .build was removed.
-        run("git", "-C", REPOSITORY, "worktree", "add", "--force", "--detach", tree, commit)
-    return prepared('build_release ember-node "$@"; echo "$program"',
-                    "--package-path", tree, "--scratch-path", tree / ".build")
+def old():
+    return os.environ.get("OLD_NODE") or product("ember-node")
 
 
 def test_an_upgrade_and_a_rollback_under_load_lose_nothing(old):
@@ -189,6 +174,7 @@ def test_an_upgrade_and_a_rollback_under_load_lose_nothing(old):
     with Upgrade(old) as cluster:
         first, second, *others = cluster.nodes
         first.ask("FUNCTION LOAD", LIBRARY)
+        old_level = first.get(LEVEL)["level"]
         with cluster.load:
             cluster.step("all nodes are old")
             cluster.lead(first)
@@ -202,35 +188,36 @@ def test_an_upgrade_and_a_rollback_under_load_lose_nothing(old):
             for node in (second, *others):
                 cluster.install(new, node)
                 cluster.step(f"{node.address} is new")
-            check_level_is_held_back(second, first)
+            level = second.get(LEVEL)["next_level"]
+            if level:
+                check_level_is_held_back(second, first, level)
             cluster.install(new, first)
             cluster.step("all nodes are new")
-            assert second.get(LEVEL)["level"] == OLD_LEVEL
-            assert second.call("PUT", LEVEL, {"level": NEW_LEVEL})["level"] == NEW_LEVEL
-            cluster.step(f"the feature level has risen to {NEW_LEVEL}")
+            assert second.get(LEVEL)["level"] == old_level
+            if level:
+                assert second.call("PUT", LEVEL, {"level": level})["level"] == level
+                cluster.step(f"the feature level has risen to {level}")
+            else:
+                report("- both versions have the same feature level, so none is raised")
             cluster.install(new, *cluster.nodes)
             cluster.step("all nodes have restarted")
             assert first.ask("FCALL", "greet", 0) == b"hello"
-        check_old_is_refused(old, first, second)
+        if level:
+            check_old_is_refused(old, first, second, level)
     count = sum(map(len, cluster.load.acknowledged.values()))
     report(f"none of {count} writes was lost; {cluster.load.failure_count} had failed")
 
 
-def test_a_backup_goes_from_the_old_version_to_the_new_one_and_back(old, tmp_path):
-    """The way back is an export, whose snapshot the old nodes must be able to read."""
+def test_a_backup_goes_from_the_old_version_to_the_new_one(old, tmp_path):
     with Cluster(1, program=old) as cluster:
         node = cluster.nodes[0]
         node.ask("FUNCTION LOAD", LIBRARY)
         node.ask("SET", "key", "value")
+        cluster.emberctl("config", "set", "max_lag_ms=7000", "--yes")
         cluster.emberctl("backup", tmp_path / "old")
     with Cluster(1, has_spec=True) as cluster:
-        cluster.emberctl("restore", tmp_path / "old", "--yes")
-        cluster.emberctl("config", "set", "archive_window_ms=60000", "max_lag_ms=7000", "--yes")
-        cluster.emberctl("backup", tmp_path / "new")
-        cluster.emberctl("backup", "export", tmp_path / "new", tmp_path / "export")
-    with Cluster(1, program=old) as cluster:
         node = cluster.nodes[0]
-        cluster.emberctl("restore", tmp_path / "export", "--yes")
+        cluster.emberctl("restore", tmp_path / "old", "--yes")
         assert node.ask("GET", "key") == b"value"
         assert node.ask("FCALL", "greet", 0) == b"hello"
         assert node.get("/v1/cluster/config")["max_lag_ms"] == 7000

@@ -85,9 +85,9 @@ extension ClusterEngine {
         _ command: ClusterCommand, of entry: RaftEntry<ClusterCommand>, time: Int64?,
         at now: Instant
     ) {
-        if case .form = command.action, state.nodes.isEmpty {
+        if state.nodes.isEmpty, let level = command.foundingLevel, level < .oldest {
             stateMachine.advance(to: entry, time: time)
-            return leave(over: .unnamed)
+            return leave(over: level)
         }
         // A node that was removed and is back replays its former membership, which is not its own.
         let wasMember = state.nodes[local.id]?.raftID == local.raftID.rawValue
@@ -173,7 +173,7 @@ extension ClusterEngine {
         stateMachine.endBatch()
         gossip.setTopologyHint(stateMachine.topologyHint, at: now)
         addresses.list(state.nodes)
-        timings.keep(state.nodes, at: now)
+        restartWaits.keep(state.nodes)
         endDecidedPause(at: now)
         outbox.invalidateView()
         clock.wake(at: now)
@@ -204,7 +204,7 @@ extension ClusterEngine {
             return
         }
         let level = settings.highestLevel
-        let lease = level.loggedLease(settings.leaseLength)
+        let lease = settings.leaseLength
         proposeInternally(
             .found(founder: local.id, address: local.address, at: level, lease: lease), at: now)
     }

@@ -32,7 +32,7 @@ extension ClusterEngine {
         followAddress(of: peer, at: now)
         acquaint(with: peer, at: now)
         if message.isOfMember, isOutdated(peer) || hasDied(peer) { return }
-        noteTiming(of: peer, at: now)
+        restartWaits.heard(peer, among: state.nodes)
         switch message {
         case .hello: break
         case .raft(let from, let to, let body):
@@ -75,7 +75,7 @@ extension ClusterEngine {
         case .queried(let answer):
             gathered(.primary(answer), to: id, from: peer.node, at: now)
         case .introduced(let introduction):
-            introduced(introduction.withLevel(by: peer), answering: id, at: now)
+            introduced(introduction, answering: id, at: now)
         case .caughtUp: gathered(.confirmation, to: id, from: peer.node, at: now)
         case .forwarded(let reply):
             endForward(id, of: peer, with: .success(.forwarded(.answered(reply))))
@@ -129,7 +129,7 @@ extension ClusterEngine {
         case .request(let id, .join(let admission, let cluster)):
             admissionAsked(admission, into: cluster, request: id, from: peer, at: now)
         case .reply(let id, .introduced(let introduction)):
-            introduced(introduction.withLevel(by: peer), answering: id, at: now)
+            introduced(introduction, answering: id, at: now)
         case .request(let id, .report): reportAsked(as: id, by: peer, at: now)
         case .reply(let id, .report(let report)): reportCame(report, to: id, from: peer, at: now)
         case .request(let id, .formation(let status, let cluster)):

@@ -39,7 +39,7 @@ package struct ClusterEngine: Sendable {
 
     var gossip: GossipCore
     var addresses = AddressBook()
-    var timings: PeerTimings
+    var restartWaits = RestartWaits()
     var joiner = Joiner()
     var founders: FounderPoll
     var clones = CloneWatch()
@@ -96,7 +96,6 @@ package struct ClusterEngine: Sendable {
         holder = LeaseHolder(settings: settings)
         granter = LeaseGranter(settings: settings)
         controllers = LeaderControllers(settings: settings)
-        timings = PeerTimings(settings: settings)
         founders = FounderPoll(settings.forming, at: address)
         shareMembership(at: now)
         previewLog(recovered.entries)
@@ -359,7 +358,7 @@ package struct ClusterEngine: Sendable {
         var identity = PeerIdentity(
             node: local.id, cluster: local.cluster, boot: local.boot, address: local.address,
             level: settings.highestLevel.number)
-        identity.timing = settings.timing
+        identity.restartWait = settings.restartWait
         return identity
     }
 }

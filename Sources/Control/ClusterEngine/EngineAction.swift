@@ -36,7 +36,7 @@ package enum EngineAction: Sendable {
     case query(PrimaryQuestion, of: SlotSet, for: QueryOrigin)
     /// Have the API answer a request of another node's client, then report
     /// ``ClusterEngine/served(_:for:at:)``.
-    case serve(ForwardedRequest, for: QueryOrigin)
+    case serve(ServiceRequest, for: QueryOrigin)
     case answer(CallID, Result<EngineAnswer, ClusterError>)
     case log(EngineEvent)
 }

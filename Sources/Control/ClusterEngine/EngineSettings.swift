@@ -16,7 +16,7 @@ package struct EngineSettings: Sendable {
     /// Where this node stands; voters are spread over zones. Default empty: no label.
     package var zone = ""
 
-    /// The machine that this node runs on, for the planner. The log has it from feature level 7 on.
+    /// The machine that this node runs on, for the planner.
     /// Default empty: the host that the node announces.
     package var hostLabel = ""
 
@@ -51,8 +51,8 @@ package struct EngineSettings: Sendable {
     /// Pause between repetitions of a request to a peer that has not answered. Default 300 ms.
     package var retryInterval: Duration = .milliseconds(300)
 
-    /// The first ``ClusterSettings/leaseLength`` of a cluster that this node founds, and its own
-    /// length below feature level 7. ``ClusterEngine/leaseLength`` is the one in force.
+    /// The first ``ClusterSettings/leaseLength`` of a cluster that this node founds.
+    /// ``ClusterEngine/leaseLength`` is the one in force.
     package var leaseLength = ClusterSettings.defaultLeaseLength
 
     /// ε: the largest difference in rate between two clocks, in thousandths. It is 10 (1 %), far
@@ -156,12 +156,6 @@ package struct EngineSettings: Sendable {
     }
 
     var drift: ClockDrift { ClockDrift(permille: clockDriftPermille) }
-
-    /// The settings that this node announces on its streams.
-    var timing: PeerTiming? {
-        guard highestLevel >= .seventh else { return nil }
-        return PeerTiming(leaseLength: leaseLength, restartWait: restartWait)
-    }
 }
 
 /// A timing that one node has for itself, in place of that of ``LeaseTiming``.

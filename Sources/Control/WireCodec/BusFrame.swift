@@ -4,7 +4,7 @@ package import EmberCluster
 //
 //   offset  bytes
 //        0      4  "EMBR"
-//        4      1  version, 2. It does not change any more, because it would cut a cluster in two
+//        4      1  version, 3. No release may change it, because that would cut a cluster in two
 //                  during an upgrade: what is new has a kind of its own, or stands at the end.
 //        5      1  kind: FrameKind
 //        6      2  zero
@@ -64,7 +64,7 @@ package enum FrameKind: UInt8, CaseIterable, Sendable {
 /// A message between two nodes, undecoded.
 package struct BusFrame: Hashable, Sendable {
     package static let headerByteCount = 36
-    package static let version: UInt8 = 2
+    package static let version: UInt8 = 3
 
     /// As it came, also if this version does not know it.
     package let kindNumber: UInt8

@@ -62,12 +62,15 @@ extension PeerIdentity: WireCodable {
         writer.value(cluster)
         writer.value(boot)
         writer.value(address)
+        writer.varint(UInt64(level))
+        writer.varint(UInt64(restartWait.wholeMilliseconds))
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(
             node: try reader.value(), cluster: try reader.value(),
-            boot: try reader.value(), address: try reader.value())
+            boot: try reader.value(), address: try reader.value(), level: try reader.levelNumber())
+        restartWait = .milliseconds(try reader.number("restart wait", limit: Self.restartWaitLimit))
     }
 }
 
@@ -95,7 +98,7 @@ extension BusRequest: WireCodable {
         case .query(.preview(let order)): writer.kind(40, order)
         case .report: writer.uint8(30)
         case .formation(let status, let cluster):
-            writer.kind(status.messageKind, status)
+            writer.kind(38, status)
             writer.optional(cluster)
         case .query(.weights(let measure)): writer.kind(11, measure)
         case .query(.moves): writer.uint8(12)
@@ -121,9 +124,7 @@ extension BusRequest: WireCodable {
         case 9: self = .quiesce(try reader.value())
         case 10: self = .resume(try reader.value())
         case 30: self = .report
-        case let kind where kind == 38 || kind == 49:
-            let status = try FormationStatus(kind: kind, from: &reader)
-            self = .formation(status, joining: try reader.optional("cluster"))
+        case 38: self = .formation(try reader.value(), joining: try reader.optional("cluster"))
         case 11: self = .query(.weights(try reader.value()))
         case 12: self = .query(.moves)
         case 13: self = .query(.room)
@@ -149,9 +150,8 @@ extension BusReply: WireCodable {
             writer.kind(2, outcome)
             writer.varint(revision)
         case .readIndex(let revision): writer.kind(3, varint: revision)
-        case .leased(let standing, nil): writer.kind(4, standing)
-        case .leased(let standing, let length?):
-            writer.kind(48, standing)
+        case .leased(let standing, let length):
+            writer.kind(4, standing)
             writer.leaseLength(length)
         case .refused(let error): writer.kind(5, error)
         case .standing(let standing): writer.kind(6, standing)
@@ -165,7 +165,7 @@ extension BusReply: WireCodable {
         case .quiesced(let member): writer.kind(12, member)
         case .report(let report): writer.kind(30, report)
         case .formation(let status, let enrollment):
-            writer.kind(status.messageKind, status)
+            writer.kind(38, status)
             writer.optional(enrollment)
         case .queried(.weights(let weights)): writer.kind(13, weights)
         case .queried(.moves(let moves)):
@@ -190,9 +190,7 @@ extension BusReply: WireCodable {
         case 1: self = .joined(try reader.value())
         case 2: self = .proposed(try reader.value(), at: try reader.counter("revision"))
         case 3: self = .readIndex(try reader.counter("revision"))
-        case 4: self = .leased(try reader.value())
-        case 48 where reader.level >= FeatureLevel.seventh.number:
-            self = .leased(try reader.value(), for: try reader.leaseLength())
+        case 4: self = .leased(try reader.value(), for: try reader.leaseLength())
         case 5: self = .refused(try reader.value())
         case 6: self = .standing(try reader.value())
         case 7: self = .topology(try reader.value())
@@ -202,9 +200,7 @@ extension BusReply: WireCodable {
         case 11: self = .withdrawn(nonce: try reader.uint64("nonce"))
         case 12: self = .quiesced(try reader.value())
         case 30: self = .report(try reader.value())
-        case let kind where kind == 38 || kind == 49:
-            let status = try FormationStatus(kind: kind, from: &reader)
-            self = .formation(status, try reader.optional("enrollment"))
+        case 38: self = .formation(try reader.value(), try reader.optional("enrollment"))
         case 13: self = .queried(.weights(try reader.value()))
         case 14: self = .queried(.moves(try reader.records("moves", limit: MoveStatus.countLimit)))
         // A primary speaks for its own shard only.
@@ -229,13 +225,10 @@ extension Introduction: WireCodable {
         writer.bool(canAdmit)
         writer.bool(isInviting)
         writer.list(others)
-        if credentials != 0 || isClosedByFile || hasAllTypes { writer.uint64(credentials) }
-        if isClosedByFile || hasAllTypes { writer.uint64(isClosedByFile ? 1 : 0) }
-        guard hasAllTypes else { return }
-        writer.uint64(keyspace == .slots ? 1 : 3)
-        if functions != 0 || keyspace != .slots { writer.uint64(functions) }
-        // Older nodes take an unknown bit only if a field follows that they do not know.
-        if keyspace != .slots { writer.uint8(keyspace.rawValue) }
+        writer.uint64(credentials)
+        writer.bool(isClosedByFile)
+        writer.uint64(functions)
+        writer.uint8(keyspace.rawValue)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -245,28 +238,10 @@ extension Introduction: WireCodable {
             slots: try reader.value(), sealedFor: try reader.optional("seal"),
             canAdmit: try reader.bool("can admit"), isInviting: try reader.bool("is inviting"),
             others: try reader.list("others", limit: Self.otherLimit))
-        guard reader.remaining >= 8 else { return }
         credentials = try reader.uint64("credentials")
-        guard reader.remaining >= 8 else {
-            try reader.refuseDefaults("credentials", credentials == 0)
-            return
-        }
-        let flags = try reader.uint64("flags")
-        isClosedByFile = flags & 1 != 0
-        guard reader.remaining >= 8 else {
-            try reader.refuseDefaults("flags", flags != 1)
-            return
-        }
-        let features = try reader.uint64("features")
-        hasAllTypes = features & 1 != 0
-        let hasUnknownBits = features != 1 || flags > 1
-        try reader.refuseDefaults("features", hasUnknownBits)
-        guard reader.remaining >= 8 else { return }
+        isClosedByFile = try reader.bool("is closed by file")
         functions = try reader.uint64("functions")
-        try reader.refuseDefaults("functions", functions == 0 || hasUnknownBits)
-        guard features & 3 == 3 else { return }
         keyspace = try reader.choice("keyspace")
-        try reader.refuseDefaults("keyspace", keyspace == .slots || features != 3 || flags > 1)
     }
 }
 
@@ -293,10 +268,9 @@ extension LeaseRequest: WireCodable {
         writer.varint(epoch.rawValue)
         writer.value(place)
         writer.varint(applied)
-        // The first versions refuse more fields, and know no replicas.
-        let hasOffset = offset > 0 || outage != nil
-        if seen != applied || hasOffset { writer.varint(seen) }
-        if hasOffset { writer.varint(offset) }
+        writer.varint(seen)
+        writer.varint(offset)
+        writer.bool(outage != nil)
         if let outage { writer.uint8(outage.rawValue) }
     }
 
@@ -305,15 +279,12 @@ extension LeaseRequest: WireCodable {
         let epoch = ShardEpoch(rawValue: try reader.counter("epoch"))
         let place: BootPlace = try reader.value()
         let applied = try reader.counter("applied")
-        let seen = reader.remaining == 0 ? nil : try reader.counter("seen")
-        let hasOffset = reader.remaining > 0
-        let offset = hasOffset ? try reader.counter("offset") : 0
-        let outage: Outage.Kind? = reader.remaining > 0 ? try reader.choice("outage") : nil
-        if hasOffset, offset == 0, outage == nil {
-            throw reader.error("offset", .malformed("an empty stream is not written"))
-        }
-        if let seen, seen > applied || seen == applied && !hasOffset {
-            throw reader.error("seen", .malformed("the threads are not behind their engine"))
+        let seen = try reader.counter("seen")
+        let offset = try reader.counter("offset")
+        var outage: Outage.Kind?
+        if try reader.bool("has outage") { outage = try reader.choice("outage") as Outage.Kind }
+        guard seen <= applied else {
+            throw reader.error("seen", .malformed("the threads are ahead of their engine"))
         }
         self.init(
             shard: shard, epoch: epoch, place: place, applied: applied, seen: seen, offset: offset,

@@ -28,37 +28,23 @@ package struct PeerIdentity: Hashable, Sendable {
     package let boot: Boot
     /// Where it listens, and so where answers go.
     package let address: NodeAddress
-    /// Number of the highest ``FeatureLevel`` that its binary knows. The stream says it, not the
-    /// encoded identity.
+    /// Number of the highest ``FeatureLevel`` that its binary knows.
     package var level: Int
-    /// The stream says this too. Nil from binaries that do not know ``FeatureLevel/seventh``.
-    package var timing: PeerTiming?
+    /// How long its shard waits for members that may have more data.
+    package var restartWait = Duration.zero
+
+    /// In milliseconds: a day.
+    package static let restartWaitLimit = 86_400_000
 
     package init(
         node: NodeID, cluster: ClusterID, boot: Boot, address: NodeAddress,
-        level: Int = FeatureLevel.unnamed.number
+        level: Int = FeatureLevel.highest.number
     ) {
         self.node = node
         self.cluster = cluster
         self.boot = boot
         self.address = address
         self.level = level
-    }
-}
-
-/// The settings of a process that its peers must respect.
-package struct PeerTiming: Hashable, Sendable {
-    /// It holds and grants no longer lease while the log has no length.
-    package let leaseLength: Duration
-    /// How long its shard waits for members that may have more data.
-    package let restartWait: Duration
-
-    /// In milliseconds: a day.
-    package static let restartWaitLimit = 86_400_000
-
-    package init(leaseLength: Duration, restartWait: Duration) {
-        self.leaseLength = leaseLength
-        self.restartWait = restartWait
     }
 }
 
@@ -95,9 +81,9 @@ package enum BusRequest: Equatable, Sendable {
     /// "Apply the log up to here, and say when your clients see it." It is sent once; without an
     /// answer the receiver counts as lagging.
     case catchUp(Revision)
-    /// A client's request that only the receiver can answer. It is sent once: if it is lost, the
-    /// client gets an error that it may retry.
-    case forward(ForwardedRequest)
+    /// A request that only the receiver's service can answer. It is sent once: if it is lost, the
+    /// caller gets an error that it may retry.
+    case forward(ServiceRequest)
     /// "How are you?", to any node. It is sent once; if it is lost, the node counts as silent.
     case report
     /// A node that has founders describes itself to one of them, and may ask to be enrolled in the
@@ -112,9 +98,8 @@ package enum BusReply: Equatable, Sendable {
     /// The result of the entry at `revision`.
     case proposed(ApplyOutcome, at: Revision)
     case readIndex(Revision)
-    /// The lease lasts so long from its request. Binaries that do not know
-    /// ``FeatureLevel/seventh`` name no length, and get none.
-    case leased(NodeStanding, for: Duration? = nil)
+    /// The lease lasts so long from its request.
+    case leased(NodeStanding, for: Duration)
     case refused(ClusterError)
     case standing(NodeStanding)
     case topology(TopologyReply)
@@ -129,7 +114,7 @@ package enum BusReply: Equatable, Sendable {
     case quiesced(QuiescedMember)
     case queried(PrimaryAnswer)
     case caughtUp
-    case forwarded(ForwardedReply)
+    case forwarded(ServiceReply)
     case report(NodeReport)
     /// The enrollment is nil if none was requested, or until the log has decided.
     case formation(FormationStatus, Enrollment?)
@@ -156,8 +141,6 @@ package struct Introduction: Hashable, Sendable {
     package var credentials: UInt64 = 0
     /// Whether the sender has a bootstrap token file, and lets no anonymous client begin a meeting.
     package var isClosedByFile = false
-    /// Only a cluster far below ``FeatureLevel/oldest`` lacks this. No node joins it.
-    package var hasAllTypes = false
     /// ``FunctionTable/digest``; 0 without libraries.
     package var functions: UInt64 = 0
     package var keyspace = KeyspaceKind.slots
@@ -215,7 +198,7 @@ package struct LeaseRequest: Hashable, Sendable {
     package let seen: Revision
     /// End of the shard's stream; 0 without replicas. It shows how far these are behind.
     package let offset: UInt64
-    /// An outage of the primary that a lease does not end. Below feature level 7, only a full disk.
+    /// An outage of the primary that a lease does not end.
     package let outage: Outage.Kind?
 
     /// - Parameter seen: Nil for `applied`.

@@ -1,49 +1,9 @@
 package import EmberCluster
 
-// A stream begins with:
-//
-//   hello   who speaks: BusMessage.hello. Binaries that know level 7 add their timing to it: lease
-//           length, varint restart wait in milliseconds
-//   level   the highest feature level that the speaker's binary knows
-//
-// The second message has the form of an answer to a question that nobody asked:
-// BusMessage.reply(id: 2^64 - 1, .readIndex(level)).
-
-private let levelNote = UInt64.max
-
 extension PeerIdentity {
-    /// The frames that a new stream of this node begins with.
+    /// The frame that a new stream of this node begins with.
     package var greeting: [UInt8] {
-        let note = BusMessage.reply(id: levelNote, .readIndex(Revision(level)))
-        return (BusFrame.bytes(kind: .join, cluster: cluster, Hello(of: self)) ?? [])
-            + (BusFrame.bytes(kind: .join, cluster: cluster, note) ?? [])
-    }
-}
-
-/// The first message, with the fields that older binaries pass over.
-private struct Hello: WireCodable {
-    let message: BusMessage
-    var timing: PeerTiming?
-
-    init(of identity: PeerIdentity) {
-        message = .hello(identity)
-        timing = identity.timing
-    }
-
-    func encode(into writer: inout WireWriter) {
-        writer.value(message)
-        guard let timing else { return }
-        writer.leaseLength(timing.leaseLength)
-        writer.varint(UInt64(timing.restartWait.wholeMilliseconds))
-    }
-
-    init(from reader: inout WireReader) throws(WireError) {
-        message = try reader.value()
-        guard reader.level >= FeatureLevel.seventh.number,
-            let leaseLength = try reader.trailingLeaseLength()
-        else { return }
-        let wait = try reader.number("restart wait", limit: PeerTiming.restartWaitLimit)
-        timing = PeerTiming(leaseLength: leaseLength, restartWait: .milliseconds(wait))
+        BusFrame.bytes(kind: .join, cluster: cluster, BusMessage.hello(self)) ?? []
     }
 }
 
@@ -90,8 +50,7 @@ package struct BusStreamReader: Sendable {
                 guard case .unknownKind = error.reason else { throw error }
                 return .skipped(error)
             }
-            if case .hello(var identity) = message {
-                identity.timing = try frame.decode(Hello.self, level: level).timing
+            if case .hello(let identity) = message {
                 peer = identity
                 return .greeting(identity)
             }
@@ -99,10 +58,6 @@ package struct BusStreamReader: Sendable {
                 throw WireError(
                     field: "stream", offset: 0,
                     reason: .malformed("the first message is not a hello"))
-            }
-            if case .reply(levelNote, .readIndex(let number)) = message {
-                self.peer?.level = Int(clamping: number)
-                continue
             }
             return .message(message, from: peer)
         }

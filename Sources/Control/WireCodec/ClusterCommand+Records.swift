@@ -2,8 +2,8 @@ import EmberCluster
 
 // Kinds of commands from 32 on are followed by a record, so that a later version can add fields to
 // them. The kinds are:
-//   32 found         founder, address, feature level, and from level 7 on a lease length
-//   33 raise level   feature level, varint seen, and from level 7 on a lease length
+//   32 found         founder, address, feature level, and a lease length if it names one
+//   33 raise level   feature level, varint seen
 //   34 admit node    admission, varint level
 //   35 replicate     node, shard, optional varint epoch
 //   36 set in-sync   shard, varint primary since, list of in-sync members
@@ -39,11 +39,10 @@ extension ClusterCommand {
                 writer.value(level)
                 if let lease { writer.leaseLength(lease) }
             }
-        case .raiseLevel(let level, let seen, let lease):
+        case .raiseLevel(let level, let seen):
             writer.record(kind: 33) { writer in
                 writer.value(level)
                 writer.varint(seen)
-                if let lease { writer.leaseLength(lease) }
             }
         case .expireLeases(let revision): writer.record(kind: 48) { $0.varint(revision) }
         case .rejoinNode(let node, let address, let nonce):
@@ -107,10 +106,7 @@ extension ClusterCommand {
             self = .found(
                 founder: try reader.value(), address: try reader.value(), at: try reader.value(),
                 lease: try reader.trailingLeaseLength())
-        case 33:
-            self = .raiseLevel(
-                try reader.value(), seen: try reader.counter("seen"),
-                lease: try reader.trailingLeaseLength())
+        case 33: self = .raiseLevel(try reader.value(), seen: try reader.counter("seen"))
         case 48: self = .expireLeases(before: try reader.counter("revision"))
         case 49:
             self = .rejoinNode(
@@ -118,9 +114,6 @@ extension ClusterCommand {
         case 34:
             var admission: NodeAdmission = try reader.value()
             admission.level = try reader.levelNumber()
-            guard admission.level > FeatureLevel.unnamed.number else {
-                throw reader.error("level", .malformed("the first level has another kind"))
-            }
             self = .admitNode(admission)
         case 35:
             self = .replicate(

@@ -49,9 +49,6 @@ extension ClusterCommand: WireCodable {
             writer.kind(16, id)
             writer.uint64(nonce)
         case .admitProcess(let process, let former): writer.kind(17, process, former)
-        case .admitNode(let admission) where admission.level > FeatureLevel.unnamed.number:
-            encodeRecord(into: &writer)
-        case .admitNode(let admission): writer.kind(21, admission)
         case .withdrawNode(let id, let nonce):
             writer.kind(22, id)
             writer.uint64(nonce)
@@ -63,7 +60,7 @@ extension ClusterCommand: WireCodable {
             writer.list(obstacles)
         case .found, .raiseLevel, .replicate, .setInSync, .failOver, .configure, .describeNode,
             .automate, .pauseSlots, .moveSlots, .resumeSlots, .openSlot, .closeSlot, .announceTLS,
-            .formation, .expireLeases, .rejoinNode, .requested, .audit, .changeArchive:
+            .formation, .expireLeases, .rejoinNode, .requested, .audit, .changeArchive, .admitNode:
             encodeRecord(into: &writer)
         case .updateJob(let id, let update): update.encode(of: id, into: &writer)
         case .changeAccess(let change): change.encode(into: &writer)
@@ -115,11 +112,6 @@ extension ClusterCommand: WireCodable {
         case 31:
             let condition: Precondition = try reader.value()
             self = .guarded(condition, try reader.change(except: [13, 30, 31, 56], "not bare"))
-        case 21:
-            // A log can still hold such an entry before its snapshot.
-            var admission: NodeAdmission = try reader.value()
-            admission.level = FeatureLevel.unnamed.number
-            self = .admitNode(admission)
         case 22: self = .withdrawNode(try reader.value(), nonce: try reader.uint64("nonce"))
         case 23: self = .arriveNode(try reader.value(), nonce: try reader.uint64("nonce"))
         case 24:

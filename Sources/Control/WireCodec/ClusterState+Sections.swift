@@ -166,6 +166,9 @@ extension ClusterState {
     /// Reads what follows the format.
     static func sections(from reader: inout WireReader) throws(WireError) -> ClusterState {
         let level: FeatureLevel = try reader.value()
+        guard level >= .oldest else {
+            throw reader.error("feature level", .malformed(level.refusal))
+        }
         var topology = try reader.section(Section.topology, TopologySection.init)
         let quarantine: [SlotQuarantine] = try reader.section(Section.quarantine) {
             (reader) throws(WireError) in
@@ -209,9 +212,6 @@ extension ClusterState {
             proposals: ProposalTable(sessions: OrderedTable(sessions)),
             generations: topology.generations, failovers: failovers)
         try reader.laterSections(of: &state)
-        guard state.contentLevel <= max(level, .oldest) else {
-            throw reader.error("feature level", .malformed("the state needs a higher one"))
-        }
         return state
     }
 }

@@ -19,6 +19,19 @@ extension ClusterState: WireCodable {
         self = try Self.sections(from: &reader)
     }
 
+    /// The feature level that a snapshot names, without reading the rest of it. Nil if the snapshot
+    /// is damaged, or has a later format.
+    package static func level(ofSnapshot bytes: [UInt8]) -> FeatureLevel? {
+        guard let first = bytes.first, first <= format else { return nil }
+        guard first == format else { return FeatureLevel.unnamed }
+        return try? WireReader.read(bytes) { (reader) throws(WireError) -> FeatureLevel in
+            _ = try reader.uint8("state format")
+            let level: FeatureLevel = try reader.value()
+            reader.skipRest()
+            return level
+        }
+    }
+
     /// 64 bits of FNV-1a over the encoded state without processes and sessions: equal revisions
     /// must have equal hashes everywhere.
     package var hash64: UInt64 {

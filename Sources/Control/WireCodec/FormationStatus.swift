@@ -1,8 +1,7 @@
 package import EmberCluster
 
 // FormationStatus  stage u8, u64 digest, varint founders, varint replicas, bool is founder,
-//                  bool is closed by file, bool has leader, optional attempt. The kind of
-//                  its message says the keyspace, so older nodes hear no founder of databases
+//                  bool is closed by file, bool has leader, optional attempt, keyspace u8
 // Enrollment       0 granted, or 1 and an error
 
 /// Nodes and founders exchange this status while they form a cluster (DESIGN D18).
@@ -67,6 +66,7 @@ extension FormationStatus: WireCodable {
         writer.bool(isClosedByFile)
         writer.bool(hasLeader)
         writer.optional(promise)
+        writer.uint8(keyspace.rawValue)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -79,16 +79,7 @@ extension FormationStatus: WireCodable {
         isClosedByFile = try reader.bool("is closed by file")
         hasLeader = try reader.bool("has leader")
         promise = try reader.optional("promise")
-    }
-}
-
-extension FormationStatus {
-    /// The kind of a request or a reply that has this status.
-    var messageKind: UInt8 { keyspace == .databases ? 49 : 38 }
-
-    init(kind: UInt8, from reader: inout WireReader) throws(WireError) {
-        try self.init(from: &reader)
-        if kind != messageKind { keyspace = .databases }
+        keyspace = try reader.choice("keyspace")
     }
 }
 

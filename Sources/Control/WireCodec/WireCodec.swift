@@ -47,6 +47,15 @@ extension WireCodable {
         return bytes
     }
 
+    /// Decodes the message of a peer. Bytes behind the value are the fields of a later version.
+    package init(message bytes: [UInt8]) throws(WireError) {
+        self = try WireReader.read(bytes) { (reader) throws(WireError) in
+            let value = try Self(from: &reader)
+            reader.skipRest()
+            return value
+        }
+    }
+
     /// Decodes a value that fills the bytes exactly.
     package init(wireBytes bytes: [UInt8]) throws(WireError) {
         self = try WireReader.read(bytes) { (reader) throws(WireError) in

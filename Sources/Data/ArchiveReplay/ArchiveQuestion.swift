@@ -102,19 +102,3 @@ extension ArchiveAnswer: WireCodable {
         }
     }
 }
-
-extension ArchiveQuestion {
-    /// Its form on the bus.
-    package var bytes: [UInt8] { wireBytes }
-
-    /// Nil for other bytes.
-    package init?(bytes: [UInt8]) { try? self.init(wireBytes: bytes) }
-}
-
-extension ArchiveAnswer {
-    /// Its form on the bus.
-    package var bytes: [UInt8] { wireBytes }
-
-    /// Nil for other bytes.
-    package init?(bytes: [UInt8]) { try? self.init(wireBytes: bytes) }
-}

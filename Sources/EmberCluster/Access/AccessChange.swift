@@ -38,17 +38,15 @@ public struct AccessState: Hashable, Sendable {
     }
 
     /// Makes all of the change, or none of it.
-    mutating func apply(_ change: AccessChange, _ index: Revision, level: FeatureLevel)
-        -> ApplyOutcome
-    {
+    mutating func apply(_ change: AccessChange, _ index: Revision) -> ApplyOutcome {
         var next = self
         do throws(ClusterError) {
             switch change {
-            case .putUsers(let users): for user in users { try next.put(user, index, level) }
+            case .putUsers(let users): for user in users { try next.put(user, index) }
             case .removeUsers(let names): try next.removeUsers(Set(names))
             case .addToken(let token): try next.add(token, index)
             case .removeToken(let name, let revision): try next.removeToken(name, revision)
-            case .restore(let users, let tokens): try next.restore(users, tokens, index, level)
+            case .restore(let users, let tokens): try next.restore(users, tokens, index)
             }
         } catch {
             return .refused(error)
@@ -59,20 +57,13 @@ public struct AccessState: Hashable, Sendable {
         return .changed
     }
 
-    private mutating func put(_ user: User, _ index: Revision, _ level: FeatureLevel)
-        throws(ClusterError)
-    {
+    private mutating func put(_ user: User, _ index: Revision) throws(ClusterError) {
         if let refusal = user.refusal { throw refusal }
         let known = users[user.name]
         var new = user
         new.revision = known?.revision ?? 0
         // Tools send the same change to every node at once.
-        var compared = new
-        // Level 6 takes equivalent texts for the same rules.
-        if level < .seventh, let known, known.rules == new.rules {
-            compared.rules = known.rules
-        }
-        if compared == known { return }
+        if new == known { return }
         guard user.revision == new.revision else {
             throw .preconditionFailed(expected: user.revision, actual: new.revision)
         }
@@ -113,11 +104,11 @@ public struct AccessState: Hashable, Sendable {
     }
 
     private mutating func restore(
-        _ kept: [User], _ keptTokens: [Token], _ index: Revision, _ level: FeatureLevel
+        _ kept: [User], _ keptTokens: [Token], _ index: Revision
     ) throws(ClusterError) {
         for var user in kept {
             user.revision = users[user.name]?.revision ?? 0
-            try put(user, index, level)
+            try put(user, index)
         }
         for token in keptTokens {
             if tokens[token.name]?.hash != token.hash { tokens[token.name] = nil }

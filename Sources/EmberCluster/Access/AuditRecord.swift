@@ -91,20 +91,18 @@ public struct AuditLog: Hashable, Sendable {
 
     /// Adds records that a node has collected. A node may send a batch again when it has not heard
     /// what became of it.
-    mutating func apply(_ batch: [AuditRecord], _ index: Revision, level: FeatureLevel)
-        -> ApplyOutcome
-    {
+    mutating func apply(_ batch: [AuditRecord], _ index: Revision) -> ApplyOutcome {
         guard var last = batch.last else { return .unchanged }
         for known in last.kind == .change ? changes : refusals {
             last.id = known.id
             last.revision = known.revision
             if known == last { return .unchanged }
         }
-        append(batch, index, level: level)
+        append(batch, index)
         return .changed
     }
 
-    mutating func append(_ records: [AuditRecord], _ index: Revision, level: FeatureLevel) {
+    mutating func append(_ records: [AuditRecord], _ index: Revision) {
         for var record in records {
             record.id = max(changes.last?.id ?? 0, refusals.last?.id ?? 0) + 1
             record.revision = index
@@ -113,18 +111,15 @@ public struct AuditLog: Hashable, Sendable {
             case .refusal: refusals[record.id] = record
             }
         }
-        let isFair = level >= .seventh
-        changes.trim(to: Self.changeLimit, fairly: isFair)
-        refusals.trim(to: Self.refusalLimit, fairly: isFair)
+        changes.trim(to: Self.changeLimit)
+        refusals.trim(to: Self.refusalLimit)
     }
 }
 
 extension OrderedTable<AuditRecord> {
-    /// - Parameter fairly: False drops the oldest records, as feature level 6 does.
-    fileprivate mutating func trim(to limit: Int, fairly: Bool) {
+    fileprivate mutating func trim(to limit: Int) {
         guard count > limit else { return }
-        let positions = fairly ? elements.surplus(over: limit) : Array(0..<count - limit)
-        let dropped = Set(positions.map { elements[$0].id })
+        let dropped = Set(elements.surplus(over: limit).map { elements[$0].id })
         removeAll { dropped.contains($0.id) }
     }
 }

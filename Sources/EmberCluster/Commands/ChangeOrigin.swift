@@ -73,11 +73,11 @@ extension ClusterState {
         switch outcome {
         case .refused: return
         case .unchanged: break
-        case .changed: audit.append([origin.record], index, level: featureLevel)
+        case .changed: audit.append([origin.record], index)
         // An entry that finds an older job changes nothing.
         case .job(let id):
             if jobs[id]?.revision == index {
-                audit.append([origin.record], index, level: featureLevel)
+                audit.append([origin.record], index)
             }
         }
         guard let key = origin.key else { return }

@@ -69,15 +69,11 @@ public enum ClusterCommand: Hashable, Sendable {
     case obstructJob(JobID, [JobObstacle])
     /// The first entry of a cluster of one: its founder, with an empty shard.
     ///
-    /// From ``FeatureLevel/seventh`` on, `lease` is the first ``ClusterSettings/leaseLength``; nil
-    /// for the default.
+    /// `lease` is the first ``ClusterSettings/leaseLength``; nil for the default.
     case found(founder: NodeID, address: NodeAddress, at: FeatureLevel, lease: Duration? = nil)
     /// Every member's binary knows the level. Refused if a node was admitted after `seen`, because
     /// nobody has asked it.
-    ///
-    /// With the rise to ``FeatureLevel/seventh``, `lease` is the first
-    /// ``ClusterSettings/leaseLength``. It must be the longest that a member has as its own.
-    case raiseLevel(FeatureLevel, seen: Revision, lease: Duration? = nil)
+    case raiseLevel(FeatureLevel, seen: Revision)
     /// The node becomes a replica of the shard. Refused if the shard has another epoch by then.
     case replicate(NodeID, ShardID, expecting: ShardEpoch?)
     /// The primary that was set at `primarySince` says whose data is complete; ascending.

@@ -64,7 +64,7 @@ extension ClusterState {
             let outcome = make(change, at: index)
             note(origin, outcome, index)
             return outcome
-        case .audit(let records): return audit.apply(records, index, level: featureLevel)
+        case .audit(let records): return audit.apply(records, index)
         case .admitNode(let admission): return admit(admission, index)
         case .withdrawNode(let id, let nonce): return withdraw(id, nonce, index)
         case .arriveNode(let id, let nonce): return arrive(id, nonce)
@@ -73,11 +73,10 @@ extension ClusterState {
         case .found(let founder, let address, let level, let lease):
             guard nodes.isEmpty else { return .unchanged }
             featureLevel = level
-            beginLeases(of: lease)
+            settings.leaseLength = lease
             let shard = ShardID(madeAt: index, in: id)
             return form(ClusterNode(id: founder, address: address, shard: shard), index)
-        case .raiseLevel(let level, let seen, let lease):
-            return raise(to: level, seen: seen, lease: lease, index)
+        case .raiseLevel(let level, let seen): return raise(to: level, seen: seen, index)
         case .expireLeases(let revision): return expireLeases(before: revision)
         case .replicate(let node, let shard, let epoch):
             return replicate(node, shard, expecting: epoch, index)
@@ -96,7 +95,7 @@ extension ClusterState {
         case .changeArchive(let change): return changeArchive(change, index)
         case .openSlot(let job): return openSlot(by: job, index)
         case .closeSlot(let closing): return closeSlot(closing, index)
-        case .changeAccess(let change): return access.apply(change, index, level: featureLevel)
+        case .changeAccess(let change): return access.apply(change, index)
         }
     }
 
@@ -104,6 +103,7 @@ extension ClusterState {
 
     private mutating func form(_ founder: ClusterNode, _ index: Revision) -> ApplyOutcome {
         guard nodes.isEmpty else { return .unchanged }
+        settings.leaseLength = settings.leaseLength ?? ClusterSettings.defaultLeaseLength
         insert(founder, raftID: Self.founderRaftID, index)
         return .changed
     }

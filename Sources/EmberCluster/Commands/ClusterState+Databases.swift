@@ -15,8 +15,7 @@ extension ClusterState {
     package func refusal(ofChoosing keyspace: KeyspaceKind) -> ClusterError? {
         guard keyspace != settings.keyspace else { return nil }
         guard !hasHadSlots else { return .fixedKeyspace(settings.keyspace) }
-        let entry = ClusterCommand.formation(.layOutDatabases([]))
-        return permits(entry) ? automation.spec?.refusalInDatabases : .needs(entry.level)
+        return automation.spec?.refusalInDatabases
     }
 
     /// Makes one shard of the members, and chooses the keyspace together with its slots.

@@ -35,11 +35,11 @@ extension ClusterState {
     /// slots, so no crash leaves a formed cluster without it. The spec has no number of shards, so
     /// it contradicts no move of slots.
     ///
-    /// - Returns: Nil if the cluster has slots, has or had a spec, or is below the level of one.
+    /// - Returns: Nil if the cluster has slots, or has or had a spec.
     package func firstSpec(replicasPerShard: Int) -> ClusterCommand? {
         let spec = ClusterSpec(replicasPerShard: replicasPerShard)
         let entry = ClusterCommand.automate(.specify(spec))
-        guard slots.assignedCount == 0, !automation.hasHadSpec, permits(entry) else { return nil }
+        guard slots.assignedCount == 0, !automation.hasHadSpec else { return nil }
         // An operator's spec may be on its way into the log.
         return entry.expecting(Precondition(cluster: id, subject: .topology, revisions: [revision]))
     }

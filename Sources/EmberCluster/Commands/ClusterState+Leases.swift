@@ -14,7 +14,7 @@ package struct FormerLease: Hashable, Sendable {
 }
 
 extension ClusterSettings {
-    /// No primary holds a longer lease. Nil below ``FeatureLevel/seventh``.
+    /// No primary holds a longer lease. Nil before the first entry of the log.
     package var longestLease: Duration? { formerLease?.length ?? leaseLength }
 
     /// Keeps the bound for the leases that were granted under the settings before.
@@ -25,19 +25,7 @@ extension ClusterSettings {
     }
 }
 
-extension FeatureLevel {
-    /// The length of leases as a log of this level holds it; nil where each node has its own.
-    package func loggedLease(_ length: Duration?) -> Duration? { self >= .seventh ? length : nil }
-}
-
 extension ClusterState {
-    /// The log takes the length over from the nodes when the cluster reaches the level for that.
-    mutating func beginLeases(of length: Duration?) {
-        guard settings.leaseLength == nil else { return }
-        settings.leaseLength = featureLevel.loggedLease(
-            length ?? ClusterSettings.defaultLeaseLength)
-    }
-
     mutating func expireLeases(before revision: Revision) -> ApplyOutcome {
         guard settings.formerLease?.revision == revision else { return .unchanged }
         settings.formerLease = nil

@@ -1,15 +1,12 @@
 // The log's decisions about the feature level (DESIGN D14).
 
 extension ClusterState {
-    mutating func raise(
-        to level: FeatureLevel, seen: Revision, lease: Duration?, _ index: Revision
-    ) -> ApplyOutcome {
+    mutating func raise(to level: FeatureLevel, seen: Revision, _ index: Revision) -> ApplyOutcome {
         guard level > featureLevel else { return .unchanged }
         guard nodes.allSatisfy({ $0.raftID <= seen }) else {
             return .refused(.notReady("a node was admitted while the others were asked"))
         }
         featureLevel = level
-        beginLeases(of: lease)
         // Nodes outside the Raft group fetch entries when the revision moves.
         revision = index
         return .changed

@@ -39,7 +39,7 @@ public struct ProposalStamp: Hashable, Sendable {
     public let since: Revision
 
     /// When the leader has appended the entry, in milliseconds since 1970. Only events use it. Nil
-    /// in a proposal, and below ``FeatureLevel/seventh``.
+    /// in a proposal.
     package var time: Int64?
 
     /// Creates the stamp for ``ClusterCommand/once(_:_:)``. Send the same stamp with every

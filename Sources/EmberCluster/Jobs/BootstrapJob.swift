@@ -7,11 +7,11 @@ public struct BootstrapManifest: Hashable, Sendable {
     public let replicasPerShard: Int
 
     /// Whether a cluster that has never had a spec gets one with its slots: the defaults, and
-    /// ``replicasPerShard``. It needs feature level 7.
+    /// ``replicasPerShard``.
     public let writesSpec: Bool
 
     /// With ``KeyspaceKind/databases`` there is one shard, and the nodes beyond its members are
-    /// spares. That needs feature level 7.
+    /// spares.
     public let keyspace: KeyspaceKind
 
     /// More nodes than this are better added one by one. 1,000 is the practical size of a Redis
@@ -176,7 +176,7 @@ extension BootstrapManifest {
 }
 
 extension BootstrapManifest: JobOrder {
-    package var level: FeatureLevel { writesSpec || keyspace == .databases ? .seventh : .sixth }
+    package var level: FeatureLevel { .seventh }
     package var requiredRole: AccessRole { .operator }
     package var outlivesCluster: Bool { true }
 
@@ -192,7 +192,7 @@ extension BootstrapManifest: JobOrder {
 }
 
 extension JoinTarget: JobOrder {
-    package var level: FeatureLevel { replicaOf == nil ? .sixth : .seventh }
+    package var level: FeatureLevel { .seventh }
     package var requiredRole: AccessRole { .operator }
     package var outlivesCluster: Bool { replicaOf == nil }
 

@@ -25,7 +25,7 @@ public struct FailoverOrder: Hashable, Sendable {
 }
 
 extension FailoverOrder: JobOrder {
-    package var level: FeatureLevel { .sixth }
+    package var level: FeatureLevel { .seventh }
     package var requiredRole: AccessRole { .operator }
 
     /// Why nobody can try to give the shard another primary.

@@ -199,7 +199,7 @@ extension ImportOrder.Source: CustomStringConvertible {
 }
 
 extension ImportOrder: JobOrder {
-    package var level: FeatureLevel { sentinels == nil ? .sixth : .seventh }
+    package var level: FeatureLevel { .seventh }
     package var requiredRole: AccessRole { .admin }
 
     package func refusal(in state: ClusterState) -> ClusterError? {
@@ -221,7 +221,7 @@ public enum ImportUpdate: Hashable, Sendable {
 
 extension ImportUpdate: JobUpdate {
     package var name: String { if case .count = self { "count_keys" } else { "steer_import" } }
-    package var level: FeatureLevel { .sixth }
+    package var level: FeatureLevel { .seventh }
     package var requiredRole: AccessRole { if case .count = self { .operator } else { .admin } }
     package var auditFields: AuditFields? { nil }
 

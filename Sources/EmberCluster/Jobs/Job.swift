@@ -138,9 +138,6 @@ extension Job {
     /// The ``createdBy`` of the planner's steps.
     package static let autopilot = "autopilot"
 
-    /// Whether its purpose is a step of the planner.
-    var hasStepPurpose: Bool { if case .step? = purpose { true } else { false } }
-
     /// Whether a client has asked for it, and no node by itself.
     package var isOfClient: Bool { createdBy.hasPrefix("rest:") || createdBy.hasPrefix("resp:") }
 

@@ -110,7 +110,7 @@ extension Job.Kind {
 }
 
 extension KeyJobOrder: JobOrder {
-    package var level: FeatureLevel { database == nil ? .sixth : .seventh }
+    package var level: FeatureLevel { .seventh }
     package var requiredRole: AccessRole { .admin }
 
     /// The pattern comes last, because the audit cuts long texts.
@@ -277,7 +277,7 @@ package struct KeyJobPreview: Hashable, Sendable {
 
 extension KeyJobStep: JobUpdate {
     package var name: String { "steer_key_job" }
-    package var level: FeatureLevel { .sixth }
+    package var level: FeatureLevel { .seventh }
     /// An operator may stop a key job, but only an admin lets it delete keys.
     package var requiredRole: AccessRole { self == .pause(true) ? .operator : .admin }
 

@@ -134,7 +134,7 @@ extension MigrationPlan {
 }
 
 extension MigrationPlan: JobOrder {
-    package var level: FeatureLevel { .sixth }
+    package var level: FeatureLevel { .seventh }
     package var requiredRole: AccessRole { .operator }
 
     package func refusal(in state: ClusterState) -> ClusterError? {
@@ -177,7 +177,7 @@ extension MigrationPlan: JobOrder {
 
 extension MigrationOptionsChange: JobUpdate {
     package var name: String { "steer_migration" }
-    package var level: FeatureLevel { .sixth }
+    package var level: FeatureLevel { .seventh }
     package var requiredRole: AccessRole { .operator }
 
     package var auditFields: AuditFields? {

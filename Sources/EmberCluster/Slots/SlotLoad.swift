@@ -59,7 +59,7 @@ package enum SlotMeasure: String, Hashable, Sendable, CaseIterable {
     case memory
     /// Bytes that clients send and receive.
     case traffic
-    /// Nanoseconds per second that the commands take on the primary. Older nodes do not answer.
+    /// Nanoseconds per second that the commands take on the primary.
     case cpu
 
     /// 0 for ``cpu``, which only ``PrimaryQuestion/weights(_:)`` reports.

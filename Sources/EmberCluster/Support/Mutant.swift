@@ -162,7 +162,6 @@ public enum Mutant: String, CaseIterable, Sendable {
     case formerLeaseForgotten = "D5-former-lease-forgotten"
     case formerLeaseExpiredEarly = "D5-former-lease-expired-early"
     case renewalShortensLease = "D5-renewal-shortens-lease"
-    case peerLeaseLengthIgnored = "D5-peer-lease-length-ignored"
 
     // Forming by itself.
     case silentFounderIgnored = "D18-silent-founder-ignored"

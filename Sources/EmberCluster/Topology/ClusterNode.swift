@@ -59,8 +59,8 @@ public struct ClusterNode: Identifiable, Hashable, Sendable {
     /// The machine that it runs on: its ``hostLabel``, or else the host that it announces.
     public var host: String { hostLabel.isEmpty ? address.host : hostLabel }
 
-    /// Whether it has a ``hostLabel`` or ``sentinelPorts``, or is leaving. Each needs level 7.
-    package var hasNewFields: Bool { !hostLabel.isEmpty || isLeaving || sentinelPorts != .closed }
+    /// Whether it has a ``hostLabel`` or ``sentinelPorts``, or is leaving.
+    package var hasExtraFields: Bool { !hostLabel.isEmpty || isLeaving || sentinelPorts != .closed }
 
     /// Its address for a client that speaks TLS, or for one that does not. A node that has only the
     /// other kind of port is named by that one.

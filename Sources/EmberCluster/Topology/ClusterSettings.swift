@@ -40,7 +40,7 @@ public struct ClusterSettings: Hashable, Sendable {
     public var lagMax = Duration.seconds(10)
     /// How long a primary serves after it has asked for its lease (DESIGN D5). Higher: a failover
     /// without proof of death waits as much longer. Lower than three election timeouts: the loss of
-    /// the leader stops writes. Nil below ``FeatureLevel/seventh``, where each node has its own.
+    /// the leader stops writes. Nil before the first entry of the log.
     public var leaseLength: Duration?
     /// Set from a lowering of ``leaseLength`` until the longer leases have ended.
     package var formerLease: FormerLease?
@@ -84,7 +84,7 @@ extension ClusterSetting {
         // Its length belongs to the network of a cluster, not to its data.
         ClusterSetting(
             8, "lease_ms", .milliseconds(\.leaseLength, ClusterSettings.leaseLengthRange),
-            redis: "cluster-node-timeout", level: .seventh, isRestored: false),
+            redis: "cluster-node-timeout", isRestored: false),
         ClusterSetting(
             4, "replica_migration", .flag(\.migratesReplicas),
             redis: "cluster-allow-replica-migration"),
@@ -94,17 +94,16 @@ extension ClusterSetting {
             redis: "cluster-migration-barrier"),
         // These two belong to the location of a cluster, not to its data.
         ClusterSetting(
-            9, "continuous_archive", .flag(\.archivesContinuously), level: .seventh,
-            isRestored: false),
+            9, "continuous_archive", .flag(\.archivesContinuously), isRestored: false),
         ClusterSetting(
             10, "archive_window_ms", .milliseconds(\.archiveWindow, 1_000...35 * 86_400_000),
-            level: .seventh, isRestored: false),
+            isRestored: false),
         // A restore goes into a cluster of either keyspace.
         ClusterSetting(
-            11, "keyspace", .choice(\.keyspace), level: .seventh, isRestored: false,
+            11, "keyspace", .choice(\.keyspace), isRestored: false,
             isResettable: false),
         ClusterSetting(
-            12, "databases", .number(\.databaseCount, 1...1_024), level: .seventh,
-            isRestored: false, isResettable: false),
+            12, "databases", .number(\.databaseCount, 1...1_024), isRestored: false,
+            isResettable: false),
     ]
 }

@@ -4,7 +4,7 @@
 /// binaries cannot read, so nothing above it is written. It rises when every member's binary knows
 /// the next one, and never falls. Until it rises, each member can return to its older binary.
 public struct FeatureLevel: Hashable, Comparable, Sendable {
-    /// Levels are ordered by it. Those below 6 came before the first release.
+    /// Levels are ordered by it. Those below ``oldest`` were never released.
     public let number: Int
     /// The first release that knows this level, as `ember-node --version` prints it.
     public let release: String
@@ -19,40 +19,30 @@ public struct FeatureLevel: Hashable, Comparable, Sendable {
         self.release = release
     }
 
-    /// The formats of 0.6.0.
-    public static let sixth = FeatureLevel(number: 6, release: "0.6.0")
-
-    /// The formats that are new in 0.7.0. The changelog names what needs them.
+    /// The formats of 0.7.0.
     public static let seventh = FeatureLevel(number: 7, release: "0.7.0")
 
     /// The levels that this version knows, ascending.
-    public static let all = [sixth, seventh]
+    public static let all = [seventh]
 
     /// The first of ``all``. No node runs in a cluster below it.
-    public static let oldest = sixth
+    public static let oldest = seventh
 
     /// The last of ``all``.
     public static let highest = seventh
 
-    /// The level of a log, a snapshot or a peer that names none.
+    /// The level of an outdated file that names none. It is only used to refuse the file.
     package static let unnamed = FeatureLevel(number: 1, release: "0.1.0")
 
     /// Why this version cannot run in a cluster of this level, and what the operator can do.
     package var refusal: String {
-        let oldest = "ember-node \(Self.oldest.release)"
-        let restore = "make a backup with \(oldest), and restore it into a new cluster"
-        if self == .unnamed {
-            // A higher level would not help: the old entries stay in the log.
-            return "the cluster's log began at feature level 1, which this version cannot read; "
-                + restore
+        guard self < .oldest else {
+            return "the cluster has feature level \(number), which this version does not know; "
+                + "start ember-node \(release) or later"
         }
-        let remedy =
-            self < .oldest
-            ? "run \(oldest) on all nodes and raise the level with 'emberctl upgrade finalize', or "
-                + restore
-            : "start ember-node \(release) or later"
-        return "the cluster has feature level \(number), which this version does not know; "
-            + remedy
+        return "the data has the outdated format of feature level \(number), and this version "
+            + "needs level \(Self.oldest.number) or higher; start the version that wrote it, and "
+            + "copy the keys into a new cluster with 'emberctl import'"
     }
 
     public static func < (left: FeatureLevel, right: FeatureLevel) -> Bool {

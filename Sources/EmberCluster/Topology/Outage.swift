@@ -7,8 +7,7 @@ public struct Outage: Identifiable, Hashable, Sendable {
         case unserved = 0
         /// The disk of the primary is full, so clients can only read.
         case diskFull = 1
-        /// The keys fill the memory of the primary, so it refuses writes that need more. Needs
-        /// feature level 7.
+        /// The keys fill the memory of the primary, so it refuses writes that need more.
         case memoryFull = 2
 
         /// Nil if clients cannot even read.

@@ -46,8 +46,8 @@ public struct NodeDescription: Hashable, Sendable {
     /// The new ``ClusterNode/sentinelPorts``.
     public var sentinelPorts: SentinelPorts?
 
-    /// Whether it has a field that needs level 7.
-    package var hasNewFields: Bool { host != nil || isLeaving != nil || sentinelPorts != nil }
+    /// Whether it has a field of the optional end of its wire form.
+    package var hasExtraFields: Bool { host != nil || isLeaving != nil || sentinelPorts != nil }
 
     /// Creates the change for ``ClusterCommand/describeNode(_:_:)``.
     public init(promotion: PromotionRule? = nil, zone: String? = nil) {

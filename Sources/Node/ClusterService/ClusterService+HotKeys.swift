@@ -6,9 +6,9 @@ package import ClusterEngine
 import Keyspace
 
 /// The commands of clients during a measurement, for each second.
-package struct KeyRates: Sendable {
+package struct KeyRates: Equatable, Sendable {
     /// A key that commands have named. Its rates are estimates.
-    package struct Key: Sendable {
+    package struct Key: Equatable, Sendable {
         package let name: KeyName
         package let slot: HashSlot
         package fileprivate(set) var reads: Double
@@ -25,6 +25,8 @@ package struct KeyRates: Sendable {
     /// The most keys that a client may ask for. Each node reports so many, so that sums over
     /// replicas lack few parts. A sampler keeps a few more.
     package static let keyLimit = 100
+    /// How long a measurement may take. It must end before common proxies time out.
+    package static let windowRange = Duration.milliseconds(10)...Duration.seconds(60)
 
     /// All commands on keys.
     package fileprivate(set) var commands: Double

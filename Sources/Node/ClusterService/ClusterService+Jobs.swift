@@ -38,12 +38,8 @@ extension ClusterService {
         _ manifest: BootstrapManifest, createdBy: String, idempotencyKey: String?
     ) async throws(ClusterError) -> Job {
         try Self.check(manifestNodes: manifest.nodes)
-        // A node that has just started may not know its level yet.
-        var state = view.state
-        if manifest.level > state.featureLevel { state = try await stableState() }
         return try await start(
-            .bootstrap(state.effective(manifest)), createdBy: createdBy,
-            idempotencyKey: idempotencyKey)
+            .bootstrap(manifest), createdBy: createdBy, idempotencyKey: idempotencyKey)
     }
 
     /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` for no node, too many, or the
@@ -214,19 +210,6 @@ extension ClusterService {
 }
 
 extension ClusterState {
-    /// Whether the cluster's level allows a spec.
-    var permitsSpec: Bool { permits(.automate(.specify(nil))) }
-
-    /// The manifest without its spec if the cluster cannot have one, or was formed by the same
-    /// nodes without one. So a script can repeat its bootstrap after an upgrade.
-    func effective(_ manifest: BootstrapManifest) -> BootstrapManifest {
-        let plain = BootstrapManifest(
-            nodes: manifest.nodes,
-            replicasPerShard: manifest.replicasPerShard, keyspace: manifest.keyspace)
-        let isRepeated = jobs.contains { $0.formsCluster && $0.kind == .bootstrap(plain) }
-        return permitsSpec && !isRepeated ? manifest : plain
-    }
-
     /// The job itself, or the bootstrap of the same nodes, in whatever order they are named.
     fileprivate func job(standingFor job: Job) -> Job? {
         if let same = jobs[job.id] { return same }

@@ -28,9 +28,9 @@ package struct KeyName: Hashable, Sendable {
 }
 
 /// A key that a scan has found.
-package struct ListedKey: Sendable {
+package struct ListedKey: Equatable, Sendable {
     /// A page must fit into a reply of another node, whatever its last key is.
-    private static let nameByteLimit = 4 << 10
+    static let nameByteLimit = 4 << 10
 
     package let name: KeyName
     package let slot: HashSlot
@@ -55,7 +55,16 @@ package struct ListedKey: Sendable {
 }
 
 /// Some keys of a scan.
-package struct KeyPage: Sendable {
+package struct KeyPage: Equatable, Sendable {
+    /// A page visits so many keys at most, which takes a node some tens of milliseconds.
+    package static let visitLimit = 100_000
+    /// The keys that another node returns at a time. No page of the API has more.
+    package static let keyLimit = 1_000
+    /// Bytes of the names in a page. The client's JSON can take six times as many.
+    package static let byteLimit = 256 << 10
+    /// Bytes of the pattern of a scan, which is sent to each primary.
+    package static let patternByteLimit = 4 << 10
+
     package var keys: [ListedKey]
     /// The position of the next key; nil when the scan is complete.
     package var cursor: ScanCursor?

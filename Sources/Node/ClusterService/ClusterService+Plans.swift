@@ -56,8 +56,6 @@ package struct ChangePlan: Hashable, Sendable {
         /// So many shards would have two members in one zone.
         case sharesZones(shardCount: Int)
         case everySlotIsAssigned
-        /// The level of the new cluster is too low for the spec of its bootstrap.
-        case getsNoSpec
         case removesThisNode
         case nodeIsAbsent
         case ownsSlotsAlready(ShardID)
@@ -171,7 +169,7 @@ extension ClusterService {
         _ manifest: BootstrapManifest, zones: [JoinTarget: String] = [:], idempotencyKey: String?,
         in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
-        var plan = try plan(.bootstrap(view.state.effective(manifest)), idempotencyKey, in: view)
+        var plan = try plan(.bootstrap(manifest), idempotencyKey, in: view)
         let newNodes = manifest.nodes.filter { view.state.member(at: $0) == nil }
         plan.steps = newNodes.map(ChangePlan.Step.addNode)
         let silent = newNodes.filter { zones[$0] == nil }
@@ -284,11 +282,9 @@ extension ClusterService {
 }
 
 extension ChangePlan {
-    /// Adds the step of the first spec, or says why the cluster gets none.
+    /// Adds the step of the first spec, if the cluster gets one.
     fileprivate mutating func addSpec(of manifest: BootstrapManifest, in state: ClusterState) {
-        guard manifest.writesSpec else { return }
-        guard state.permitsSpec else { return warnings.append(.getsNoSpec) }
-        guard state.effective(manifest).writesSpec,
+        guard manifest.writesSpec,
             let entry = state.firstSpec(replicasPerShard: manifest.replicasPerShard)
         else { return }
         steps.append(.change(ChangeSummary(entry.action, in: state.id)))

@@ -4,12 +4,12 @@
 package import ClusterEngine
 package import EmberCluster
 import GossipProtocol
+import WireCodec
 
 /// What a node needs to ask and to answer others, from when its ports are open until it stops.
 struct Responder: Sendable {
-    let codec: any QuestionCodec
     let usage: NodeUsage.Source
-    let reply: ClusterService.ForwardHandler
+    let reply: @Sendable (ServiceRequest) async -> Result<ServiceReply, ClusterError>
 }
 
 extension ClusterService {
@@ -27,7 +27,7 @@ extension ClusterService {
     /// - Throws: ``ClusterError/unknownNode(_:)``; ``ClusterError/overloaded`` or
     ///   ``ClusterError/notReady(_:)`` of either node.
     package func forward(
-        _ request: ForwardedRequest, within timeout: Duration
+        _ request: ServiceRequest, within timeout: Duration
     ) async throws(ClusterError) -> ForwardOutcome {
         guard
             case .forwarded(let outcome) = try await control.call(
@@ -38,14 +38,24 @@ extension ClusterService {
 
     /// Asks a member, which may be this node. Nil if another one gives no answer in time.
     ///
-    /// - Throws: Why this node cannot answer or ask, and what the codec throws.
+    /// - Throws: Why this node cannot answer or ask, and ``ClusterError/slowPattern``.
     func ask(_ question: NodeQuestion, of node: NodeID) async throws(ClusterError) -> NodeAnswer? {
         guard node != view.selfID else { return try await answer(question) }
-        let codec = try published.responder.codec
-        let request = codec.request(for: question, to: node)
-        guard case .answered(let reply)? = try? await forward(request, within: question.timeout)
-        else { return nil }
-        return try codec.answer(in: reply, to: question)
+        // A node that is starting or stopping asks nobody.
+        _ = try published.responder
+        let bytes = question.wireBytes
+        guard bytes.count <= ServiceRequest.questionByteLimit else {
+            throw .unsupported("the request is too large to be sent to another node")
+        }
+        do throws(ClusterError) {
+            let outcome = try await forward(.question(bytes, to: node), within: question.timeout)
+            guard case .answered(.answer(let answer)) = outcome else { return nil }
+            return try? NodeAnswer(message: answer)
+        } catch {
+            // Only here is the question at fault, so that asking again is of no use.
+            if error == ClusterError.slowPattern { throw error }
+            return nil
+        }
     }
 
     /// Asks several members side by side. One that does not answer leaves a hole.
@@ -90,20 +100,31 @@ extension ClusterService {
     ///
     /// - Parameter answerClient: Gets the requests that are no questions.
     package func answerNodes(
-        in codec: any QuestionCodec, usage: @escaping NodeUsage.Source,
-        answerClient: @escaping ForwardHandler
+        usage: @escaping NodeUsage.Source, answerClient: @escaping ForwardHandler
     ) {
         published.open(
-            Responder(codec: codec, usage: usage) { request in
-                guard let question = codec.question(in: request) else {
-                    return await answerClient(request)
+            Responder(usage: usage) { request in
+                switch request {
+                case .client(let request): return .success(.client(await answerClient(request)))
+                case .question(let bytes, _): return await reply(toQuestion: bytes)
                 }
-                let result: Result<NodeAnswer, ClusterError>
-                do throws(ClusterError) { result = .success(try await answer(question)) } catch {
-                    result = .failure(error)
-                }
-                return codec.reply(result, to: question, in: localReading.view)
             })
+    }
+
+    private func reply(toQuestion bytes: [UInt8]) async -> Result<ServiceReply, ClusterError> {
+        guard let question = try? NodeQuestion(message: bytes) else {
+            return .failure(.unsupported("this node cannot read the question"))
+        }
+        do throws(ClusterError) {
+            let encoded = try await answer(question).wireBytes
+            // The node that asks would close the stream.
+            guard encoded.count <= ServiceReply.answerByteLimit else {
+                return .failure(.unsupported("the answer is too large to be sent to another node"))
+            }
+            return .success(.answer(encoded))
+        } catch {
+            return .failure(error)
+        }
     }
 
     func answer(_ question: NodeQuestion) async throws(ClusterError) -> NodeAnswer {

@@ -3,7 +3,7 @@ package import KeyImport
 import RDBFormat
 
 /// How far an import is, for operators. Only the node that runs it knows more than ``keysCopied``.
-package struct ImportStatus: Sendable {
+package struct ImportStatus: Equatable, Sendable {
     /// Keys that this cluster has taken.
     package var keysCopied: Int
     package var keysTotal: Int?

@@ -34,7 +34,7 @@ package enum NodeQuestion: Hashable, Sendable {
 }
 
 /// The answer to a ``NodeQuestion``.
-package enum NodeAnswer: Sendable {
+package enum NodeAnswer: Equatable, Sendable {
     case usage(NodeUsage)
     case memory(NodeMemory)
     case boot(Boot)
@@ -45,40 +45,19 @@ package enum NodeAnswer: Sendable {
     case archive(ArchiveAnswer)
 }
 
-/// The form of questions and answers on the bus, where they travel like the requests of clients.
-package protocol QuestionCodec: Sendable {
-    func request(for question: NodeQuestion, to node: NodeID) -> ForwardedRequest
-
-    /// Nil for the request of a client.
-    func question(in request: ForwardedRequest) -> NodeQuestion?
-
-    /// - Parameter view: Of the node that answers.
-    func reply(
-        _ result: Result<NodeAnswer, ClusterError>, to question: NodeQuestion, in view: ClusterView
-    ) -> ForwardedReply
-
-    /// Nil if the node could not answer.
-    ///
-    /// - Throws: If the question is at fault, so that asking again is of no use.
-    func answer(
-        in reply: ForwardedReply, to question: NodeQuestion
-    ) throws(ClusterError) -> NodeAnswer?
-}
-
 /// The keys, the memory and the clients of one node.
-package struct NodeUsage: Sendable {
+package struct NodeUsage: Equatable, Sendable {
     /// Reads the memory, the commands and the clients, which only the host of the service knows.
     package typealias Source = @Sendable () -> NodeUsage
 
-    /// Of another node, only the bytes in use and the limit are known.
     package var memory = NodeMemory(byteCount: 0, limit: NodeMemory.Limit())
     /// Redis commands since the start of the process.
     package var commandCount: UInt64 = 0
-    /// Error replies since then, without redirects. Nil from an older release.
-    package var errorCount: UInt64?
+    /// Error replies since then, without redirects.
+    package var errorCount: UInt64 = 0
     /// Executions since then by their time: below 1,024 ns, and then below each further power of
-    /// two. Nil from an older release.
-    package var durationCounts: [UInt64]?
+    /// two.
+    package var durationCounts: [UInt64] = []
     package var clientCount = 0
     /// A replica counts its copies.
     package var keyCount = 0
@@ -89,7 +68,7 @@ package struct NodeUsage: Sendable {
 }
 
 /// A replica of a shard, as its primary sees it.
-package struct LinkedReplica: Sendable {
+package struct LinkedReplica: Equatable, Sendable {
     package let node: NodeID
     /// Nil without a link.
     package var status: ReplicationStatus.Replica?

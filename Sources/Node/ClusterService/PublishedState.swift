@@ -131,8 +131,8 @@ package final class PublishedState: Sendable {
     }
 
     /// Answers a question of another node, or the request of its client.
-    package func answer(_ request: ForwardedRequest) async -> Result<ForwardedReply, ClusterError> {
-        do { return .success(try await responder.reply(request)) } catch { return .failure(error) }
+    package func answer(_ request: ServiceRequest) async -> Result<ServiceReply, ClusterError> {
+        do { return try await responder.reply(request) } catch { return .failure(error) }
     }
 
     // MARK: Memory

@@ -50,7 +50,7 @@ package protocol NodePorts {
 
     /// Has the API answer the request on another thread, and reports that with
     /// ``ClusterEngine/served(_:for:at:)`` in a later turn.
-    func serve(_ request: ForwardedRequest, for origin: QueryOrigin)
+    func serve(_ request: ServiceRequest, for origin: QueryOrigin)
 
     /// Calls ``ClusterEngine/threadAnswered(_:)`` when the thread has got to this probe.
     func probe(_ thread: WatchedThread)

@@ -17,10 +17,10 @@ public struct ClusterConfigDocument: Codable, Hashable, Sendable {
         parameters = settings.parameters
     }
 
-    /// Requires the settings that every cluster has.
+    /// Requires the settings that every node has. It has no `lease_ms` before its first entry.
     public init(from decoder: any Decoder) throws {
         let members = try decoder.container(keyedBy: Member.self)
-        values = try members.settings { $0.level == .oldest }
+        values = try members.settings { $0.level == .oldest && ClusterSettings()[$0] != nil }
         parameters = try members.decodeIfPresent([String: String].self, forKey: .parameters)
     }
 

@@ -16,7 +16,7 @@ public struct FindingDocument: Codable, Hashable, Sendable {
     public var remedy: String
     /// Command lines that carry out the remedy, or show more of the cause.
     public var commands: [String]
-    /// Those of the commands that are requests to this API. Older releases lack it.
+    /// Those of the commands that are requests to this API.
     public var requests: [RemedyRequestDocument]?
 
     package init(

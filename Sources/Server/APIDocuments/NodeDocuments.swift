@@ -41,9 +41,9 @@ public struct NodeDocument: Codable, Hashable, Sendable {
     public var revision: UInt64
     /// Whether the operator wants it to vote: `auto`, `prefer` or `never`.
     public var voting: String
-    /// The machine that it runs on: its `--host-label`, or else `host`. Older releases lack it.
+    /// The machine that it runs on: its `--host-label`, or else `host`.
     public var host_label: String?
-    /// Whether the autopilot empties it, and gives it nothing. Older releases lack it.
+    /// Whether the autopilot empties it, and gives it nothing.
     public var is_leaving: Bool?
     /// The granted maintenance that covers it. Missing if there is none.
     public var maintenance_id: String?

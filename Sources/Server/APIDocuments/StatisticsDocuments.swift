@@ -36,10 +36,10 @@ public struct NodeUsageDocument: Codable, Hashable, Sendable {
     @Nullable public var memory_limit_bytes: Int?
     /// Redis commands that were answered since the process started.
     public var commands_total: UInt64
-    /// Error replies since then, without `MOVED` and `ASK`. Older releases lack it.
+    /// Error replies since then, without `MOVED` and `ASK`.
     public var errors_total: UInt64?
     /// Executions since then by their time. Item `i` counts those below 2^(10 + `i`) ns that no
-    /// earlier item counts. Older releases lack it.
+    /// earlier item counts.
     public var duration_counts: [UInt64]?
     /// Open connections of Redis clients.
     public var connected_clients: Int

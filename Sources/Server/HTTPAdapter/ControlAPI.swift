@@ -97,8 +97,7 @@ package final class ControlAPI: Sendable {
         let handlers = Self.handlers(service, settings, metrics)
         let rows = handlers.routes
         let router = handlers.router(of: rows)
-        service.answerNodes(
-            in: JSONQuestionCodec(), usage: usage, answerClient: handlers.forwarder.answer)
+        service.answerNodes(usage: usage, answerClient: handlers.forwarder.answer)
         metrics.http.expect(router.routes)
         metrics.add(sources)
         let policy = AccessPolicy(

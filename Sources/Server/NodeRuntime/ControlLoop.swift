@@ -364,7 +364,7 @@ extension ControlLoop: NodePorts {
         data.send(.query(question, of: slots, for: origin))
     }
 
-    func serve(_ request: ForwardedRequest, for origin: QueryOrigin) {
+    func serve(_ request: ServiceRequest, for origin: QueryOrigin) {
         let bound = NIOLoopBound(self, eventLoop: loop)
         let published = published
         Task {

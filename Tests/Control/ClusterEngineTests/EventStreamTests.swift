@@ -19,12 +19,12 @@ import Testing
         let cluster: VirtualCluster
         var published: [Int: PublishedState] = [:]
 
-        init(seed: UInt64, snapshotThreshold: UInt64 = 10_000, old: Set<Int> = []) {
+        init(seed: UInt64, snapshotThreshold: UInt64 = 10_000) {
             var settings = EngineSettings.brisk
             settings.keepsEvents = true
             settings.snapshotThreshold = snapshotThreshold
             settings.snapshotTail = 5
-            cluster = VirtualCluster.bootstrapped(9, seed: seed, settings: settings, old: old)
+            cluster = VirtualCluster.bootstrapped(9, seed: seed, settings: settings)
             #expect(cluster.convergeVoters(5, standbys: 2))
             cluster.onView = { [unowned self] view, node in
                 if let known = published[node] { return known.publish(view, at: cluster.now) }
@@ -119,22 +119,6 @@ import Testing
         let revision = watched.cluster.state(leader)?.automation.specRevision
         #expect(seen?.map(\.change) == [.specChanged(from: nil, to: revision)])
         #expect(seen == watched.events(of: leader, resumingAt: position))
-    }
-
-    @Test func `at level 6 a restarted node shows no event with the time of its restart`() throws {
-        let watched = Watched(seed: 3, old: Set(0..<9))
-        let node = watched.cluster.standbys[0]
-        let position = try #require(watched.journal(node).end.position)
-        try watched.change(rounds: 1)
-        watched.heal()
-        #expect(watched.events(of: node, resumingAt: position)?.count == 4)
-        watched.restart(node)
-        watched.cluster.run(for: .seconds(5))
-        #expect(watched.events(of: node, resumingAt: position) == nil)
-        let later = try #require(watched.journal(node).end.position)
-        try watched.change(rounds: 1)
-        watched.heal()
-        #expect(watched.events(of: node, resumingAt: later)?.count == 4)
     }
 
     @Test func `a node that gets a whole state has a gap, and goes on with the others`() throws {

@@ -3,8 +3,20 @@ import EmberCluster
 import RaftConsensus
 import Testing
 
+extension FeatureLevel {
+    /// The level of an imaginary next release.
+    fileprivate static let next = FeatureLevel(number: highest.number + 1, release: "next")
+}
+
 /// How the feature level rises, and what it keeps out (DESIGN D14).
 @Suite struct FeatureLevelTests {
+    /// Of a binary of the next release. The `old` nodes of a cluster run this release.
+    private var settings: EngineSettings {
+        var settings = EngineSettings.brisk
+        settings.featureLevels.append(.next)
+        return settings
+    }
+
     private func install(_ cluster: VirtualCluster, _ node: Int, isOld: Bool) {
         cluster.kill(node)
         if isOld { cluster.oldNodes.insert(node) } else { cluster.oldNodes.remove(node) }
@@ -23,34 +35,34 @@ import Testing
     private struct Surprise: Error { let answer: String }
 
     @Test func `a new cluster has its founder's highest level`() {
-        let cluster = VirtualCluster.bootstrapped(2, seed: 1)
-        #expect(cluster.state(0)?.featureLevel == .highest)
-        #expect(cluster.state(1)?.featureLevel == .highest)
+        let cluster = VirtualCluster.bootstrapped(2, seed: 1, settings: settings)
+        #expect(cluster.state(0)?.featureLevel == .next)
+        #expect(cluster.state(1)?.featureLevel == .next)
         cluster.run(for: .seconds(1))
-        #expect((0...1).allSatisfy { cluster.nodes[$0].disk.level == .highest })
+        #expect((0...1).allSatisfy { cluster.nodes[$0].disk.level == .next })
     }
 
     @Test func `members are upgraded one by one, rolled back, and then the level rises`() throws {
-        let cluster = VirtualCluster.bootstrapped(3, seed: 2, old: [0, 1, 2])
-        #expect(cluster.state(0)?.featureLevel == .sixth)
+        let cluster = VirtualCluster.bootstrapped(3, seed: 2, settings: settings, old: [0, 1, 2])
+        #expect(cluster.state(0)?.featureLevel == .oldest)
         for node in 0...1 { install(cluster, node, isOld: false) }
         let survey = try survey(cluster, at: 0)
-        #expect(survey.membersBelow(.seventh).map(\.node) == [cluster.id(2)])
-        #expect(survey.common == .sixth)
+        #expect(survey.membersBelow(.next).map(\.node) == [cluster.id(2)])
+        #expect(survey.common == .oldest)
         install(cluster, 0, isOld: true)
         for node in [0, 2] { install(cluster, node, isOld: false) }
 
         let complete = try self.survey(cluster, at: 1)
-        #expect(complete.common == .highest)
-        let answer = cluster.answer(1, .propose(.raiseLevel(.seventh, seen: complete.seen)))
+        #expect(complete.common == .next)
+        let answer = cluster.answer(1, .propose(.raiseLevel(.next, seen: complete.seen)))
         guard case .success(.applied(.changed, _)) = answer else {
             throw Surprise(answer: "\(String(describing: answer))")
         }
         #expect(
             cluster.run(for: .seconds(5)) {
                 (0...2).allSatisfy {
-                    cluster.state($0)?.featureLevel == .seventh && cluster.holdsLease($0)
-                        && cluster.nodes[$0].disk.level == .seventh
+                    cluster.state($0)?.featureLevel == .next && cluster.holdsLease($0)
+                        && cluster.nodes[$0].disk.level == .next
                 }
             })
         // Too late.
@@ -59,11 +71,11 @@ import Testing
         cluster.start(2)
         #expect(
             cluster.run(for: .seconds(5)) {
-                cluster.events.contains { $0.node == 2 && $0.event == .levelUnknown(.seventh) }
+                cluster.events.contains { $0.node == 2 && $0.event == .levelUnknown(.next) }
             })
     }
 
-    @Test(arguments: [FeatureLevel.unnamed, FeatureLevel(number: 5, release: "0.5.0")])
+    @Test(arguments: [FeatureLevel.unnamed, FeatureLevel(number: 6, release: "0.6.0")])
     func `a node whose log is below the oldest level ends, and records none`(level: FeatureLevel) {
         let cluster = VirtualCluster(nodes: 1, seed: 6)
         let founder = cluster.id(0)
@@ -84,29 +96,29 @@ import Testing
     }
 
     @Test func `a member that does not answer holds the level back`() throws {
-        let cluster = VirtualCluster.bootstrapped(3, seed: 3)
+        let cluster = VirtualCluster.bootstrapped(3, seed: 3, settings: settings)
         cluster.kill(2)
         let survey = try survey(cluster, at: 0)
-        #expect(survey.membersBelow(.seventh) == [.init(node: cluster.id(2), level: nil)])
+        #expect(survey.membersBelow(.next) == [.init(node: cluster.id(2), level: nil)])
     }
 
     @Test func `the leader raises the level when every member has known it long enough`() {
-        var settings = EngineSettings.brisk
+        var settings = self.settings
         settings.levelDelay = .seconds(8)
         let cluster = VirtualCluster.bootstrapped(3, seed: 4, settings: settings, old: [0, 1, 2])
         for node in 0...2 { install(cluster, node, isOld: false) }
-        #expect(!cluster.run(for: .seconds(6)) { cluster.state(0)?.featureLevel == .highest })
-        #expect(cluster.run(for: .seconds(10)) { cluster.state(0)?.featureLevel == .highest })
+        #expect(!cluster.run(for: .seconds(6)) { cluster.state(0)?.featureLevel == .next })
+        #expect(cluster.run(for: .seconds(10)) { cluster.state(0)?.featureLevel == .next })
     }
 
     @Test(arguments: [0, 1])
     func `an older binary does not join, and hears why`(asked: Int) {
-        let cluster = VirtualCluster.bootstrapped(2, seed: 5)
+        let cluster = VirtualCluster.bootstrapped(2, seed: 5, settings: settings)
         cluster.oldNodes = [2]
         let newcomer = cluster.addNode()
         cluster.run(for: .milliseconds(200))
         let answer = asked == 0 ? cluster.meet(0, newcomer) : cluster.meet(newcomer, 0)
-        #expect(answer == .failure(.joinRefused(.version(7))))
+        #expect(answer == .failure(.joinRefused(.version(UInt8(FeatureLevel.next.number)))))
         #expect(cluster.state(0)?.nodes.count == 2)
         #expect(cluster.run(for: .seconds(20)) { cluster.holdsLease(newcomer) })
     }

@@ -35,13 +35,13 @@ import Testing
         return cluster
     }
 
-    private func founders(writesSpec: Bool = true, old: Set<Int> = []) -> VirtualCluster {
+    private func founders(writesSpec: Bool = true) -> VirtualCluster {
         var settings = EngineSettings.brisk
         settings.forming.founders = (0..<4).map(Self.target)
         settings.forming.replicasPerShard = 1
         settings.forming.graceTime = .milliseconds(500)
         settings.forming.writesSpec = writesSpec
-        return VirtualCluster(nodes: 4, seed: 1, settings: settings, old: old)
+        return VirtualCluster(nodes: 4, seed: 1, settings: settings)
     }
 
     @Test(arguments: [0, 1])
@@ -93,9 +93,8 @@ import Testing
         #expect(specWithSlots(in: cluster) == nil)
     }
 
-    @Test func `founders form without a spec if told so, or if their first one is too old`() {
+    @Test func `founders form without a spec if told so`() {
         #expect(specWithSlots(in: founders(writesSpec: false)) == nil)
-        #expect(specWithSlots(in: founders(old: [0])) == nil)
     }
 
     @Test func `a node that comes after the founders is a spare`() throws {

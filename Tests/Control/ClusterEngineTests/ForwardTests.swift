@@ -6,11 +6,11 @@ import WireCodec
 
 /// Requests of clients that another node answers.
 @Suite struct ForwardTests {
-    private static let reply = ForwardedReply(status: 200, body: [1, 2, 3])
+    private static let reply = ServiceReply.answer([1, 2, 3])
 
     private func ask(_ cluster: VirtualCluster, _ node: Int) -> CallID {
         let request = ForwardedRequest(to: cluster.id(node), operation: "getRaft")
-        return cluster.call(0, .forward(request, within: .seconds(3)))
+        return cluster.call(0, .forward(.client(request), within: .seconds(3)))
     }
 
     /// The API of each node answers what it has been given.
@@ -43,7 +43,7 @@ import WireCodec
         let cluster = VirtualCluster.bootstrapped(2, seed: 1)
         let long = ForwardedRequest(to: cluster.id(1), operation: "verifyShard")
         for _ in 0..<ForwardBook.window {
-            _ = cluster.call(0, .forward(long, within: .seconds(70)))
+            _ = cluster.call(0, .forward(.client(long), within: .seconds(70)))
         }
         let short = ask(cluster, 1)
         cluster.run(for: .milliseconds(10))
@@ -80,7 +80,7 @@ import WireCodec
         let cluster = VirtualCluster.bootstrapped(3, seed: 5)
         func deliver(to node: Int) {
             let request = ForwardedRequest(to: cluster.id(node), operation: "getRaft")
-            cluster.deliver(.request(id: 1, .forward(request)), to: 1, from: 2)
+            cluster.deliver(.request(id: 1, .forward(.client(request))), to: 1, from: 2)
         }
         deliver(to: 0)
         #expect(cluster.forwarded.isEmpty)

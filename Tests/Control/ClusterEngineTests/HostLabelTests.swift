@@ -4,10 +4,10 @@ import Testing
 
 /// A node reports `--host-label` as it does its zone.
 @Suite struct HostLabelTests {
-    private func labelled(old: Set<Int> = []) -> VirtualCluster {
+    private func labelled() -> VirtualCluster {
         var settings = EngineSettings.brisk
         settings.hostLabel = "metal-1"
-        return VirtualCluster.bootstrapped(3, seed: 1, settings: settings, old: old)
+        return VirtualCluster.bootstrapped(3, seed: 1, settings: settings)
     }
 
     private func hosts(_ cluster: VirtualCluster) -> [String?] {
@@ -26,20 +26,5 @@ import Testing
         for node in [1, 2] { restart(node, of: cluster) }
         let expected: [String?] = ["metal-1", "metal-2", "127.0.0.1"]
         #expect(cluster.run(for: .seconds(10)) { hosts(cluster) == expected })
-    }
-
-    @Test func `a label waits for level 7, and keeps no node from arriving`() throws {
-        let cluster = labelled(old: [0, 1, 2])
-        cluster.oldNodes = []
-        for node in 0..<3 {
-            restart(node, of: cluster)
-            cluster.run(for: .seconds(2))
-        }
-        let state = try #require(cluster.state(0))
-        #expect(state.featureLevel == .sixth)
-        #expect(state.arrivals.isEmpty)
-        #expect(hosts(cluster) == ["127.0.0.1", "127.0.0.1", "127.0.0.1"])
-        _ = cluster.answer(0, .propose(.raiseLevel(.seventh, seen: state.revision)))
-        #expect(cluster.run(for: .seconds(10)) { hosts(cluster).allSatisfy { $0 == "metal-1" } })
     }
 }

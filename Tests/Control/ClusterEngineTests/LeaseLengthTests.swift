@@ -11,12 +11,8 @@ import WireCodec
     private static let short = ClusterSettings.defaultLeaseLength
 
     /// Node 1 is the primary of all slots, and node 2 its replica. Node 0 has founded the cluster.
-    ///
-    /// - Parameter isOld: The cluster has level 6, and all binaries know level 7.
-    private func replicated(longAt nodes: Set<Int>, isOld: Bool = false) throws -> VirtualCluster {
-        let cluster = VirtualCluster(nodes: 3, seed: 1) { _, settings in
-            if isOld { settings.featureLevels.removeAll { $0 > .sixth } }
-        }
+    private func replicated(longAt nodes: Set<Int>) throws -> VirtualCluster {
+        let cluster = VirtualCluster(nodes: 3, seed: 1)
         cluster.ownSettings = { node, settings in
             if nodes.contains(node) { settings.leaseLength = Self.long }
         }
@@ -58,14 +54,11 @@ import WireCodec
         #expect(!cluster.holdsLease(1), "two primaries", sourceLocation: location)
     }
 
-    @Test(arguments: [false, true], [0, 1])
-    func `a primary's own length does not outlast the leader's wait`(isOld: Bool, leader: Int)
-        throws
-    {
-        let cluster = try replicated(longAt: [1], isOld: isOld)
+    @Test(arguments: [0, 1])
+    func `a primary's own length does not outlast the leader's wait`(leader: Int) throws {
+        let cluster = try replicated(longAt: [1])
         lead(leader, in: cluster)
-        // Below level 7 a new leader cannot know what its predecessor has granted.
-        expectFailover(in: cluster, within: isOld ? .seconds(13) : .seconds(4))
+        expectFailover(in: cluster, within: .seconds(4))
     }
 
     @Test(arguments: [0, 1])
@@ -145,32 +138,6 @@ import WireCodec
         #expect(cluster.view(1)?.condition.leaseRisk?.roundTrip != nil)
     }
 
-    @Test func `a difference is reported until the level rises, with the longest length`() throws {
-        let cluster = try replicated(longAt: [1], isOld: true)
-        lead(0, in: cluster)
-        #expect(cluster.conflict(1) == .otherLease(own: Self.long, ofLeader: Self.short))
-        #expect(cluster.conflict(0) == nil && cluster.conflict(2) == nil)
-        let change = ClusterCommand.configure(SettingsChange(\.leaseLength, Self.long))
-        #expect("\(String(describing: cluster.answer(0, .propose(change))))".contains("level 7"))
-        guard case .success(.levels(let survey))? = cluster.answer(2, .surveyLevels) else {
-            throw ClusterError.internal("no survey")
-        }
-        cluster.expectChange(survey.command(raisingTo: .seventh))
-        cluster.run(for: .seconds(1))
-        #expect(cluster.state(2)?.settings.leaseLength == Self.long)
-        #expect(cluster.conflict(1) == nil)
-        expectFailover(in: cluster, within: .seconds(13))
-    }
-
-    @Test func `a length that was corrected is not waited for any more`() throws {
-        let cluster = try replicated(longAt: [0], isOld: true)
-        lead(1, in: cluster)
-        cluster.ownSettings = { _, _ in }
-        cluster.restart(0)
-        cluster.run(for: .seconds(12))
-        expectFailover(in: cluster, within: .seconds(4))
-    }
-
     @Test func `the founder's length is the cluster's, and a slow election is reported`() {
         let cluster = VirtualCluster(nodes: 2, seed: 2) { node, settings in
             settings.leaseLength = .seconds(node == 0 ? 2 : 3)
@@ -200,15 +167,13 @@ import WireCodec
         #expect(cluster.run(for: .seconds(10)) { cluster.holdsLease(2) }, "\(cluster.trace)")
     }
 
-    @Test func `a stream says the timing of its process to binaries that know it`() throws {
+    @Test func `a stream says the restart wait of its process`() throws {
         let identity = try #require(VirtualCluster(nodes: 1, seed: 3).nodes[0].engine?.peerIdentity)
-        for level in [FeatureLevel.sixth, .seventh] {
-            var reader = BusStreamReader(level: level.number)
-            reader.receive(identity.greeting)
-            while try reader.next(in: identity.cluster) != nil {}
-            #expect(reader.peer?.node == identity.node)
-            #expect(reader.peer?.timing?.leaseLength == (level == .seventh ? Self.short : nil))
-        }
+        var reader = BusStreamReader(level: identity.level)
+        reader.receive(identity.greeting)
+        _ = try reader.next(in: identity.cluster)
+        #expect(reader.peer == identity)
+        #expect(reader.peer?.restartWait == EngineSettings().restartWait)
     }
 }
 

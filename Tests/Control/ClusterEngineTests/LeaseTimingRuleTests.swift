@@ -90,15 +90,6 @@ import Testing
         #expect(timings(of: 0, in: cluster) == [600, 200, 400, 160])
     }
 
-    @Test func `below level 7 a long lease does not slow the heartbeats`() {
-        let cluster = VirtualCluster(nodes: 1, seed: 2) { _, settings in
-            settings.featureLevels.removeAll { $0 > .sixth }
-            settings.leaseLength = .seconds(10)
-        }
-        cluster.run(for: .seconds(1))
-        #expect(timings(of: 0, in: cluster) == [300, 100, 200, 80])
-    }
-
     @Test func `repeated stalls are reported until the lease fits them`() throws {
         let cluster = VirtualCluster.bootstrapped(3, seed: 1)
         cluster.run(for: .seconds(3))

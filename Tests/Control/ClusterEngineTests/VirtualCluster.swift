@@ -70,7 +70,7 @@ final class VirtualCluster {
     /// Sees every view that a node publishes.
     var onView: (ClusterView, _ node: Int) -> Void = { _, _ in }
     /// The forwarded requests that nodes have been given to answer.
-    var forwarded: [(node: Int, request: ForwardedRequest, origin: QueryOrigin)] = []
+    var forwarded: [(node: Int, request: ServiceRequest, origin: QueryOrigin)] = []
     /// How far the data of a node goes. Without it no replica has whole data.
     var report: (_ node: Int) -> StreamReport = { _ in .empty }
     /// Nodes whose binaries know the oldest feature level alone.
@@ -371,7 +371,7 @@ final class VirtualCluster {
                 bootCount: cluster.nodes[index].bootCount, cluster: nil)
         }
 
-        func serve(_ request: ForwardedRequest, for origin: QueryOrigin) {
+        func serve(_ request: ServiceRequest, for origin: QueryOrigin) {
             cluster.forwarded.append((index, request, origin))
         }
 

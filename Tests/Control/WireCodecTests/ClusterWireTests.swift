@@ -1,3 +1,4 @@
+import ClusterService
 import EmberCluster
 import GossipProtocol
 import RaftConsensus
@@ -15,14 +16,24 @@ import WireSpecimens
             Set(values.map { $0.wireBytes[0] }).sorted()
         }
         #expect(
-            kinds(draw.commands()) == Array(0...17) + Array(21...24) + Array(31...55)
+            kinds(draw.commands()) == Array(0...17) + Array(22...24) + Array(31...55)
                 + [57, 59, 61, 68, 70, 71, 72, 80, 81, 82])
         #expect(kinds(draw.busMessages().map(\.1)) == Array(0...7))
         #expect(
             kinds(draw.requests().map(\.1)) == Array(0...14) + Array(20...23) + [28, 30, 38, 40])
-        #expect(kinds(draw.replies().map(\.1)) == Array(0...16) + [22, 23, 28, 30, 38, 40, 48])
+        #expect(kinds(draw.replies().map(\.1)) == Array(0...16) + [22, 23, 28, 30, 38, 40])
+        #expect(kinds(draw.questions()) == Array(0...7))
+        #expect(kinds(draw.answers()) == Array(0...7))
         #expect(kinds(draw.refusals()) == Array(0...7) + Array(9...14))
         #expect(kinds(draw.outcomes()) == Array(0...3))
+    }
+
+    @Test func `a question and an answer have a limit`() {
+        let question = [UInt8](repeating: 0, count: ServiceRequest.questionByteLimit + 1)
+        let request = ServiceRequest.question(question, to: NodeID(high: 1, middle: 2, low: 3))
+        #expect(throws: WireError.self) { try request.readableWireBytes() }
+        let answer = [UInt8](repeating: 0, count: ServiceReply.answerByteLimit + 1)
+        #expect(throws: WireError.self) { try ServiceReply.answer(answer).readableWireBytes() }
     }
 
     @Test func `a forwarded reply has a limit`() throws {

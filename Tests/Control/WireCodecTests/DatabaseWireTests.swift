@@ -5,7 +5,7 @@ import WireSpecimens
 
 /// The formats that choose the keyspace `databases` (DESIGN D29).
 @Suite struct DatabaseWireTests {
-    @Test func `the entries that form the cluster come back, and need level 7`() throws {
+    @Test func `the entries that form the cluster come back`() throws {
         var draw = Draw(seed: 1)
         let nodes = (1...3).map { JoinTarget(host: "h", respPort: $0, busPort: 10 + $0) }
         let jobs = [
@@ -16,7 +16,6 @@ import WireSpecimens
         let layout = ClusterCommand.formation(.layOutDatabases([draw.node(), draw.node()]))
         for entry in [layout] + jobs.map(ClusterCommand.createJob) {
             #expect(try ClusterCommand(wireBytes: entry.wireBytes) == entry)
-            #expect(entry.level == .seventh)
         }
     }
 
@@ -25,7 +24,6 @@ import WireSpecimens
         var draw = Draw(seed: 1)
         var introduction = draw.introduction()
         var status = FormationStatus(.blank)
-        introduction.hasAllTypes = true
         introduction.functions = 0
         introduction.keyspace = keyspace
         status.keyspace = keyspace

@@ -4,12 +4,11 @@ import WireCodec
 
 @Suite struct KeyJobWireTests {
     @Test(arguments: [0, 1_023])
-    func `a database follows the fields of level 6, and needs level 7`(number: Int) throws {
+    func `a database follows the other fields`(number: Int) throws {
         let plain = KeyJobOrder(.delete, matching: [0x2A])
         let order = KeyJobOrder(.delete, matching: [0x2A], in: Database(number))
         #expect(order.wireBytes.starts(with: plain.wireBytes))
         #expect(try KeyJobOrder(wireBytes: order.wireBytes) == order)
-        #expect(plain.level == .sixth && order.level == .seventh)
     }
 
     @Test func `a result keeps its position in a database`() throws {

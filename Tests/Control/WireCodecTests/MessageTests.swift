@@ -15,11 +15,8 @@ struct MessageTests {
 
     @Test(arguments: 0..<4 as Range<UInt64>)
     func `every truncation is refused, and so is a byte too many`(seed: UInt64) {
-        // These may lack their last fields, as they do in older versions.
-        let open = [
-            "bus request lease", "bus reply settled", "cluster node", "bus request introduce",
-            "bus reply introduced", "bus request preview",
-        ]
+        // These leave out their last fields if those have their defaults.
+        let open = ["bus reply settled", "cluster node", "bus request preview"]
         for specimen in specimens(seed: seed) {
             let isOpen = open.contains(specimen.name)
             for count in specimen.bytes.indices {
@@ -40,30 +37,19 @@ struct MessageTests {
         }
     }
 
-    @Test func `a lease request names its threads only if they are behind`() throws {
-        func request(
-            seen: Revision?, offset: UInt64 = 0, outage: Outage.Kind? = nil
-        ) -> LeaseRequest {
+    @Test func `a lease request whose threads are ahead of their engine is refused`() throws {
+        func request(_ outage: Outage.Kind?) -> LeaseRequest {
             LeaseRequest(
                 shard: ShardID(high: 1, middle: 2, low: 3), epoch: ShardEpoch(rawValue: 4),
-                place: .unknown, applied: 9, seen: seen, offset: offset, outage: outage)
+                place: .unknown, applied: 9, seen: 8, offset: 7, outage: outage)
         }
-        let full = request(seen: nil, outage: .diskFull)
-        #expect(full.wireBytes == request(seen: nil).wireBytes + [9, 0, 1])
-        #expect(try LeaseRequest(wireBytes: full.wireBytes) == full)
         for kind in Outage.Kind.allCases {
-            let bytes = request(seen: nil, outage: kind).wireBytes
-            #expect(try LeaseRequest(wireBytes: bytes).outage == kind)
+            #expect(try LeaseRequest(wireBytes: request(kind).wireBytes) == request(kind))
         }
-        #expect(request(seen: 9, offset: 7).wireBytes == request(seen: nil).wireBytes + [9, 7])
-        #expect(try LeaseRequest(wireBytes: request(seen: 9, offset: 7).wireBytes).offset == 7)
-        #expect(request(seen: 9).wireBytes == request(seen: nil).wireBytes)
-        #expect(request(seen: 8).wireBytes == request(seen: nil).wireBytes + [8])
-        #expect(try LeaseRequest(wireBytes: request(seen: nil).wireBytes).seen == 9)
-        #expect(try LeaseRequest(wireBytes: request(seen: 8).wireBytes).seen == 8)
-        #expect(throws: WireError.self) {
-            try LeaseRequest(wireBytes: request(seen: nil).wireBytes + [9])
-        }
+        var bytes = request(nil).wireBytes
+        #expect(Array(bytes.suffix(4)) == [9, 8, 7, 0])
+        bytes[bytes.count - 3] = 10
+        #expect(throws: WireError.self) { try LeaseRequest(wireBytes: bytes) }
     }
 
     /// What is accepted has one encoding: a changed byte is an error or another value, never the

@@ -16,18 +16,18 @@ import WireSpecimens
     }
 
     private func state(
-        at level: FeatureLevel, nodes: [ClusterNode] = [], tombstones: [Tombstone] = [],
+        nodes: [ClusterNode] = [], tombstones: [Tombstone] = [],
         jobs: [Job] = []
     ) -> ClusterState {
         ClusterState(
-            id: ClusterID(high: 1, middle: 2, low: 3), revision: 1, featureLevel: level,
+            id: ClusterID(high: 1, middle: 2, low: 3), revision: 1, featureLevel: .highest,
             nodes: nodes, shards: [], slots: SlotMap(), quarantine: [], tombstones: tombstones,
             jobs: jobs, seal: nil)
     }
 
     /// Each has one thing that came with the planner.
-    private func plannerStates(at level: FeatureLevel) -> [ClusterState] {
-        let plain = state(at: level)
+    private var plannerStates: [ClusterState] {
+        let plain = state()
         var specified = plain
         var removed = plain
         var paused = plain
@@ -43,12 +43,11 @@ import WireSpecimens
         var tombstone = Tombstone(id: node, revision: 1)
         tombstone.mayReturn = true
         return [
-            specified, removed, paused, state(at: level, nodes: [labelled]),
-            state(at: level, nodes: [leaving]), state(at: level, tombstones: [tombstone]),
-            state(at: level, jobs: [job(.plan(PlanOrder(specRevision: 1)))]),
-            state(at: level, jobs: [job(.membership(MemberChange(.add, node, shard: shard)))]),
+            specified, removed, paused, state(nodes: [labelled]),
+            state(nodes: [leaving]), state(tombstones: [tombstone]),
+            state(jobs: [job(.plan(PlanOrder(specRevision: 1)))]),
+            state(jobs: [job(.membership(MemberChange(.add, node, shard: shard)))]),
             state(
-                at: level,
                 jobs: [job(.migration(MigrationPlan([])), for: .step(.load, reason: "r"))]),
         ]
     }
@@ -119,11 +118,10 @@ import WireSpecimens
         #expect(try NodeDescription(wireBytes: [0, 0, 0, 1, 0]).isLeaving == false)
         let closing = try NodeDescription(wireBytes: [0, 0, 0, 0, 0, 0, 0, 0])
         #expect(closing.sentinelPorts == .closed && closing.wireBytes == [0, 0, 0, 0, 0, 0, 0, 0])
-        #expect(ClusterCommand.describeNode(node, closing).level == .seventh)
     }
 
     @Test func `a snapshot has the revision of a spec that was removed`() throws {
-        var state = state(at: .seventh)
+        var state = self.state()
         let plain = state.wireBytes
         #expect(plain.last == 0, "no optional section")
         let empty: [UInt8] = plain.dropLast() + [1, 27, 2, 0, 0, 0, 0, 0]
@@ -145,28 +143,8 @@ import WireSpecimens
         }
     }
 
-    @Test func `a reader of level 6 refuses the entries of the planner`() throws {
-        var draw = Draw(seed: 1)
-        for entry in draw.plannerCommands() {
-            func read(at level: Int) throws(WireError) -> ClusterCommand {
-                try WireReader.read(entry.wireBytes) { (reader) throws(WireError) in
-                    reader.level = level
-                    return try reader.value()
-                }
-            }
-            #expect(throws: WireError.self, "\(entry)") { try read(at: 6) }
-            #expect(try read(at: 7) == entry)
-        }
-    }
-
-    @Test func `a state of level 6 has nothing of the planner`() throws {
-        for (position, old) in plannerStates(at: .sixth).enumerated() {
-            let error = #expect(throws: WireError.self, "\(position)") {
-                try old.readableWireBytes()
-            }
-            #expect(error?.field == "feature level")
-        }
-        for new in plannerStates(at: .seventh) {
+    @Test func `a state keeps the records of the planner`() throws {
+        for new in plannerStates {
             #expect(try ClusterState(wireBytes: new.wireBytes) == new)
         }
     }

@@ -66,14 +66,11 @@ import WireSpecimens
         #expect(try ClusterState(wireBytes: state.wireBytes).jobs[job.id]?.purpose == .drain(node))
     }
 
-    @Test func `an entry with a time is one of level 7`() throws {
+    @Test func `an entry keeps its time`() throws {
         let stamp = ProposalStamp(
             client: ProposalClient(member: 1, process: 1), sequence: 1, answeredBelow: 1, since: 0)
         let entry = ClusterCommand.once(stamp, .unseal(nonce: 1)).dated(1_700_000_000_000)
         #expect(try ClusterCommand(wireBytes: entry.wireBytes) == entry)
-        let bytes = peer.greeting + frame(BusMessage.request(id: 1, .propose(entry)).wireBytes)
-        #expect(try messages(in: bytes, readAt: 6).skipped == 1)
-        #expect(try messages(in: bytes, readAt: 7).skipped == 0)
     }
 
     @Test(arguments: [
@@ -83,18 +80,17 @@ import WireSpecimens
         .configure(SettingsChange(\.archivesContinuously, false)), .archive(.reset),
         .steerArchiveJob(JobID(high: 1, low: 2), .beginWriting),
     ])
-    func `a reader of level 6 skips an entry of level 7`(entry: ClusterCommand) throws {
+    func `a reader skips an entry above its level`(entry: ClusterCommand) throws {
         let bytes = peer.greeting + frame(BusMessage.request(id: 1, .propose(entry)).wireBytes)
         #expect(try messages(in: bytes, readAt: 6).skipped == 1)
         #expect(try messages(in: bytes, readAt: 7).skipped == 0)
     }
 
-    @Test func `an import through sentinels is one of level 7`() throws {
+    @Test func `an import through sentinels comes back`() throws {
         let sentinels = ImportSentinels(
             name: "main", addresses: [.init(host: "h", port: 26_379)], usesTLS: true)
         let order = ImportOrder(from: .sentinels(sentinels), by: peer.node, boot: 1)
         #expect(try ImportOrder(wireBytes: order.wireBytes) == order)
-        #expect(order.level == .seventh)
         var access = ImportAccess(
             of: JobID(high: 1, low: 2), username: nil, password: nil, nodes: [])
         access.sentinelUsername = "user"
@@ -102,8 +98,19 @@ import WireSpecimens
         #expect(try ImportAccess(wireBytes: access.wireBytes) == access)
     }
 
+    @Test func `a snapshot below the oldest level is refused, and says why`() throws {
+        let outdated = FeatureLevel(number: 6, release: "0.6.0")
+        var state = ClusterState(id: cluster)
+        _ = state.apply(.found(founder: peer.node, address: peer.address, at: outdated), at: 1)
+        let bytes = state.wireBytes
+        let error = #expect(throws: WireError.self) { try ClusterState(wireBytes: bytes) }
+        #expect(error?.reason == .malformed(outdated.refusal))
+        #expect(ClusterState.level(ofSnapshot: bytes) == outdated)
+        #expect(ClusterState.level(ofSnapshot: [ClusterState.format - 1]) == FeatureLevel.unnamed)
+    }
+
     @Test func `fields at the end of a record are skipped`() throws {
-        let raise = ClusterCommand.raiseLevel(.seventh, seen: 1, lease: .seconds(1))
+        let raise = ClusterCommand.raiseLevel(.seventh, seen: 1)
         var bytes = raise.wireBytes + [1, 2, 3]
         bytes[1] += 3
         #expect(try ClusterCommand(wireBytes: bytes) == raise)
@@ -138,7 +145,6 @@ import WireSpecimens
         #expect(read.hash64 == state.hash64)
     }
 
-    /// The log began below the oldest level.
     @Test func `a log that was raised leads to one state, wherever its snapshot was taken`() throws
     {
         let nodes = (1...3).map { NodeID(high: $0, middle: 0, low: 7) }
@@ -151,15 +157,17 @@ import WireSpecimens
                 nonce: nonce)
         }
         let shard = ShardID(madeAt: 1, in: cluster)
-        let fourth = FeatureLevel(number: 4, release: "0.4.0")
+        let next = FeatureLevel(number: FeatureLevel.highest.number + 1, release: "next")
+        var late = admission(2, nonce: 5)
+        late.level = next.number
         let entries: [ClusterCommand] = [
-            .found(founder: nodes[0], address: address(9), at: fourth),
+            .found(founder: nodes[0], address: address(9), at: .oldest),
             .admitNode(admission(1, nonce: 1)),
             .admitProcess(NodeProcess(id: nodes[0], boot: 3, place: .unknown), after: .none),
             .arriveNode(nodes[1], nonce: 1), .bumpEpoch(shard),
             .assignSlots([SlotAssignment(shard: shard, slots: .all)]),
             .admitNode(admission(2, nonce: 2)), .withdrawNode(nodes[2], nonce: 2),
-            .raiseLevel(.sixth, seen: 8), .admitNode(admission(2, nonce: 5)),
+            .raiseLevel(next, seen: 8), .admitNode(late),
             .admitProcess(NodeProcess(id: nodes[0], boot: 4, place: .unknown), after: 3),
             .withdrawNode(nodes[2], nonce: 5),
         ]

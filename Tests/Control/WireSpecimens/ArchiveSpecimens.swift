@@ -1,7 +1,7 @@
 package import EmberCluster
 
 extension Draw {
-    /// The entries of the archive and of its jobs. Each needs level 7.
+    /// The entries of the archive and of its jobs.
     package mutating func archiveCommands() -> [ClusterCommand] {
         let changes: [ArchiveChange.Step] =
             [

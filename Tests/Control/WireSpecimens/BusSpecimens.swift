@@ -7,7 +7,11 @@ package import WireCodec
 
 extension Draw {
     package mutating func identity() -> PeerIdentity {
-        PeerIdentity(node: node(), cluster: clusterID(), boot: boot(), address: address())
+        var identity = PeerIdentity(
+            node: node(), cluster: clusterID(), boot: boot(), address: address(),
+            level: level().number)
+        identity.restartWait = .milliseconds(int(0...PeerIdentity.restartWaitLimit))
+        return identity
     }
 
     package mutating func introduction() -> Introduction {
@@ -18,7 +22,7 @@ extension Draw {
             others: list(0...Introduction.otherLimit) { $0.address() })
         introduction.credentials = bool() ? generator.next() : 0
         if bool() {
-            introduction.hasAllTypes = true
+            introduction.isClosedByFile = true
             introduction.functions = generator.next()
         }
         if introduction.functions % 2 == 1 { introduction.keyspace = .databases }
@@ -41,7 +45,9 @@ extension Draw {
             ("share import", .shareImport(importAccess())), ("find import", .findImport(jobID())),
             ("settle", .quiesce(quiesceRequest())), ("resume", .resume(shardID())),
             ("inquire moves", .query(.moves)), ("inquire room", .query(.room)),
-            ("forward", .forward(forwardedRequest())), ("statistics", .query(.statistics)),
+            ("forward", .forward(.client(forwardedRequest()))),
+            ("question", .forward(.question(bytes(0...40), to: node()))),
+            ("statistics", .query(.statistics)),
             ("drain", .query(.drain(slot(), opening: counter()))),
             ("catch up", .catchUp(counter())), ("preview", .query(.preview(keyJobOrder()))),
         ] + SlotMeasure.allCases.map { ("weigh \($0)", .query(.weights($0))) }
@@ -135,13 +141,15 @@ extension Draw {
     }
 
     package mutating func replies() -> [(String, BusReply)] {
+        let response = ForwardedReply(
+            status: int(200...599), headers: fields(), body: bytes(0...40))
         let acceptance = JoinAcceptance(
             node: node(), cluster: clusterID(), raftID: raftID(), revision: counter(),
             nonce: generator.next())
         return [
             ("introduced", .introduced(introduction())), ("joined", .joined(acceptance)),
-            ("read index", .readIndex(counter())), ("leased", .leased(nodeStanding())),
-            ("leased for a length", .leased(nodeStanding(), for: leaseLength())),
+            ("read index", .readIndex(counter())),
+            ("leased", .leased(nodeStanding(), for: leaseLength())),
             ("standing", .standing(nodeStanding())),
             ("superseded", .superseded(by: boot())), ("no twin", .clone(.unknown)),
             ("perhaps a twin", .clone(.unsure)), ("heard a twin", .clone(.heard)),
@@ -172,11 +180,8 @@ extension Draw {
             ("refused", .refused(error())),
             ("preview", .queried(.preview(keyJobPreview()))),
             ("statistics", .queried(.statistics([slotStatistics(), slotStatistics()]))),
-            (
-                "forwarded",
-                .forwarded(
-                    ForwardedReply(status: int(200...599), headers: fields(), body: bytes(0...40)))
-            ),
+            ("forwarded", .forwarded(.client(response))),
+            ("answer", .forwarded(.answer(bytes(0...40)))),
         ] + outcomes().map { ("proposed", .proposed($0, at: counter())) }
     }
 

@@ -2,14 +2,12 @@ import EmberCluster
 
 extension Draw {
     mutating func settings() -> ClusterSettings {
-        let level = bool() ? FeatureLevel.highest : .oldest
         var settings = ClusterSettings()
-        for setting in ClusterSetting.all where setting.level <= level {
+        for setting in ClusterSetting.all {
             settings.set(setting, to: .random(in: setting.range, using: &generator))
         }
         settings.revision = counter()
         if bool() { settings.parameters = ["maxmemory": "\(counter())", "other": ""] }
-        guard settings.leaseLength != nil else { return settings }
         settings.formerLease = optional {
             FormerLease(length: $0.leaseLength(), revision: $0.counter())
         }

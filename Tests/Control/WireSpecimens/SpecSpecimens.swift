@@ -19,7 +19,7 @@ extension Draw {
         return spec
     }
 
-    /// The entries that have come with the planner. Each needs level 7.
+    /// The entries that have come with the planner.
     package mutating func plannerCommands() -> [ClusterCommand] {
         var labelled = NodeDescription(zone: optional { $0.zone() })
         labelled.host = zone()

@@ -290,5 +290,5 @@ package func specimens(seed: UInt64) -> [Specimen] {
     }
     for (name, sync) in draw.syncs() { result.append(Specimen(name, sync)) }
     for (name, packet) in draw.packets() { result.append(Specimen(name, packet)) }
-    return result + clusterSpecimens(&draw)
+    return result + clusterSpecimens(&draw) + draw.questionSpecimens()
 }

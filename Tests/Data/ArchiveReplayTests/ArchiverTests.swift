@@ -3,6 +3,7 @@ import ArchiveReplay
 import EmberCluster
 import KeyArchive
 import Testing
+import WireCodec
 
 /// A primary's segments.
 @Suite struct ArchiverTests {
@@ -121,7 +122,7 @@ import Testing
         #expect(primary.archiver.run?.origin == .continuation)
     }
 
-    @Test func `questions and answers survive the bus`() {
+    @Test func `questions and answers survive the bus`() throws {
         let history = cluster.log.history(of: 0)
         let cut = primary.mark(.point, at: 9)
         let reading = ArchiveReading(
@@ -134,8 +135,9 @@ import Testing
             .run(nil, trouble: nil), .done, .cut(cut), .counts(usedSlots, ArchiveCounts()),
             .failed(.noLeader),
         ]
-        #expect(questions.map { ArchiveQuestion(bytes: $0.bytes) } == questions)
-        #expect(answers.map { ArchiveAnswer(bytes: $0.bytes) } == answers)
-        #expect(ArchiveQuestion(bytes: [5]) == nil && ArchiveAnswer(bytes: []) == nil)
+        #expect(try questions.map { try ArchiveQuestion(wireBytes: $0.wireBytes) } == questions)
+        #expect(try answers.map { try ArchiveAnswer(wireBytes: $0.wireBytes) } == answers)
+        #expect(throws: WireError.self) { try ArchiveQuestion(wireBytes: [5]) }
+        #expect(throws: WireError.self) { try ArchiveAnswer(wireBytes: []) }
     }
 }

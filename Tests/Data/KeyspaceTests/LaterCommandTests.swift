@@ -98,24 +98,14 @@ import Testing
     }
 
     @Test(arguments: ["", " 1", "\0"])
-    func `SORT refuses a weight that the effect of an older node may have`(text: String) throws {
+    func `SORT refuses a weight that is no plain number`(text: String) {
         let store = StoreServer()
-        let tape = EffectTape()
         _ = store.store.send("RPUSH", "{t}l", "2", text)
         #expect(store.store.send("SORT", "{t}l").hasPrefix("-ERR One or more scores"))
-        // Another store has only numbers there, and gives the effect.
-        let other = StoreServer(seed: 2)
-        _ = other.store.send("RPUSH", "{t}l", "1")
-        other.keyspace.setSink(tape)
-        _ = other.store.send("SORT", "{t}l", "STORE", "{t}sorted")
-        store.keyspace.take(.replica)
-        var reader = EffectReader()
-        _ = try reader.apply(tape.bytes, to: store.store)
-        #expect(store.store.send("LINDEX", "{t}sorted", "1") == "$1\r\n2\r\n")
     }
 
-    @Test func `tiny weights and wide indices reach older nodes in a form they take`() throws {
-        let effects = try play(
+    @Test func `tiny weights and wide indices reach replicas`() throws {
+        try play(
             """
             RPUSH {t}l 1 1e-320 0
             SORT {t}l STORE {t}l => :3
@@ -125,9 +115,6 @@ import Testing
             LINDEX {t}l 4294967296 => $-1
             LRANGE {t}l 0 -1 => *3 $1 a $6 1e-320 $1 b
             """)
-        for word in ["SORT", "4294967296", "9223372036854775807"] {
-            #expect(effects.split(separator: word).count == 1, "\(word)")
-        }
     }
 
     @Test func `a deleted id is not used again, and a plus reads the last entry`() throws {

@@ -9,7 +9,8 @@ import WireSpecimens
 enum MessageTarget: FuzzTarget {
     static let name = "messages"
     static let casesPerSecond = 100.0
-    static let summary = "every value of the wire: bus messages, commands, errors, states"
+    static let summary =
+        "every value of the wire: bus messages, questions, commands, errors, states"
 
     static func run(_ random: inout SplitMix64) throws(Flaw) {
         let specimens = specimens(seed: random.next())

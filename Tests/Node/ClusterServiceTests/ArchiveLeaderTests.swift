@@ -31,8 +31,7 @@ private struct SilentStream: PrimaryStream {
 
     /// The log and the location have the first manifest.
     init() async throws {
-        var draft = ViewDraft.one
-        draft.apply(.raiseLevel(.seventh, seen: draft.applied))
+        let draft = ViewDraft.one
         control = ScriptedControl(draft)
         names = ArchiveNames(of: draft.state.id)
         try await lead(control) { $0.summary.manifest == 1 }

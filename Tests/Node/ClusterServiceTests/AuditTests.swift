@@ -122,7 +122,6 @@ import Testing
     func `a flood pushes only its own records out`(kind: AuditRecord.Kind) {
         for flooder in flooders {
             var draft = ViewDraft.three
-            draft.apply(.raiseLevel(.seventh, seen: draft.applied))
             func add(_ count: Int, of caller: Caller, _ number: Int) {
                 let record = service.record(kind, of: caller, ChangeSummary("\(number)", of: ""))
                 draft.apply(.audit(Array(repeating: record, count: count)))

@@ -40,7 +40,6 @@ import Testing
 
     @Test func `a node that waits for its role gets no slots unless it is named`() async throws {
         var draft = ViewDraft.two
-        draft.apply(.raiseLevel(.highest, seen: draft.applied))
         draft.apply(
             .formation(.enroll(Newcomer(id: node(3), address: address(3), replicasPerShard: 1))))
         draft.apply(

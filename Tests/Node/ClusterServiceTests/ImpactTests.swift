@@ -9,7 +9,6 @@ extension ViewDraft {
     /// replicas follow in the order of their shards.
     init(replicas counts: [Int]) {
         self.init(nodes: counts.count)
-        apply(.raiseLevel(.highest, seen: applied))
         for (position, count) in counts.enumerated() {
             for _ in 0..<count { addReplica(to: shard(position + 1)) }
         }

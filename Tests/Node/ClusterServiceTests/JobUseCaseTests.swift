@@ -91,31 +91,15 @@ import Testing
         #expect(service.view.state.jobs[job.id] == job)
     }
 
-    @Test func `a bootstrap at the level of 0.6.0 has no spec, also when it is repeated later`()
-        async throws
-    {
-        control.publish { $0.state.featureLevel = .sixth }
-        let manifest = BootstrapManifest(nodes: [target(1)], writesSpec: true)
-        let job = try await service.startBootstrap(manifest, createdBy: "test", idempotencyKey: nil)
-        #expect(job.kind == .bootstrap(BootstrapManifest(nodes: [target(1)])))
-        control.publish { $0.state.featureLevel = .seventh }
-        let again = try await service.startBootstrap(
-            manifest, createdBy: "test", idempotencyKey: nil)
-        #expect(again.id == job.id)
-    }
-
-    @Test func `the dry run of a bootstrap shows its spec, or says why there is none`() throws {
+    @Test func `the dry run of a bootstrap shows its spec`() throws {
         var draft = ViewDraft.one
         draft.apply(.unassignSlots(draft.state.slots(servedBy: node(1)), from: nil))
-        func plan(at level: FeatureLevel, writesSpec: Bool = true) throws -> ChangePlan {
-            draft.state.featureLevel = level
+        func plan(writesSpec: Bool = true) throws -> ChangePlan {
             let manifest = BootstrapManifest(nodes: [target(1)], writesSpec: writesSpec)
             return try ClusterService.planBootstrap(manifest, idempotencyKey: nil, in: draft.view)
         }
-        let plain = try plan(at: .seventh, writesSpec: false)
-        #expect(try plan(at: .seventh).steps.count == plain.steps.count + 1)
-        #expect(try plan(at: .sixth).steps == plain.steps)
-        #expect(try plan(at: .sixth).warnings == plain.warnings + [.getsNoSpec])
+        let plain = try plan(writesSpec: false)
+        #expect(try plan().steps.count == plain.steps.count + 1)
     }
 
     @Test(arguments: ["", "x", "00000000-0000-0001-0000-000000000002"])

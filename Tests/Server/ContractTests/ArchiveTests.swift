@@ -98,7 +98,6 @@ extension RunningAPI {
                     reply.status == 422 && reply.text.contains("--archive-url"), "\(reply.text)")
             }
             #expect(try await api.send(.get("/v1/backups")).status == 422)
-            api.cluster.apply(.raiseLevel(.highest, seen: 6))
             api.cluster.apply(
                 .archive(.putSchedule(BackupSchedule("s", cron: "@daily", createdAt: 0))))
             let problems = try await api.send(.get("/v1/cluster/problems")).text
@@ -395,7 +394,6 @@ extension RunningAPI {
 
     @Test func `a window that is missing for ten minutes is a finding, with its cause`() {
         let cluster = StubCluster()
-        cluster.apply(.raiseLevel(.highest, seen: 6))
         cluster.apply(.archive(.claim(writer: 1)))
         let view = cluster.published.view
         var rules = FindingRules(view, ClusterSummary(view), wallTime: StubCluster.created)

@@ -35,7 +35,6 @@ import Testing
         }
         let refusal = await #expect(throws: Problem.self) { try await location(isTLS: true) }
         #expect(refusal?.detail.contains("no port with TLS") == true)
-        cluster.apply(.raiseLevel(.highest, seen: 6))
         cluster.apply(.announceTLS(StubCluster.nodeIDs[0], TLSPorts(resp: 7_101, http: 8_101)))
         #expect(try await location(isTLS: true) == "https://127.0.0.1:8101" + path)
         #expect(try await location(isTLS: false) == "http://127.0.0.1:8001" + path)

@@ -133,7 +133,6 @@ import Testing
     @Test func `a spare node is offered to one shard, and becomes its replica`() async throws {
         try await RunningAPI.run { api in
             api.cluster.publish { $0.reviving(StubCluster.nodeIDs[3]) }
-            api.cluster.apply(.raiseLevel(.highest, seen: 6))
             let found = try await problems(api, "code=no_promotable_replica")
             let offers = found.filter { $0["commands"]?.strings.count == 1 }
             #expect(found.count == 3 && offers.count == 1)

@@ -50,7 +50,6 @@ struct PlanTests {
     @Test func `a dry run asks for the zones, and shows the shards`() async throws {
         var state = ClusterState(id: ClusterID(high: 1, middle: 2, low: 3))
         _ = state.apply(.form(founder: nodes[0], address: StubCluster.address(0)), at: 1)
-        _ = state.apply(.raiseLevel(.highest, seen: 1), at: 2)
         func request(_ ports: [Int]) -> Request {
             let nodes = ports.map { #"{"address":"127.0.0.1:\#($0)"}"# }.joined(separator: ",")
             return .post(

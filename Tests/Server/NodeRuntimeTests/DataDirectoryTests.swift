@@ -7,8 +7,10 @@ import NodeDriver
 import RaftConsensus
 import TestKit
 import Testing
+import WireCodec
 
 @Suite struct DataDirectoryTests {
+    private static let outdated = FeatureLevel(number: 6, release: "0.6.0")
     private let directory: TemporaryDirectory
 
     init() throws { directory = try TemporaryDirectory() }
@@ -28,23 +30,27 @@ import Testing
 
     @Test func `a directory below the oldest level is refused with the way, and stays`() throws {
         var stored = try DataDirectory(directory("a")).start()
-        let fifth = FeatureLevel(number: 5, release: "0.5.0")
-        stored.level = fifth
+        stored.level = Self.outdated
         let data = try DataDirectory(directory("a"))
         let file = AtomicFile("identity", on: data.root, version: 2)
         try file.write(stored)
-        let error = #expect(throws: LogError.unknownLevel(fifth)) { try data.start() }
-        #expect(error?.description.contains("run ember-node 0.6.0 on all nodes") == true)
+        let error = #expect(throws: LogError.unknownLevel(Self.outdated)) { try data.start() }
+        #expect(error?.description.contains("outdated format of feature level 6") == true)
         #expect(try file.read() == stored)
     }
 
-    @Test func `a log that began at the first level is refused, also after a rise`() throws {
+    @Test(arguments: [FeatureLevel.unnamed, FeatureLevel(number: 6, release: "0.6.0")])
+    func `a log that began at an outdated level is refused, also after a rise`(level: FeatureLevel)
+        throws
+    {
         let data = try DataDirectory(directory("a"))
         let founder = try data.start().identity.node
         var log = try data.openLog(generation: 1).log
-        let commands: [ClusterCommand] = [
-            .form(founder: founder, address: .none), .raiseLevel(.sixth, seen: 1),
-        ]
+        let first: ClusterCommand =
+            level == .unnamed
+            ? .form(founder: founder, address: .none)
+            : .found(founder: founder, address: .none, at: level)
+        let commands: [ClusterCommand] = [first, .raiseLevel(.oldest, seen: 1)]
         let entries = commands.enumerated().map { position, command in
             RaftEntry(
                 index: LogIndex(UInt64(position + 1)), term: Term(1), payload: .command(command),
@@ -55,10 +61,29 @@ import Testing
                 token: WriteToken(1), hardState: HardState(term: Term(1)), snapshot: nil,
                 truncateFrom: nil, entries: entries, messagesAfterFlush: []))
         try log.flush()
-        let error = #expect(throws: LogError.unknownLevel(.unnamed)) {
+        let error = #expect(throws: LogError.unknownLevel(level)) {
             _ = try data.openLog(generation: 1)
         }
-        #expect(error?.description.contains("make a backup with ember-node 0.6.0") == true)
+        #expect(error?.description.contains("emberctl import") == true)
+    }
+
+    @Test func `a snapshot of an outdated level is refused`() throws {
+        let data = try DataDirectory(directory("a"))
+        let identity = try data.start().identity
+        var state = ClusterState(id: identity.cluster)
+        _ = state.apply(.found(founder: identity.node, address: .none, at: Self.outdated), at: 1)
+        let point = SnapshotPoint(
+            index: LogIndex(1), term: Term(1), configuration: identity.origin.configuration)
+        var log = try data.openLog(generation: 1).log
+        log.append(
+            RaftWrite(
+                token: WriteToken(1), hardState: HardState(term: Term(1)),
+                snapshot: SnapshotToInstall(point: point, bytes: state.wireBytes),
+                truncateFrom: nil, entries: [], messagesAfterFlush: []))
+        try log.flush()
+        #expect(throws: LogError.unknownLevel(Self.outdated)) {
+            _ = try data.openLog(generation: 1)
+        }
     }
 
     @Test func `parents are made, and a second process is refused with a reason`() throws {

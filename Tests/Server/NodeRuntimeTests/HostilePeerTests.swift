@@ -128,7 +128,7 @@ import WireCodec
             for message in [
                 .hello(peer), .removed(1 << 40),
                 .request(id: 1, .propose(.unassignSlots(.all, from: nil))),
-                .reply(id: 1, .leased(standing)),
+                .reply(id: 1, .leased(standing, for: .seconds(1))),
             ] as [BusMessage] {
                 outsider.send(BusFrame.bytes(kind: .join, cluster: foreign, message) ?? [])
             }

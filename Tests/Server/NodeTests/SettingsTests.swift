@@ -105,14 +105,6 @@ import Testing
         #expect(problems == [] && settings.engine.forming.replicasPerShard == 1)
     }
 
-    @Test func `founders wait longer than a lease for the members of their former cluster`() {
-        let words = ["--data-dir", "/tmp/d", "--founders", "a,b"]
-        let usual = read(words).settings.engine.forming.graceTime
-        let slow = read(words + ["--lease-ms", "10000"]).settings.engine.forming.graceTime
-        #expect(usual == Duration.seconds(3))
-        #expect(slow == Duration.milliseconds(11_500))
-    }
-
     @Test func `a zone is one word`() {
         let (settings, problems) = read(
             ["--data-dir", "/tmp/d", "--stabilization-ms", "2000"],

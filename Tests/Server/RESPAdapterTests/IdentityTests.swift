@@ -30,7 +30,6 @@ import Testing
 
     @Test func `a change to equivalent rules takes effect`() async throws {
         try await SecuredCluster.run { cluster, admin in
-            cluster.apply(.raiseLevel(.seventh, seen: cluster.index))
             try await admin.setUser("u", "~Kim +exists")
             let user = try await cluster.client(of: "u")
             try await user.expect("EXISTS", "Kim", is: ":0\r\n")

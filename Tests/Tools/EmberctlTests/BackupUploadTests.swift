@@ -27,7 +27,7 @@ private final class MemoryBackup: SavedBackup {
             contents.append(file.finish())
             files.append(
                 BackupManifest.File(
-                    name: "\(number)", shard_id: "", node_ids: [],
+                    name: "\(number)", shard_id: "",
                     slots: SlotSet(keySlot("k\(number)")).documents, key_count: 1, byte_count: 0,
                     crc64: ""))
         }
@@ -76,24 +76,5 @@ struct BackupUploadTests {
         let upload = try BackupUpload(verifying: backup, slots: .all)
         backup.contents[0].removeLast(1_000_000)
         #expect(throws: CommandError.self) { try upload.piece(at: 0) }
-    }
-
-    @Test func `the snapshot of an export needs no later level than that of 0.6.0`() throws {
-        let node = NodeID(high: 1, middle: 0, low: 0)
-        let address = NodeAddress(host: "h", respPort: 1, httpPort: 2, busPort: 3)
-        var state = ClusterState(id: ClusterID(high: 1, middle: 2, low: 3))
-        _ = state.apply(.found(founder: node, address: address, at: .highest), at: 1)
-        _ = state.apply(.archive(.claim(writer: 7)), at: 2)
-        state.settings.durability = .sync
-        state.settings.archivesContinuously = false
-        state.settings.parameters = ["maxmemory": "100"]
-        #expect(state.contentLevel > .oldest)
-        let read = try ClusterState(wireBytes: state.portable.wireBytes)
-        #expect(read.featureLevel == .oldest && read.contentLevel == .oldest)
-        #expect(read.nodes == state.nodes && read.slots == state.slots)
-        // These two are new in 0.7.0.
-        state.settings.archivesContinuously = true
-        state.settings.leaseLength = nil
-        #expect(read.settings == state.settings)
     }
 }

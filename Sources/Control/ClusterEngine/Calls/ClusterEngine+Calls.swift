@@ -165,11 +165,7 @@ extension ClusterEngine {
             let refusal = ClusterError.notReady("the next primary of the shard is being chosen")
             return calls.postpone(id, by: .milliseconds(50), because: refusal, at: now)
         }
-        // The first entry sets the level.
-        var level = knownLevel
-        if case .found(_, _, let first, _) = command.action { level = first }
-        let dated = command.dated(clock.wallTime(at: now))
-        let entry = dated.level <= level ? dated : command.dated(nil)
+        let entry = command.dated(clock.wallTime(at: now))
         do {
             let position = try raft.propose(entry, byteCount: entry.wireBytes.count)
             calls.proposed(id, at: position)

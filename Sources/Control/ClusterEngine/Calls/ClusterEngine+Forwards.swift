@@ -1,5 +1,5 @@
-// A client's request goes to the node that has the answer (DESIGN D8). The engine only carries it:
-// the API of that node answers, on another thread.
+// A client's request or a question goes to the node that has the answer (DESIGN D8). The engine
+// only carries it: the service of that node answers, on another thread.
 
 package import EmberCluster
 import GossipProtocol
@@ -9,7 +9,7 @@ extension ClusterEngine {
     // MARK: Asking
 
     mutating func forward(
-        _ request: ForwardedRequest, within timeout: Duration, for caller: CallID, at now: Instant
+        _ request: ServiceRequest, within timeout: Duration, for caller: CallID, at now: Instant
     ) {
         guard hasRoomForCalls else { return outbox.answer(caller, .failure(.overloaded)) }
         guard let address = state.nodes[request.node]?.address else {
@@ -65,7 +65,7 @@ extension ClusterEngine {
 
     // MARK: Answering
 
-    mutating func forwardAsked(_ request: ForwardedRequest, as id: UInt64, by peer: PeerIdentity) {
+    mutating func forwardAsked(_ request: ServiceRequest, as id: UInt64, by peer: PeerIdentity) {
         // This node has the address of a former member.
         guard request.node == local.id else { return }
         guard forwards.beginServing() else {
@@ -76,7 +76,7 @@ extension ClusterEngine {
 
     /// The answer to ``EngineAction/serve(_:for:)``.
     package mutating func served(
-        _ reply: Result<ForwardedReply, ClusterError>, for origin: QueryOrigin, at now: Instant
+        _ reply: Result<ServiceReply, ClusterError>, for origin: QueryOrigin, at now: Instant
     ) {
         forwards.endServing()
         guard !local.isAdopting, case .peer(let id, let address) = origin else { return }

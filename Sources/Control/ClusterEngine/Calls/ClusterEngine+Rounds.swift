@@ -34,8 +34,7 @@ extension ClusterEngine {
             case .primaries(let merged): .primaries(merged)
             case .reports(_, let answers): .reports(answers)
             case .confirmations: .lagging(round.silentMembers)
-            case .levels(let seen, let levels, let lease):
-                .levels(survey(of: levels, seen: seen, longestLease: lease))
+            case .levels(let seen, let levels): .levels(survey(of: levels, seen: seen))
             }
         for caller in round.callers { outbox.answer(caller, .success(answer)) }
         if round.isPeriodic, case .levels(let survey) = answer { raiseLevel(by: survey, at: now) }

@@ -40,7 +40,7 @@ package enum EngineCall: Equatable, Sendable {
     /// Wait until every member has applied the entry, for two seconds at most.
     case awaitApplied(Revision)
     /// Have another node answer the request of a client.
-    case forward(ForwardedRequest, within: Duration)
+    case forward(ServiceRequest, within: Duration)
 }
 
 /// The result of an ``EngineCall``.

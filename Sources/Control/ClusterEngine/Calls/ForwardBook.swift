@@ -1,8 +1,8 @@
 package import EmberCluster
 
-/// The result of a ``ForwardedRequest``.
+/// The result of a ``ServiceRequest``.
 package enum ForwardOutcome: Equatable, Sendable {
-    case answered(ForwardedReply)
+    case answered(ServiceReply)
     /// The stream to the node broke, or could not be opened.
     case notReached(ReachFailure)
     /// The time was over, or gossip takes the node for gone.
@@ -25,7 +25,7 @@ struct ForwardBook: Sendable {
         /// Number of the request on the bus.
         let id: UInt64
         let caller: CallID
-        let request: ForwardedRequest
+        let request: ServiceRequest
         let address: NodeAddress
         let deadline: Instant
         let isLong: Bool

@@ -32,7 +32,7 @@ struct Gather: Sendable {
         /// Members confirm that they have applied an entry.
         case confirmations
         /// - Parameter seen: The applied index when the round began.
-        case levels(seen: Revision, [NodeID: Int] = [:], longestLease: Duration? = nil)
+        case levels(seen: Revision, [NodeID: Int] = [:])
     }
 
     /// The answer of one node.
@@ -170,10 +170,9 @@ extension Gather.Round {
                 node: node, report: report, clockOffset: least...least + roundTrip)
             tally = .reports(of: addresses, answers)
         case (.confirmations, .confirmation): break
-        case (.levels(let seen, var levels, let longest), .level(let peer)):
+        case (.levels(let seen, var levels), .level(let peer)):
             levels[node] = peer.level
-            let lease = max(longest ?? .zero, peer.timing?.leaseLength ?? .zero)
-            tally = .levels(seen: seen, levels, longestLease: lease > .zero ? lease : nil)
+            tally = .levels(seen: seen, levels)
         case (.primaries, _), (.reports, _), (.confirmations, _), (.levels, _): return
         }
         awaited.remove(target)

@@ -26,7 +26,6 @@ extension ClusterEngine {
 
     /// The outage that this primary reports with its request for a lease.
     var ownOutage: Outage.Kind? {
-        guard state.featureLevel >= .seventh else { return disk.isFullForKeys ? .diskFull : nil }
         if dataPath.stuck != nil || disk.holdsClients { return .unserved }
         if disk.isFullForKeys { return .diskFull }
         return dataPath.isMemoryFull ? .memoryFull : nil

@@ -1,7 +1,7 @@
 /// The memory that the keys of one node take, and may take. Sizes are in bytes.
-package struct NodeMemory: Hashable, Sendable, Codable {
+package struct NodeMemory: Hashable, Sendable {
     /// Redis' `maxmemory` and `maxmemory-policy`.
-    package struct Limit: Hashable, Sendable, Codable {
+    package struct Limit: Hashable, Sendable {
         /// 0 means no limit.
         package var byteCount: Int
         package var policy: String

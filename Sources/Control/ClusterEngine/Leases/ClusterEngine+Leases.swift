@@ -76,10 +76,8 @@ extension ClusterEngine {
     }
 
     /// The leader has granted this node's request.
-    ///
-    /// - Parameter granted: Nil from an older binary, which names no length.
-    mutating func leaseGranted(request id: UInt64, for granted: Duration?, at now: Instant) {
-        var length = min(granted ?? leaseLength, leaseLength)
+    mutating func leaseGranted(request id: UInt64, for granted: Duration, at now: Instant) {
+        var length = min(granted, leaseLength)
         if Mutant.ownLeaseLengthCounts.isPlanted { length = leaseLength }
         let key = leaseKey
         let wasHeld = holder.deadline(for: key) > now
@@ -109,7 +107,7 @@ extension ClusterEngine {
             key.shard == lease.shard, state.shards[key.shard]?.epoch == lease.epoch
         else { return keepIfEarly(lease, as: id, by: peer) }
         let request = LeaseGranter.Request(
-            id: id, key: key, lease: lease, peer: peer, length: leaseLength(for: peer, at: now))
+            id: id, key: key, lease: lease, peer: peer, length: leaseLength)
         guard isUpToDate(request) else { return refuse(request, at: now) }
         guard isNamed(request) else {
             if isEarly(lease) { return keepIfEarly(lease, as: id, by: peer) }
@@ -204,7 +202,7 @@ extension ClusterEngine {
     mutating func beganToGrant(at now: Instant) {
         granter = LeaseGranter(settings: settings, leadsSince: now)
         let entries = raft.entries(from: applied.next, through: raft.lastIndex)
-        granter.inherit(inheritedLeaseLength(after: entries, at: now))
+        granter.inherit(inheritedLeaseLength(after: entries))
         for entry in entries {
             if case .command(let command) = entry.payload { appended(command, at: entry.index) }
         }
@@ -217,13 +215,11 @@ extension ClusterEngine {
 
     private mutating func grant(_ request: LeaseGranter.Request, at now: Instant) {
         granter.granted(request.key)
-        // The round may have brought word of a voter with a shorter length.
+        // The length may have been lowered during the round.
         let length = min(request.length, leaseLength)
         guard let peer = request.peer else {
             return leaseGranted(request: request.id, for: length, at: now)
         }
-        // An older binary could not read the length.
-        let named = peer.timing == nil ? nil : length
-        outbox.reply(.leased(standing(at: now), for: named), as: request.id, to: peer)
+        outbox.reply(.leased(standing(at: now), for: length), as: request.id, to: peer)
     }
 }

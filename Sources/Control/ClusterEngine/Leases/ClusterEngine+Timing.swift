@@ -30,7 +30,7 @@ extension ClusterEngine {
     mutating func followLease(at now: Instant) {
         // After a restart the log on disk has a later length than the applied state.
         let logged = (recovery.remembered ?? state).settings.leaseLength
-        // Without a length in the log, peers may be older binaries, which expect the default pace.
+        // A node that has no log yet is not slower than the default, whatever cluster it joins.
         let lease = logged ?? min(settings.leaseLength, ClusterSettings.defaultLeaseLength)
         guard timedSettings.follow(lease) else { return }
         raft.setTiming(

@@ -1,7 +1,7 @@
 // The feature level of the cluster (DESIGN D14). The log has it; this file lets it rise, and keeps
 // older binaries out.
 //
-// Each stream says which level the speaker's binary knows (`BusStreamReader`). So a survey asks
+// Each stream says which level the speaker's binary knows (`PeerIdentity`). So a survey asks
 // every member a question that all versions answer, and reads the level from the stream of each
 // answer.
 
@@ -18,12 +18,6 @@ extension ClusterEngine {
         let level = state.featureLevel
         // This node may not understand what follows in the log.
         if level > settings.highestLevel { return leave(over: level) }
-        guard level >= .oldest else {
-            // Lower levels are harmless in the past of a cluster, where they only refused entries.
-            let isMember = state.nodes[local.id]?.raftID == local.raftID.rawValue
-            if isMember, local.level == nil { leave(over: level) }
-            return
-        }
         // The first entry names the level.
         guard !state.nodes.isEmpty, local.level.map({ level > $0 }) ?? true else { return }
         local.record(level)
@@ -64,11 +58,9 @@ extension ClusterEngine {
     }
 
     /// The answers of a survey, for those that are members now.
-    func survey(of levels: [NodeID: Int], seen: Revision, longestLease: Duration?) -> LevelSurvey {
+    func survey(of levels: [NodeID: Int], seen: Revision) -> LevelSurvey {
         let members = state.nodes.map { LevelSurvey.Member(node: $0.id, level: levels[$0.id]) }
-        var survey = LevelSurvey(members: members, levels: settings.featureLevels, seen: seen)
-        survey.longestLease = longestLease
-        return survey
+        return LevelSurvey(members: members, levels: settings.featureLevels, seen: seen)
     }
 
     /// The leader raises the level when its own surveys have allowed that for long enough.
@@ -88,25 +80,6 @@ extension ClusterEngine {
     func levelRefusal(of joiner: PeerIdentity) -> JoinRefusal? {
         joiner.level < state.featureLevel.number
             ? .version(UInt8(clamping: state.featureLevel.number)) : nil
-    }
-}
-
-extension ClusterError {
-    static let clusterTooOld = ClusterError.unsupported(
-        "one of the two clusters is below feature level \(FeatureLevel.oldest.number); run "
-            + "ember-node \(FeatureLevel.oldest.release) on its nodes, and raise the level with "
-            + "'emberctl upgrade finalize'")
-}
-
-extension Introduction {
-    /// Whether the sender shows that its cluster is below the oldest level.
-    var isTooOld: Bool { identity.level < FeatureLevel.oldest.number || !hasAllTypes }
-
-    /// The introduction with the level that the stream has announced.
-    func withLevel(by peer: PeerIdentity) -> Introduction {
-        var introduction = self
-        introduction.identity.level = peer.level
-        return introduction
     }
 }
 

@@ -19,8 +19,6 @@ package struct LevelSurvey: Equatable, Sendable {
     package let levels: [FeatureLevel]
     /// Index that was applied when the members were asked. Later members were not asked.
     package let seen: Revision
-    /// The longest lease that a member has as its own.
-    package var longestLease: Duration?
 
     package init(members: [Member], levels: [FeatureLevel], seen: Revision) {
         self.members = members
@@ -37,7 +35,7 @@ package struct LevelSurvey: Equatable, Sendable {
 
     /// The entry that takes the cluster to the level.
     package func command(raisingTo level: FeatureLevel) -> ClusterCommand {
-        .raiseLevel(level, seen: seen, lease: level.loggedLease(longestLease))
+        .raiseLevel(level, seen: seen)
     }
 
     /// The highest level that every member knows; nil when some member did not answer.

@@ -53,7 +53,6 @@ extension ClusterEngine {
         introduction.credentials = state.access.credentialDigest
         introduction.functions = state.functions.digest
         introduction.isClosedByFile = local.posture == .closedByFile
-        introduction.hasAllTypes = true
         introduction.keyspace = state.settings.keyspace
         return introduction
     }
@@ -75,7 +74,6 @@ extension ClusterEngine {
     mutating func introductionAsked(
         _ introduction: Introduction, request id: UInt64, from peer: PeerIdentity, at now: Instant
     ) {
-        let introduction = introduction.withLevel(by: peer)
         if let error = objection(to: introduction, at: now) {
             return outbox.reply(.refused(error), as: id, to: peer)
         }
@@ -89,7 +87,6 @@ extension ClusterEngine {
     /// Why this node refuses to introduce itself; nil when it does not refuse.
     private func objection(to introduction: Introduction, at now: Instant) -> ClusterError? {
         if introduction.identity.cluster == local.cluster { return nil }
-        if introduction.isTooOld { return .clusterTooOld }
         // During a change of cluster, or before its first entry, a node cannot describe itself.
         guard state.nodes[local.id] != nil else { return .notReady("the node is starting") }
         guard introduction.nodeCount > 0 else {

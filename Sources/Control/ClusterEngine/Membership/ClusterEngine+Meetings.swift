@@ -47,9 +47,6 @@ extension ClusterEngine {
         _ introduction: Introduction, in id: UInt64, at now: Instant
     ) {
         guard let intent = meetings[id]?.intent else { return }
-        if introduction.identity.cluster != local.cluster, introduction.isTooOld {
-            return endMeeting(id, .failure(.clusterTooOld))
-        }
         meetings.update(id) { $0.introduced(introduction) }
         let verdict = JoinRule.verdict(
             left: self.introduction(intent, at: now), right: introduction)

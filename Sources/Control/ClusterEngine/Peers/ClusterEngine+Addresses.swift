@@ -36,17 +36,15 @@ extension ClusterEngine {
         else { return nil }
         var description = NodeDescription()
         description.sentinelPorts = settings.sentinelPorts
-        let entry = ClusterCommand.describeNode(node.id, description)
-        return state.permits(entry) ? entry : nil
+        return .describeNode(node.id, description)
     }
 
-    /// Nil if the log has this node's label, or cannot take it before its level has risen.
+    /// Nil if the log has this node's label.
     private func hostLabelEntry(for node: ClusterNode) -> ClusterCommand? {
         guard node.hostLabel != settings.hostLabel else { return nil }
         var description = NodeDescription()
         description.host = settings.hostLabel
-        let entry = ClusterCommand.describeNode(node.id, description)
-        return state.permits(entry) ? entry : nil
+        return .describeNode(node.id, description)
     }
 
     /// Whether another member is alive at the address, so that this one was started with the wrong

@@ -46,7 +46,7 @@ package struct StoredIdentity: WireCodable, Hashable, Sendable {
             contact: try reader.optional("contact"))
         let epoch = BootEpoch(try reader.number("boot epoch", limit: Int(UInt32.max >> 1)))
         guard reader.remaining > 0 else {
-            // Only 0.1.0 wrote no more than this. The level lets a node say so.
+            // The file is outdated, not damaged. The level lets a node say so.
             boot = Boot(epoch: epoch, nonce: 0)
             place = .unknown
             level = .unnamed

@@ -32,8 +32,6 @@ package struct OwnCondition: Hashable, Sendable {
 
 /// How the timing of a node differs from what its cluster needs (DESIGN D5).
 package enum TimingConflict: Hashable, Sendable {
-    /// The log has no length of leases yet, and the leader has another one than this node.
-    case otherLease(own: Duration, ofLeader: Duration)
     /// The cluster's leases may end during an election that waits for this node.
     case shortLease(Duration, electionTimeout: Duration)
 }

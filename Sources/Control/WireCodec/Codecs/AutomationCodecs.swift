@@ -18,7 +18,7 @@ extension NodeDescription: WireCodable {
         writer.bool(promotion != nil)
         if let promotion { writer.uint8(promotion.rawValue) }
         writer.optionalText(zone)
-        guard hasNewFields else { return }
+        guard hasExtraFields else { return }
         writer.optionalText(host)
         writer.bool(isLeaving != nil)
         if let isLeaving { writer.bool(isLeaving) }
@@ -32,7 +32,7 @@ extension NodeDescription: WireCodable {
         guard reader.remaining > 0 else { return }
         if try reader.bool("host label") { host = try reader.hostLabel() }
         if try reader.bool("is leaving") { isLeaving = try reader.bool("is leaving") }
-        try reader.refuseDefaults("host label", !hasNewFields)
+        try reader.refuseDefaults("host label", !hasExtraFields)
         if reader.remaining > 0 { sentinelPorts = try reader.value(as: SentinelPorts.self) }
     }
 }

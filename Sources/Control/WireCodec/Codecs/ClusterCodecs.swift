@@ -141,13 +141,13 @@ extension ClusterNode: WireCodable {
         writer.text(zone)
         writer.value(voting)
         writer.varint(revision)
-        guard promotion != .neutral || hasFixedZone || tls != nil || hasNewFields else {
+        guard promotion != .neutral || hasFixedZone || tls != nil || hasExtraFields else {
             return
         }
         writer.uint8(promotion.rawValue)
         writer.bool(hasFixedZone)
-        if tls != nil || hasNewFields { writer.optional(tls) }
-        guard hasNewFields else { return }
+        if tls != nil || hasExtraFields { writer.optional(tls) }
+        guard hasExtraFields else { return }
         writer.text(hostLabel)
         writer.bool(isLeaving)
         if sentinelPorts != .closed { writer.value(sentinelPorts) }
@@ -169,7 +169,7 @@ extension ClusterNode: WireCodable {
         guard reader.remaining > 0 else { return }
         hostLabel = try reader.hostLabel()
         isLeaving = try reader.bool("is leaving")
-        try reader.refuseDefaults("host label", !hasNewFields)
+        try reader.refuseDefaults("host label", !hasExtraFields)
         guard reader.remaining > 0 else { return }
         sentinelPorts = try reader.value()
         try reader.refuseDefaults("sentinel ports", sentinelPorts == .closed)

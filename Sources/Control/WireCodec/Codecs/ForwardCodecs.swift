@@ -1,10 +1,54 @@
 import EmberCluster
 
-// Requests of clients that pass between nodes.
+// Requests that pass between the services of two nodes.
+//
+// ServiceRequest  0 request, or 1 node and counted question
+// ServiceReply    0 reply, or 1 counted answer
 //
 // field    text name, counted value
 // request  node, text operation and path, lists of path parameters, query and header fields
 // reply    varint status, list of header fields, counted body
+
+extension ServiceRequest: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        switch self {
+        case .client(let request): writer.kind(0, request)
+        case .question(let bytes, let node):
+            writer.kind(1, node)
+            writer.counted(bytes)
+        }
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        switch try reader.uint8("service request") {
+        case 0: self = .client(try reader.value())
+        case 1:
+            let node: NodeID = try reader.value()
+            let bytes = try reader.counted("question", limit: Self.questionByteLimit)
+            self = .question(bytes, to: node)
+        case let kind: throw reader.error("service request", .unknownKind(UInt64(kind)))
+        }
+    }
+}
+
+extension ServiceReply: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        switch self {
+        case .client(let reply): writer.kind(0, reply)
+        case .answer(let bytes):
+            writer.uint8(1)
+            writer.counted(bytes)
+        }
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        switch try reader.uint8("service reply") {
+        case 0: self = .client(try reader.value())
+        case 1: self = .answer(try reader.counted("answer", limit: Self.answerByteLimit))
+        case let kind: throw reader.error("service reply", .unknownKind(UInt64(kind)))
+        }
+    }
+}
 
 extension ForwardedField: WireCodable {
     package func encode(into writer: inout WireWriter) {

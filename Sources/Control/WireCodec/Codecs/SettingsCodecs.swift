@@ -15,7 +15,6 @@ import EmberCluster
 extension ClusterSettings: WireCodable {
     private static let beforeRevision = ClusterSetting.byTag.filter { $0.tag <= 2 }
     private static let afterRevision = ClusterSetting.byTag.filter { (3...6).contains($0.tag) }
-    /// Their levels are those at which the log has a lease length.
     private static let trailing = ClusterSetting.byTag.filter { $0.tag > 8 }
 
     package func encode(into writer: inout WireWriter) {

@@ -39,7 +39,7 @@ package struct SavedState: Hashable, Sendable {
         self.wasClosed = wasClosed
     }
 
-    /// - Throws: ``ArchiveError/refused(_:)`` if a newer release wrote it.
+    /// - Throws: ``ArchiveError/refused(_:)`` if its format is outdated, or of a newer release.
     package func decoded() throws(ArchiveError) -> ClusterState {
         do { return try ClusterState(wireBytes: bytes) } catch {
             throw .refused("this release cannot read the saved users and settings: \(error)")

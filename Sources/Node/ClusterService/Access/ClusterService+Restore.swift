@@ -98,11 +98,3 @@ extension AccessState {
         }
     }
 }
-
-extension Job {
-    /// Whether it is a bootstrap that runs or has succeeded.
-    var formsCluster: Bool {
-        guard case .bootstrap = kind else { return false }
-        return status == .running || status == .succeeded
-    }
-}

@@ -17,8 +17,6 @@ extension ClusterService {
         let view = try await viewToPlanOn()
         if view.state.archive.isOpened { return view }
         guard archive != nil || view.state.archive.isOn else { throw .archiveIsOff }
-        let claim = ClusterCommand.archive(.reset)
-        guard view.state.permits(claim) else { throw .needs(claim.level) }
         guard view.state.archive.isOn || view.state.slots.assignedCount > 0 else {
             throw .slotUnassigned(view.state.slots.unassigned.ranges[0].start)
         }

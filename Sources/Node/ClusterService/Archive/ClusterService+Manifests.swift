@@ -349,9 +349,7 @@ extension ClusterService {
 extension ClusterView {
     /// A cluster without slots may still become part of another one, so it begins no archive.
     fileprivate func leadsArchive(hasLocation: Bool) -> Bool {
-        isLeading
-            && (state.archive.isOn
-                || hasLocation && state.slots.assignedCount > 0 && state.permits(.archive(.reset)))
+        isLeading && (state.archive.isOn || hasLocation && state.slots.assignedCount > 0)
     }
 }
 

@@ -97,9 +97,6 @@ package struct Finding: Hashable, Sendable {
         case noCredentials = "no_credentials"
         /// Another check of a node's `/readyz` has failed for five seconds.
         case nodeCheckFailed = "node_check_failed"
-        /// Below feature level 7, a node has another `--lease-ms` than the leader. A shard can get
-        /// two primaries.
-        case leaseMismatch = "lease_mismatch"
         /// The cluster's `lease_ms` is less than three election timeouts of a node. The loss of the
         /// leader can stop all shards until the next election ends.
         case leaseTooShort = "lease_too_short"
@@ -119,7 +116,7 @@ package struct Finding: Hashable, Sendable {
             [
                 .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .noCredentials,
                 .nodeCheckFailed, .clockSkew, .mixedVersions,
-                .reportsMissing, .leaseMismatch, .leaseTooShort, .leaseAtRisk,
+                .reportsMissing, .leaseTooShort, .leaseAtRisk,
             ].contains(self)
         }
 
@@ -127,7 +124,7 @@ package struct Finding: Hashable, Sendable {
         package var severity: Severity {
             switch self {
             case .noLeader, .secondLeader, .slotsUnassigned, .slotsUnserved, .writesRefused,
-                .failoverBlocked, .notFormed, .leaseMismatch, .archiveDiverged:
+                .failoverBlocked, .notFormed, .archiveDiverged:
                 .critical
             case .nodeDown, .uploadUnfinished, .lowFailureTolerance, .noPromotableReplica,
                 .replicaBehind, .replicasMissing, .mixedTLS, .specBlocked, .stepsAdvised,

@@ -5,25 +5,18 @@ import ClusterEngine
 import EmberCluster
 
 extension FindingRules {
-    static let timingCodes: [Finding.Code] = [.leaseMismatch, .leaseTooShort, .leaseAtRisk]
+    static let timingCodes: [Finding.Code] = [.leaseTooShort, .leaseAtRisk]
 
     /// One finding names all nodes, because one change can put them all in conflict.
-    func timingConflicts(_ code: Finding.Code) -> [Finding] {
-        let conflicts = timingFailures(code)
+    var leaseTooShort: [Finding] {
+        let conflicts = timingFailures(.leaseTooShort)
         guard let first = conflicts.first else { return [] }
         var evidence = "\(name(first.node)): \(first.message)"
         let others = conflicts.dropFirst().map(\.node)
         if !others.isEmpty { evidence += "; likewise \(names(others))" }
-        guard code == .leaseMismatch else {
-            let remedy = "raise lease_ms, or restart these nodes with a lower --election-timeout-ms"
-            let raise = Finding.Command.shell("emberctl config set lease_ms=MILLISECONDS")
-            return [Finding(code, of: cluster, evidence, remedy: remedy, [raise])]
-        }
-        let remedy =
-            "raise the feature level to \(FeatureLevel.seventh.number), which gives all nodes one "
-            + "length; until then, give them the same --lease-ms"
-        let level = Finding.Command.request(method: "GET", path: "/v1/cluster/feature_level")
-        return [Finding(code, of: cluster, evidence, remedy: remedy, [level])]
+        let remedy = "raise lease_ms, or restart these nodes with a lower --election-timeout-ms"
+        let raise = Finding.Command.shell("emberctl config set lease_ms=MILLISECONDS")
+        return [Finding(.leaseTooShort, of: cluster, evidence, remedy: remedy, [raise])]
     }
 
     /// One finding for the cluster, with the delays of the node that needs the longest lease.
@@ -71,12 +64,6 @@ extension TimingConflict {
     /// Its entry in the node's report.
     var failure: (name: String, message: String) {
         switch self {
-        case .otherLease(let own, let other):
-            (
-                Finding.Code.leaseMismatch.rawValue,
-                "its --lease-ms is \(own.wholeMilliseconds), and the leader's is "
-                    + "\(other.wholeMilliseconds)"
-            )
         case .shortLease(let length, let timeout):
             (
                 Finding.Code.leaseTooShort.rawValue,

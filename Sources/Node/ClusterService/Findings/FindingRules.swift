@@ -72,7 +72,7 @@ package struct FindingRules: Sendable {
         case .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .nodeCheckFailed:
             failedChecks(code)
         case .mixedTLS: mixedTLS
-        case .leaseMismatch, .leaseTooShort: timingConflicts(code)
+        case .leaseTooShort: leaseTooShort
         case .leaseAtRisk: leaseAtRisk
         case .noCredentials: noCredentials
         case .clockSkew: clockSkew

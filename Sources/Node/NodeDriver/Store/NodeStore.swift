@@ -115,7 +115,7 @@ package struct NodeStore<Files: NodeFiles> {
             try files.logDirectory(generation: generation)
         }
         var (log, recovered) = try Log.open(on: directory, settings: files.logSettings)
-        if recovered.beginsUnnamed { throw .unknownLevel(.unnamed) }
+        if let level = recovered.firstLevel, level < .oldest { throw .unknownLevel(level) }
         let begun = try Mark.begun.generation(on: files)
         let distrusted = try Mark.distrusted.generation(on: files)
         recovered.isLost =
@@ -208,14 +208,17 @@ package struct NodeStore<Files: NodeFiles> {
 }
 
 extension RecoveredLog<ClusterCommand> {
-    /// Whether the state would begin at ``FeatureLevel/unnamed``. Entries had other results there,
-    /// so this version would arrive at another state than the members that have applied them.
-    fileprivate var beginsUnnamed: Bool {
-        if let format = snapshot?.bytes.first { return format < ClusterState.format }
-        return entries.contains { entry in
-            guard case .command(let command) = entry.payload else { return false }
-            return if case .form = command.action { true } else { false }
+    /// The level at which a replay of this log begins; nil if the log names none yet.
+    ///
+    /// Entries had other results below ``FeatureLevel/oldest``. So a replay from there would lead
+    /// to another state than the other members have, even if the level has risen since.
+    fileprivate var firstLevel: FeatureLevel? {
+        if let snapshot { return ClusterState.level(ofSnapshot: snapshot.bytes) }
+        for entry in entries {
+            guard case .command(let command) = entry.payload else { continue }
+            if let level = command.foundingLevel { return level }
         }
+        return nil
     }
 
     /// The state that the engine starts from. Even a founder knows no voter, not itself, when its

@@ -146,8 +146,8 @@ extension ArchiveDocument {
         guard archive.isOn else {
             message =
                 hasLocation
-                ? "it begins when the cluster has slots and feature level 7, and its leader has a "
-                    + "location" : "this node was started without --archive-url"
+                ? "it begins when the cluster has slots, and its leader has a location"
+                : "this node was started without --archive-url"
             return
         }
         message = archive.trouble?.message

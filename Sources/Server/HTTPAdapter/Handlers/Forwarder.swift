@@ -68,11 +68,12 @@ final class Forwarder: Sendable {
         }
         let forwarded = try ForwardedRequest(request, as: id, to: node)
         let outcome: ForwardOutcome
-        do { outcome = try await service.forward(forwarded, within: timeout) } catch {
+        do { outcome = try await service.forward(.client(forwarded), within: timeout) } catch {
             throw Problem(error)
         }
         switch outcome {
-        case .answered(let reply): return HTTPResponse(reply)
+        case .answered(.client(let reply)): return HTTPResponse(reply)
+        case .answered(.answer): throw Problem(needing: node, "has sent the wrong kind of reply")
         case .notReached(.closed): throw Problem(needing: node, "has closed its stream at \(bus)")
         case .notReached(let failure):
             throw Problem(needing: node, "cannot be reached: \(failure.explanation(of: bus))")

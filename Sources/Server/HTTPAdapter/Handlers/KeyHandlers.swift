@@ -9,17 +9,12 @@ import JSONCoding
 import Keyspace
 
 extension ControlHandlers {
-    /// A page visits so many keys at most, which takes a node some tens of milliseconds.
-    static let visitLimit = 100_000
-    /// Bytes of the names in a page. JSON can take six times as many, and must cross the bus.
-    static let pageByteLimit = 256 << 10
-
     func listKeys(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let query = try request.listQuery("pattern", "type", "database")
         let view = service.view
         let filter = try KeyFilter(query, in: query.database(in: view.state))
         let budget = KeyScan.Budget(
-            visits: Self.visitLimit, keys: try request.pageSize, bytes: Self.pageByteLimit)
+            visits: KeyPage.visitLimit, keys: try request.pageSize, bytes: KeyPage.byteLimit)
         if let refusal = view.refusalOfKeys { throw problem(refusal) }
         let cursor = try request.pageStart.map { key throws(Problem) in
             try ScanCursor(key, in: view.state.id)
@@ -54,7 +49,7 @@ extension QueryParameters {
     /// How long the nodes sample their keys.
     var window: Duration {
         get throws(Problem) {
-            try duration("window", in: .milliseconds(10)...ControlHandlers.waitLimit) ?? .seconds(2)
+            try duration("window", in: KeyRates.windowRange) ?? .seconds(2)
         }
     }
 
@@ -72,14 +67,11 @@ extension QueryParameters {
 }
 
 extension KeyFilter {
-    /// A request to another node must have room for the pattern.
-    private static let queryPatternByteLimit = 4 << 10
-
     init(_ query: QueryParameters, in database: Database?) throws(Problem) {
         let pattern = query.bytes("pattern")
-        guard pattern?.count ?? 0 <= Self.queryPatternByteLimit else {
+        guard pattern?.count ?? 0 <= KeyPage.patternByteLimit else {
             throw Problem(
-                parameter: "pattern", "must have at most \(Self.queryPatternByteLimit) bytes")
+                parameter: "pattern", "must have at most \(KeyPage.patternByteLimit) bytes")
         }
         let name = query.bytes("type")
         let type = ValueType.allCases.first {
@@ -99,10 +91,9 @@ extension ScanCursor {
         PageKey(text.split(separator: "}").joined(separator: "}\(cluster.short)"))
     }
 
-    /// A token of 0.6.0 names no cluster.
     fileprivate init(_ key: PageKey, in cluster: ClusterID) throws(Problem) {
         try self.init(key.bytes, at: "page_token")
-        guard key.bytes == pageKey(in: cluster).bytes || key.bytes == PageKey(text).bytes else {
+        guard key.bytes == pageKey(in: cluster).bytes else {
             throw Problem(
                 parameter: "page_token", "is of another cluster; ask a node of that cluster")
         }

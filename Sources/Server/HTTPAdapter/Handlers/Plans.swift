@@ -88,9 +88,6 @@ extension ChangePlan.Warning {
         case .isMember(let target): "\(target.respAuthority) is a member already"
         case .survivesNoFailure: "fewer than three nodes survive no failure"
         case .everySlotIsAssigned: "every slot has an owner already; none would be assigned"
-        case .getsNoSpec:
-            "the cluster gets no spec, because its feature level is too low; after the upgrade, "
-                + "give it one with PUT /v1/cluster/spec"
         case .removesThisNode: "this is the node that answers"
         case .nodeIsAbsent: "the node is not there to hear of it; it is told when it comes back"
         case .ownsSlotsAlready(let shard): "shard \(shard.short) owns its slots already"

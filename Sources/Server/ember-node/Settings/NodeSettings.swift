@@ -191,9 +191,6 @@ struct SettingsReader {
         let origin = origin("founders")
         problems += found.map { "\(origin): \($0)" }
         settings.engine.forming.founders = targets
-        // Members of 0.6.0 look for lost founders only after a whole lease without a leader.
-        let searchTime = settings.engine.leaseLength + Duration.milliseconds(1_500)
-        settings.engine.forming.graceTime = max(settings.engine.forming.graceTime, searchTime)
     }
 
     private mutating func completePorts() {

@@ -212,9 +212,8 @@ extension Setting {
                     + "least three heartbeat intervals"),
             Setting(
                 "lease-ms", \.engine.leaseLength, .milliseconds(200...120_000),
-                help: "the first lease_ms of a cluster that this node founds, and its own below "
-                    + "feature level 7; at least three election timeouts, so 450 unless these are "
-                    + "set"),
+                help: "the first lease_ms of a cluster that this node founds; at least three "
+                    + "election timeouts, so 450 unless these are set"),
             Setting(
                 "thread-timeout-ms", \.engine.threadTimeout, .milliseconds(500...3_600_000),
                 help: "how long a thread of the data path may be stuck before the probes fail and "

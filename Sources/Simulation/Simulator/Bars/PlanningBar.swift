@@ -23,7 +23,6 @@ package struct PlanningBar {
         self.repetitions = repetitions
         self.nodeCount = nodeCount
         (0..<nodeCount).forEach { addNode($0) }
-        apply(.raiseLevel(.highest, seen: index, lease: ClusterSettings.defaultLeaseLength))
         for (number, range) in BootstrapManifest.evenSplit(over: shardCount).enumerated() {
             formShard(number, range)
         }

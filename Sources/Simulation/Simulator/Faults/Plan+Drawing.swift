@@ -335,7 +335,7 @@ extension Plan {
         startsOld = true
         settings.levelDelay = .milliseconds(400 + random.below(1_600))
         let old = FeatureLevel.oldest.number
-        let new = FeatureLevel.highest.number
+        let new = FeatureLevel.upcoming.number
         let last = random.below(nodeCount)
         func install(_ node: Int, _ level: Int, at milliseconds: Int) {
             schedule.add(

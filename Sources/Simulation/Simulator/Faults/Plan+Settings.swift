@@ -36,7 +36,7 @@ extension Plan {
         plan.faultDuration = 16_000_000_000
         plan.addFaults([.crash, .crash, .pause, .clock], count: 2 + random.below(5), &random)
         plan.addLeaseChanges(&random)
-        if random.chance(300) { plan.startBelowLeaseLevel(&random) }
+        if random.chance(300) { plan.addUpgrade(&random) }
         return plan
     }
 
@@ -57,26 +57,20 @@ extension Plan {
     }
 
     /// All binaries are upgraded when the faults begin. The level rises some time later, or never.
-    private mutating func startBelowLeaseLevel(_ random: inout SplitMix64) {
+    private mutating func addUpgrade(_ random: inout SplitMix64) {
         startsOld = true
         if random.chance(700) { settings.levelDelay = .milliseconds(400 + random.below(4_000)) }
         let installs = (0..<nodeCount + spareCount).map {
-            Fault(at: 0, .install($0, level: FeatureLevel.highest.number), for: 50_000_000)
+            Fault(at: 0, .install($0, level: FeatureLevel.upcoming.number), for: 50_000_000)
         }
         schedule = Schedule(installs + schedule.faults)
     }
 
     /// The plan as the next process of the node sees it.
-    ///
-    /// - Parameter level: The one that the node has recorded.
-    func drawn(forProcessOf node: SimNode, at level: FeatureLevel) -> Plan {
-        // Nothing protects a cluster of older binaries from different lengths.
-        guard hasOwnSettings, node.highestLevel >= .seventh else { return self }
+    func drawn(forProcessOf node: SimNode) -> Plan {
+        guard hasOwnSettings else { return self }
         var plan = self
         plan.drawOwnSettings(&node.settingsRandom)
-        // Below this level, a restart with another length is not safe, as the manual says.
-        if level < .seventh, let length = node.leaseLength { plan.settings.leaseLength = length }
-        node.leaseLength = plan.settings.leaseLength
         return plan
     }
 

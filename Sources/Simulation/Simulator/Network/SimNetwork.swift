@@ -21,8 +21,6 @@ struct SimNetwork {
     var links: [SimLink] = []
     /// Between replicas and their primaries.
     var dataLinks: [SimDataLink] = []
-    /// What the services of the nodes send each other.
-    let questions = SimQuestionCodec()
 
     init(_ conditions: NetworkConditions, count: Int, random: SplitMix64) {
         self.conditions = conditions

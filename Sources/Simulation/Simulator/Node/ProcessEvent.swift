@@ -22,7 +22,7 @@ enum ProcessEvent {
     case disk
     case call(EngineCall, in: ClusterID?, PendingCalls.Answer)
     /// The service has the answer for another node.
-    case served(Result<ForwardedReply, ClusterError>, for: QueryOrigin)
+    case served(Result<ServiceReply, ClusterError>, for: QueryOrigin)
     /// A long command ends.
     case command(DataRequest)
     /// The I/O thread sends the reply that it has composed.

@@ -47,8 +47,6 @@ package final class SimNode {
     var random: SplitMix64
     /// Draws the settings of its processes; see ``Plan/hasOwnSettings``.
     var settingsRandom = SplitMix64(seed: 0)
-    /// The `--lease-ms` that was drawn last.
-    var leaseLength: Duration?
     /// Added to each disk operation, in nanoseconds.
     var extraDiskLatency: Int64 = 0
 
@@ -256,4 +254,13 @@ package final class SimProcess {
         }
         streams.removeAll(where: \.isClosed)
     }
+}
+
+extension FeatureLevel {
+    /// The level of an imaginary next release, which adds no format. Simulated operators install
+    /// it, so that the level can rise even while the product knows only one.
+    static let upcoming = FeatureLevel(number: highest.number + 1, release: "next")
+
+    /// The levels that a simulated binary may know, ascending.
+    static let simulated: [FeatureLevel] = all + [upcoming]
 }

@@ -76,7 +76,7 @@ struct SimPorts: NodePorts {
         ports.send(.query(question, of: slots, for: origin))
     }
 
-    func serve(_ request: ForwardedRequest, for origin: QueryOrigin) {
+    func serve(_ request: ServiceRequest, for origin: QueryOrigin) {
         world.serve(request, for: origin, at: node, process)
     }
 

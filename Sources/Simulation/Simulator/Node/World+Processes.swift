@@ -24,9 +24,9 @@ extension World {
                 on: node.volume, at: node.place, knowing: node.highestLevel, using: &node.random)
             let opened = try NodeStore.openLog(
                 on: node.volume, generation: stored.identity.generation)
-            let plan = plan.drawn(forProcessOf: node, at: stored.level ?? .oldest)
+            let plan = plan.drawn(forProcessOf: node)
             var settings = plan.settings
-            settings.featureLevels.removeAll { $0 > node.highestLevel }
+            settings.featureLevels = FeatureLevel.simulated.filter { $0 <= node.highestLevel }
             settings.zone = zone(of: node)
             if let hosts = plan.autopilot?.hosts { settings.hostLabel = hosts[node.index] }
             let engine = try ClusterEngine(

@@ -1,5 +1,5 @@
 // The services of simulated nodes ask each other through their engines and the bus, as in the
-// product. Only the JSON of questions and answers is left out.
+// product.
 
 import ClusterEngine
 import ClusterService
@@ -7,35 +7,6 @@ import EmberCluster
 import KeyImport
 import NodeDriver
 import ShardReplication
-
-/// Keeps all questions and answers of a run. A message has only the position of its content.
-///
-/// Confined to the thread that runs the world.
-final class SimQuestionCodec: QuestionCodec, @unchecked Sendable {
-    private var questions: [NodeQuestion] = []
-    private var answers: [NodeAnswer?] = []
-
-    func request(for question: NodeQuestion, to node: NodeID) -> ForwardedRequest {
-        questions.append(question)
-        return ForwardedRequest(to: node, operation: "\(questions.count - 1)")
-    }
-
-    func question(in request: ForwardedRequest) -> NodeQuestion? {
-        Int(request.operation).flatMap { questions.indices.contains($0) ? questions[$0] : nil }
-    }
-
-    func reply(
-        _ result: Result<NodeAnswer, ClusterError>, to question: NodeQuestion, in view: ClusterView
-    ) -> ForwardedReply {
-        answers.append(try? result.get())
-        return ForwardedReply(status: 200, body: Array("\(answers.count - 1)".utf8))
-    }
-
-    func answer(in reply: ForwardedReply, to question: NodeQuestion) -> NodeAnswer? {
-        Int(String(decoding: reply.body, as: UTF8.self))
-            .flatMap { answers.indices.contains($0) ? answers[$0] : nil }
-    }
-}
 
 /// The ports behind the end of a stream and the status of an import. Nothing is imported: in place
 /// of the keys of the source, a node reports its index; in place of the bytes, the true time.
@@ -97,13 +68,13 @@ extension World {
             usage.commandCount = UInt64(time)
             return usage
         }
-        api(of: node)?.service.answerNodes(in: network.questions, usage: usage) { _ in
+        api(of: node)?.service.answerNodes(usage: usage) { _ in
             ForwardedReply(status: 404)
         }
     }
 
     func serve(
-        _ request: ForwardedRequest, for origin: QueryOrigin, at node: SimNode,
+        _ request: ServiceRequest, for origin: QueryOrigin, at node: SimNode,
         _ process: SimProcess
     ) {
         let published = process.published

@@ -111,7 +111,8 @@ extension World {
             start(nodes[index])
         case .install(let index, let level):
             end(nodes[index], .killed)
-            nodes[index].highestLevel = FeatureLevel.all.last { $0.number <= level } ?? .oldest
+            nodes[index].highestLevel =
+                FeatureLevel.simulated.last { $0.number <= level } ?? .oldest
             start(nodes[index])
         case .restart, .drift, .jump, .failFlush, .reset, .copy, .join, .remove, .voting, .transfer,
             .meet, .gather, .handOver, .takeOver, .migrate, .cancel, .steer, .ambush, .stall,

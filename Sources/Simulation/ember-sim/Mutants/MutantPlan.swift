@@ -50,7 +50,7 @@ enum MutantPlan {
             ["stale-reads", "lease-drift"]
         case .servedWithoutLease: ["stale-reads", "failovers"]
         case .ownLeaseLengthCounts, .formerLeaseForgotten, .formerLeaseExpiredEarly,
-            .renewalShortensLease, .peerLeaseLengthIgnored:
+            .renewalShortensLease:
             ["own-settings"]
         case .unfitServesOn: ["wrong-topology", "copies", "old-disk"]
         case .stuckThreadKeepsLease: ["stuck-threads"]

@@ -73,7 +73,7 @@ extension APIClient {
                 if let reply { contents.add(try reply.decode(LibraryDocument.self)) }
             }
         }
-        // Nodes of 0.6.0 have no schedules. A cluster has too few for a second page.
+        // A cluster has too few schedules for a second page.
         if isWanted("backup_schedules"), let reply = try find(ScheduleCommand.path, query: latest) {
             for schedule in try reply.decode(BackupScheduleListDocument.self).backup_schedules {
                 contents.add(schedule)

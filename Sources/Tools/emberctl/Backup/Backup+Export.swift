@@ -3,7 +3,6 @@ import ArgumentParser
 import EmberCluster
 import KeyArchive
 import RDBFormat
-import WireCodec
 
 extension Backup {
     struct Export: ParsableCommand {
@@ -14,9 +13,8 @@ extension Backup {
         static let configuration = CommandConfiguration(
             abstract: "Turns a backup into RDB files. It needs no cluster.",
             discussion: """
-                redis-server loads each file, and emberctl 0.6.0 restores the directory. The files \
-                are not encrypted. For an id it reads the location of the archive, with the AWS_ \
-                variables and files that a node uses.
+                redis-server loads each file. The files are not encrypted. For an id it reads the \
+                location of the archive, with the AWS_ variables and files that a node uses.
                 """)
 
         @Argument(help: "Its id in the archive, or its directory.", completion: .directory)
@@ -43,11 +41,7 @@ extension Backup {
             -> BackupManifest
         {
             var manifest = source.manifest
-            let saved = try manifest.snapshot.saved(wasClosed: false).decoded()
-            // The oldest format has no keyspace, and would form a sharded cluster.
-            let state = saved.hasDatabases ? saved : saved.portable
-            manifest.snapshot = SnapshotDocument(of: state, bytes: state.wireBytes)
-            manifest.settings = ClusterConfigDocument(state.settings, at: state.featureLevel)
+            let state = try manifest.snapshot.saved(wasClosed: false).decoded()
             manifest.files = try copyFiles(of: source, to: store)
             manifest.byte_count = manifest.files.reduce(0) { $0 + $1.byte_count }
             let libraries = state.functions.libraries.map(\.code)

@@ -2,9 +2,8 @@ import APIDocuments
 import EmberCluster
 import HostSystem
 import JSONCoding
-import RDBFormat
 
-/// The `manifest.json` of an export, and of a backup of 0.6.0. It is written last.
+/// Describes a backup as RDB files. An export writes it last, as `manifest.json`.
 struct BackupManifest: Codable, Hashable, Sendable {
     /// One RDB file. It has all keys of its slots, and no others.
     struct File: Codable, Hashable, Sendable {
@@ -12,8 +11,6 @@ struct BackupManifest: Codable, Hashable, Sendable {
         var name: String
         /// The shard that had the slots when they were read.
         var shard_id: String
-        /// The nodes that have sent the keys, if that is known.
-        var node_ids: [String]
         /// Ascending. The keys in the file may have another order.
         var slots: [SlotRangeDocument]
         /// Keys that have expired since count too.
@@ -25,12 +22,7 @@ struct BackupManifest: Codable, Hashable, Sendable {
     }
 
     static let fileName = "manifest.json"
-    /// Format 2 has ``keyspace``. The keyspace `slots` stays at 1, which 0.6.0 reads.
-    static let currentFormat = 2
-    private static let blankChecksum = UInt64.zero.hexadecimal
 
-    /// The version of this document. A reader refuses a higher one.
-    var format = 1
     /// `databases`; missing for `slots`.
     var keyspace: String?
     var cluster_id: String
@@ -56,60 +48,17 @@ struct BackupManifest: Codable, Hashable, Sendable {
     /// As `GET /v1/raft/snapshot` has returned it: the layout, the function libraries, and the
     /// users and tokens with their hashes.
     var snapshot: SnapshotDocument
-    /// The CRC-64 of `manifest.json`, with these 16 digits as zeros.
-    var manifest_crc64 = BackupManifest.blankChecksum
 }
 
 extension BackupManifest {
-    private struct Version: Decodable {
-        var format: Int
-    }
-
     var keyspaceKind: KeyspaceKind {
         get { keyspace == "databases" ? .databases : .slots }
-        set { (format, keyspace) = newValue == .databases ? (2, "databases") : (1, nil) }
+        set { keyspace = newValue == .databases ? "databases" : nil }
     }
 
-    /// The bytes of the file, with their checksum.
+    /// The bytes of the file.
     func encoded() throws -> [UInt8] {
-        var manifest = self
-        func text() throws -> [UInt8] {
-            Array((JSONText.indented(try JSONWriter.write(manifest).array) + "\n").utf8)
-        }
-        manifest.manifest_crc64 = Self.blankChecksum
-        manifest.manifest_crc64 = try text().withUnsafeBytes { CRC64(of: $0) }.value.hexadecimal
-        return try text()
-    }
-
-    /// - Throws: ``BackupFault`` unless the manifest is unchanged, and names each slot once.
-    init(decoding bytes: [UInt8]) throws {
-        func decode<T: Decodable>(_ type: T.Type) throws -> T {
-            do {
-                return try JSONReader.read(
-                    type, from: bytes, sizeLimit: bytes.count, unknownFields: .ignored)
-            } catch {
-                throw BackupFault("\(Self.fileName) cannot be read: \(error)")
-            }
-        }
-        let format = try decode(Version.self).format
-        guard format <= Self.currentFormat else {
-            throw BackupFault("\(Self.fileName) has format \(format), and needs a newer emberctl")
-        }
-        self = try decode(Self.self)
-        let blank = bytes.replacing(
-            Self.field(manifest_crc64), with: Self.field(Self.blankChecksum))
-        guard blank.withUnsafeBytes({ CRC64(of: $0) }).value.hexadecimal == manifest_crc64 else {
-            throw BackupFault("\(Self.fileName) has changed since it was written")
-        }
-        let parts = (files.map(\.slots) + [unassigned_slots]).map { SlotSet(documents: $0) }
-        guard parts.reduce(0, { $0 + $1.count }) == HashSlot.count,
-            parts.reduce(SlotSet(), { $0.union($1) }) == .all,
-            files.allSatisfy({ Self.isShardFile($0.name) })
-        else { throw BackupFault("\(Self.fileName) does not name one file for each slot") }
-    }
-
-    private static func field(_ checksum: String) -> [UInt8] {
-        Array("\"manifest_crc64\": \"\(checksum)\"".utf8)
+        Array((JSONText.indented(try JSONWriter.write(self).array) + "\n").utf8)
     }
 
     static func fileName(of shard: ShardID) -> String { "shard-\(shard).rdb" }
@@ -117,13 +66,6 @@ extension BackupManifest {
     static func isShardFile(_ name: String) -> Bool {
         ShardID(hex: name.dropFirst(6).dropLast(4)).map(fileName(of:)) == name
     }
-}
-
-/// One reason why a directory is no whole backup.
-struct BackupFault: Error, CustomStringConvertible {
-    let description: String
-
-    init(_ description: String) { self.description = description }
 }
 
 extension SlotSet {

@@ -11,8 +11,7 @@ import KeyArchive
 
 /// Makes a backup appear in a directory all at once, and never touches an older one.
 enum BackupWriter {
-    /// The second one is that of 0.6.0.
-    static let markers = ["backup.partial", "manifest.json.partial"]
+    static let markerName = "backup.partial"
 
     /// Makes the directory if need be, removes what an interrupted backup has left there, and runs
     /// the body. After an error or Ctrl-C nothing is left.
@@ -35,7 +34,7 @@ enum BackupWriter {
             do {
                 try mark(path, open: directory)
                 let value = try body()
-                unlink("\(path)/\(markers[0])")
+                unlink("\(path)/\(markerName)")
                 return value
             } catch {
                 try? removeLeftovers(in: path)
@@ -55,7 +54,7 @@ enum BackupWriter {
     }
 
     private static func mark(_ path: String, open directory: Int32) throws {
-        let marker = openat(directory, markers[0], O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
+        let marker = openat(directory, markerName, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         guard marker >= 0 else { throw error("write", path) }
         close(marker)
         guard fsync(directory) == 0 || errno == EINVAL else { throw error("write", path) }
@@ -85,7 +84,7 @@ enum BackupWriter {
     private static func removeLeftovers(in path: String) throws {
         guard let names = Directory.list(path) else { throw error("read", path) }
         let keys = names.filter(hasKeys)
-        let found = names.filter(markers.contains)
+        let found = names.filter { $0 == markerName }
         let isWhole = [BackupFolder().index, BackupManifest.fileName].contains(
             where: names.contains)
         guard !isWhole, !found.isEmpty || keys.isEmpty else {

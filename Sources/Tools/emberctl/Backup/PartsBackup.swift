@@ -29,7 +29,7 @@ struct PartsBackup: SavedBackup {
                 own.filter { $0.half != .whole }, of: folder, in: location, at: 0)
             try blocking { while try await !halves.next().isEmpty {} }
             let file = BackupManifest.File(
-                name: BackupManifest.fileName(of: shard), shard_id: shard.description, node_ids: [],
+                name: BackupManifest.fileName(of: shard), shard_id: shard.description,
                 slots: own.reduce(SlotSet()) { $0.union($1.slots) }.documents,
                 key_count: own.filter { $0.half == .whole }.reduce(halves.keyCount) {
                     $0 + $1.keyCount

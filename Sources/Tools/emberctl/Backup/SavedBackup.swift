@@ -4,7 +4,7 @@ import KeyArchive
 import KeyBackup
 import RDBFormat
 
-/// A backup of either format, seen as a manifest and one RDB file for each shard.
+/// A backup, seen as a manifest and one RDB file for each shard.
 protocol SavedBackup {
     /// Returns the next piece of a file. Empty after its end.
     typealias Input = () throws -> [UInt8]
@@ -77,21 +77,18 @@ extension KeyFileOption {
                 let index = try blocking { try await location.index(in: BackupFolder()) }
                 return try PartsBackup(index, of: BackupFolder(), in: location, named: path)
             }
-            if names.contains(BackupManifest.fileName) {
-                guard location.codec.accepts(key: 0) else {
-                    throw CommandError(
-                        "\(path) has RDB files, which are not encrypted",
-                        hint: "to accept that, drop --archive-key-file or EMBER_ARCHIVE_KEY_FILE"
-                    )
-                }
-                return try RDBBackup(in: location.store, named: path)
-            }
         } catch let error as ArchiveError {
             throw CommandError(noBackupIn: path, [try error.fault()])
         }
+        guard !names.contains(BackupManifest.fileName) else {
+            throw CommandError(
+                "\(path) holds RDB files, so it is an export or a backup in an outdated format",
+                hint: "use a directory that 'emberctl backup' has written, or load each RDB file "
+                    + "with 'emberctl import --merge --file'")
+        }
         let reason =
-            names.contains(where: BackupWriter.markers.contains)
-            ? "it was interrupted, or still runs" : "it has no file 'backup', and no manifest.json"
+            names.contains(BackupWriter.markerName)
+            ? "it was interrupted, or still runs" : "it has no file 'backup'"
         throw CommandError(noBackupIn: path, [reason])
     }
 }

@@ -120,6 +120,6 @@ enum KeyspaceArgument: String, CaseIterable, ExpressibleByArgument {
         "Shards for clients of Redis Cluster, or one shard with databases for all others."
     }
 
-    /// For the body of a bootstrap. Older releases refuse the member, so the default has none.
+    /// For the body of a bootstrap; nil for the default.
     var member: String? { self == .slots ? nil : rawValue }
 }

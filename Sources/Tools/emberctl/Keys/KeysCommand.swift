@@ -18,7 +18,6 @@ struct DatabaseOption: ParsableArguments {
             "The database, in a cluster that has several. (default: 0)", valueName: "number"))
     var database: Int?
 
-    /// Older releases refuse the parameter, so it is sent only if it was given.
     var query: [String: String] { database.map { ["database": "\($0)"] } ?? [:] }
 }
 

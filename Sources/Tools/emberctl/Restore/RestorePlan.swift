@@ -120,11 +120,7 @@ struct RestorePlan {
         var request = try APIRequest("POST", "/v1/imports", json: order)
         // The node waits for a primary that does not answer.
         request.timeout = .seconds(60)
-        do { return try client.dryRun(request) } catch let error as CommandError {
-            // A node of 0.6.0 plans only under its present settings.
-            guard settings != nil, error.message.hasPrefix("/settings:") else { throw error }
-            return try planKeys(under: nil)
-        }
+        return try client.dryRun(request)
     }
 
     /// - Parameter override: The option that leaves the change out.

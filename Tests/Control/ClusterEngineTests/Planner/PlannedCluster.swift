@@ -25,7 +25,6 @@ struct PlannedCluster {
     ///     first: "ab bc ca". The slots are split evenly.
     ///   - spares: A letter for the zone of each.
     init(_ shards: String, spares: String = "", _ spec: ClusterSpec) {
-        state.featureLevel = .seventh
         let words = shards.split(separator: " ")
         var assignments: [SlotAssignment] = []
         for (word, range) in zip(words, BootstrapManifest.evenSplit(over: words.count)) {

@@ -2,11 +2,15 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 import Synchronization
+import WireCodec
 
 /// A control plane with scripted answers. After the last one it applies commands to its own state.
 ///
 /// Its clock moves only by `callDuration` and ``advance(by:)``.
 final class ScriptedControl: ControlPlane {
+    /// What another node answers; nil if it is silent.
+    typealias Peers = @Sendable (NodeID, NodeQuestion) -> Result<NodeAnswer, ClusterError>?
+
     private struct State {
         var draft: ViewDraft
         var clock = Instant(nanoseconds: 60_000_000_000)
@@ -17,6 +21,7 @@ final class ScriptedControl: ControlPlane {
         var committed: ViewDraft?
         var calls: [EngineCall] = []
         var callDuration: Duration = .zero
+        var peers: Peers = { _, _ in nil }
     }
 
     static let wallTime: Int64 = 1_700_000_000_000
@@ -32,6 +37,8 @@ final class ScriptedControl: ControlPlane {
         state = Mutex(State(draft: draft, answers: answers, reads: reads))
     }
 
+    func answerQuestions(with peers: @escaping Peers) { state.withLock { $0.peers = peers } }
+
     // MARK: ControlPlane
 
     func now() -> Instant { state.withLock { $0.clock } }
@@ -43,10 +50,12 @@ final class ScriptedControl: ControlPlane {
     func call(
         _ call: EngineCall, in cluster: ClusterID?
     ) async throws(ClusterError) -> EngineAnswer {
-        // See `StubCodec`.
-        if case .forward(let request, _) = call {
-            let body = Array(request.node.description.utf8)
-            return .forwarded(.answered(ForwardedReply(status: 200, body: body)))
+        if case .forward(.question(let bytes, let node), _) = call {
+            let peers = state.withLock { $0.peers }
+            guard let question = try? NodeQuestion(wireBytes: bytes),
+                let answer = try peers(node, question)?.get()
+            else { return .forwarded(.silent) }
+            return .forwarded(.answered(.answer(answer.wireBytes)))
         }
         if let committed = state.withLock({ $0.committed.take() }) { publish { $0 = committed } }
         let scripted: Result<EngineAnswer, ClusterError>? = state.withLock { state in
@@ -147,29 +156,13 @@ extension ClusterService {
         self.init(control: control, keys: StubKeys(totalKeyCount: keyCount, isStalled: own == nil))
         var usage = NodeUsage()
         usage.memory = own ?? usage.memory
-        answerNodes(in: StubCodec(memory: all), usage: { [usage] in usage }) { _ in
+        control.answerQuestions { node, question in
+            guard let memory = all[node] else { return nil }
+            return .success(question == .boot ? .boot(1) : .memory(memory))
+        }
+        answerNodes(usage: { [usage] in usage }) { _ in
             ForwardedReply(status: 404)
         }
-    }
-}
-
-/// A reply has only the id of its node, and stands for that node's memory or its first boot.
-private struct StubCodec: QuestionCodec {
-    let memory: [NodeID: NodeMemory]
-
-    func request(for question: NodeQuestion, to node: NodeID) -> ForwardedRequest {
-        ForwardedRequest(to: node, operation: "")
-    }
-
-    func question(in request: ForwardedRequest) -> NodeQuestion? { nil }
-
-    func reply(
-        _ result: Result<NodeAnswer, ClusterError>, to question: NodeQuestion, in view: ClusterView
-    ) -> ForwardedReply { ForwardedReply(status: 500) }
-
-    func answer(in reply: ForwardedReply, to question: NodeQuestion) -> NodeAnswer? {
-        NodeID(hexDigits: reply.body).flatMap { memory[$0] }
-            .map { question == .boot ? .boot(1) : .memory($0) }
     }
 }
 

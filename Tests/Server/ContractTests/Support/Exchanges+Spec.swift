@@ -31,7 +31,6 @@ extension Exchanges {
     /// All nodes are alive, all slots are served, and the last node is a spare.
     static func allowSpec(_ cluster: StubCluster) {
         cluster.publish { $0.reviving(StubCluster.nodeIDs[2]).reviving(StubCluster.nodeIDs[3]) }
-        cluster.apply(.raiseLevel(.highest, seen: 6))
         cluster.apply(.assignSlots([StubCluster.assignment(2, 16_000, 16_383)]))
     }
 

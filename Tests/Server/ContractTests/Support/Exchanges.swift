@@ -361,11 +361,11 @@ enum Exchanges {
         Exchange("getNode", 304, .get("/v1/nodes/\(node)", ["If-None-Match": "*"])),
         Exchange("getNode", 404, .get("/v1/nodes/\(unknown)")),
         Exchange("getFeatureLevel", 200, .get("/v1/cluster/feature_level")),
-        Exchange("setFeatureLevel", 200, .put("/v1/cluster/feature_level", #"{"level":7}"#)),
+        Exchange("setFeatureLevel", 200, .put("/v1/cluster/feature_level", #"{"level":8}"#)),
         Exchange(
             "setFeatureLevel", 200,
-            .put("/v1/cluster/feature_level?dry_run=true", #"{"level":7}"#)),
-        Exchange("setFeatureLevel", 422, .put("/v1/cluster/feature_level", #"{"level":7}"#)) {
+            .put("/v1/cluster/feature_level?dry_run=true", #"{"level":8}"#)),
+        Exchange("setFeatureLevel", 422, .put("/v1/cluster/feature_level", #"{"level":8}"#)) {
             $0.follow { $0.refusal = .blocked([]) }
         },
         Exchange("getConfig", 200, .get("/v1/cluster/config")),

@@ -16,7 +16,6 @@ struct Provocation {
         self.cluster = cluster
         cluster.follow { $0.holdsJobs = true }
         cluster.publish { $0.reviving(StubCluster.nodeIDs[2]).reviving(StubCluster.nodeIDs[3]) }
-        cluster.apply(.raiseLevel(.highest, seen: 6))
         cluster.apply(.assignSlots([StubCluster.assignment(2, 16_000, 16_383)]))
         cluster.apply(.replicate(nodes[3], shards[0], expecting: nil))
         setInSync([InSyncMember(node: nodes[3], boot: 2)])
@@ -82,7 +81,7 @@ struct Provocation {
         case .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .nodeCheckFailed:
             fail(["disk_space", "memory", "certificate", "witness"], for: 60_000)
             return (peer, false)
-        case .leaseMismatch, .leaseTooShort, .leaseAtRisk: fail([code.rawValue], for: 0)
+        case .leaseTooShort, .leaseAtRisk: fail([code.rawValue], for: 0)
         // The stub is open from its start.
         case .noCredentials: break
         case .clockSkew:

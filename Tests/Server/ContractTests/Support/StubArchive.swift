@@ -7,6 +7,7 @@ import EmberCluster
 import KeyArchive
 import RDBFormat
 import Synchronization
+import WireCodec
 
 /// The archive of a ``StubCluster``: a location in memory, and a leader that writes real manifests
 /// about streams without segments.
@@ -68,7 +69,6 @@ final class StubArchive: Sendable {
     /// - Parameter end: Of the window.
     func fill(_ cluster: StubCluster, until end: Int64 = StubCluster.created) {
         cluster.follow { $0.holdsJobs = true }
-        cluster.apply(.raiseLevel(.highest, seen: 6))
         let shards = StubCluster.shardIDs
         let first = StubCluster.assignment(1, 0, 5_460)
         cluster.apply(.unassignSlots(first.slots, from: shards[0]))
@@ -191,9 +191,9 @@ final class StubArchive: Sendable {
     // MARK: The other nodes
 
     /// Nil while the archive is off, and for a request that is no question of its use cases.
-    func reply(to request: ForwardedRequest, in view: ClusterView) -> ForwardedReply? {
-        let codec = JSONQuestionCodec()
-        guard view.state.archive.isOn, let question = codec.question(in: request),
+    func reply(to request: ServiceRequest, in view: ClusterView) -> ServiceReply? {
+        guard view.state.archive.isOn, case .question(let bytes, _) = request,
+            let question = try? NodeQuestion(wireBytes: bytes),
             let shard = view.state.nodes[request.node]?.shard
         else { return nil }
         let (script, time) = state.withLock { ($0.script, $0.time) }
@@ -208,7 +208,7 @@ final class StubArchive: Sendable {
                 .archive(failure ?? .counts(view.state.slots.slots(of: shard), Self.counts))
             default: nil
             }
-        return answer.map { codec.reply(.success($0), to: question, in: view) }
+        return answer.map { ServiceReply.answer($0.wireBytes) }
     }
 
     // MARK: The location

@@ -106,9 +106,9 @@ final class StubCluster: ControlPlane {
             return .levels(
                 LevelSurvey(
                     members: Self.nodeIDs.map {
-                        .init(node: $0, level: FeatureLevel.highest.number)
+                        .init(node: $0, level: Self.nextLevel.number)
                     },
-                    levels: FeatureLevel.all,
+                    levels: FeatureLevel.all + [Self.nextLevel],
                     seen: state.withLock { $0.view.raft.applied.rawValue }))
         case .query(.moves, _): return .primaries(.moves(Self.moveStatuses))
         case .query(.room, let shards):
@@ -236,6 +236,9 @@ extension StubCluster {
         let node = nodeIDs[(Int(address.respPort) + 3) % nodeIDs.count]
         return ReportAnswer(node: node, report: report, clockOffset: 0...1)
     }
+
+    /// All nodes run an imaginary next release, so the level can rise.
+    static let nextLevel = FeatureLevel(number: 8, release: "0.8.0")
 
     /// Three shards share the slots; the last 384 have no owner, and 16300-16383 were just taken
     /// from the third.

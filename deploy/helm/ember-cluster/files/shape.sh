@@ -70,17 +70,12 @@ set_schedules() {
 
 # Waits for all pods, so that the planner can choose among all their zones.
 set_spec() {
-    local staying level
+    local staying
     until staying=$(members stay) && unmark "$staying" &&
         (($(grep -c ' alive$' <<<"$staying") >= pod_count)); do
         echo "waiting for $pod_count members; a pod that has left needs its volume claim deleted"
         sleep 2
     done
-    level=$(emberctl upgrade status -o json | grep -oE '"level" *: *[0-9]+')
-    if ((${level##*:} < 7)); then
-        echo "a spec needs feature level 7; run 'emberctl upgrade finalize', and upgrade again"
-        return
-    fi
     emberctl spec set "${spec[@]}" --yes
     set_schedules
 }

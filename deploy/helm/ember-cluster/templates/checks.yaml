@@ -39,10 +39,6 @@ only in `helm install` and `helm upgrade`.
 {{- fail "the proxies of haproxy.enabled watch at most 32 pods; lower replicasPerShard or spares" }}
 {{- end }}
 
-{{- if .Values.nodes }}
-{{- fail "`nodes` is gone; set it to null, and give shards, replicasPerShard and spares as `emberctl status` shows them" }}
-{{- end }}
-
 {{- if and (include "ember.hasDatabases" .) (ne (print (include "ember.foundingShards" .) "," (include "ember.shards" .)) "1,1") }}
 {{- fail "the keyspace databases has one shard; leave founding.shards and shards out, and set replicasPerShard or spares" }}
 {{- end }}

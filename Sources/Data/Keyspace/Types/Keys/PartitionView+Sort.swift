@@ -1,6 +1,6 @@
 // `SORT`. The keys that its patterns name must be in the slot of the sorted key, as they always are
 // in a database. Without such patterns the order depends on the elements alone, so the request is
-// its own effect. With them the effect is the stored list, which older nodes can execute too.
+// its own effect. With them the effect is the stored list.
 
 import RDBFormat
 import RESPCodec
@@ -14,8 +14,6 @@ private struct SortedElements {
 
     private var bytes: [UInt8] = []
     private var items: [Item] = []
-    /// Whether a weight is so close to 0 that older nodes refuse it.
-    private(set) var hasTinyWeight = false
 
     init(of entry: Entry?) {
         guard let entry else { return }
@@ -40,21 +38,17 @@ private struct SortedElements {
     /// Sorts by the weights as numbers. A missing weight is 0, and equal ones leave the order to
     /// the elements.
     ///
-    /// - Parameter isEffect: Older nodes and Redis 7.0 also took empty texts and leading blanks.
     /// - Returns: False if a weight is no number.
     mutating func sortByNumbers(
-        _ weight: (UnsafeRawBufferPointer) -> UnsafeRawBufferPointer?, isEffect: Bool
+        _ weight: (UnsafeRawBufferPointer) -> UnsafeRawBufferPointer?
     ) -> Bool {
         let bytes = bytes
         let areNumbers = bytes.withUnsafeBytes { bytes in
             for index in items.indices {
                 let element = UnsafeRawBufferPointer(rebasing: bytes[items[index].range])
                 guard let text = weight(element) else { continue }
-                guard let score = isEffect ? scanDouble(text) : parseDouble(text) else {
-                    return false
-                }
+                guard let score = parseDouble(text) else { return false }
                 items[index].score = score
-                if score != 0, abs(score) <= .leastNormalMagnitude { hasTinyWeight = true }
             }
             return true
         }
@@ -159,7 +153,7 @@ extension PartitionView {
             if sorts { elements.sort() }
         } else if options.isAlphabetic {
             elements.sortByBytes(weight)
-        } else if !elements.sortByNumbers(weight, isEffect: call.isEffect) {
+        } else if !elements.sortByNumbers(weight) {
             throw ArgumentError("ERR One or more scores can't be converted into double")
         }
         if options.isDescending, sorts || !isSet { elements.reverse() }
@@ -206,7 +200,7 @@ extension PartitionView {
         into reply: inout ReplyWriter
     ) {
         let key = call.arguments[position]
-        let isOwnEffect = options.weights == nil && options.gets.isEmpty && !elements.hasTinyWeight
+        let isOwnEffect = options.weights == nil && options.gets.isEmpty
         var builder = ListBuilder(context)
         var items: [UInt8] = []
         var count = 0

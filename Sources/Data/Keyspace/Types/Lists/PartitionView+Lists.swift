@@ -80,12 +80,7 @@ extension PartitionView {
         didChange(entry)
         notify(.list, "lset", entry.key)
         reply.ok()
-        guard index != given else { return propagate(call) }
-        // Older nodes read all bits.
-        propagate("LSET", call.arguments[1]) {
-            $0.add(index)
-            $0.add(call.arguments[3])
-        }
+        propagate(call)
     }
 
     mutating func ltrim(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
@@ -132,8 +127,7 @@ extension PartitionView {
 
     mutating func lrem(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let limit = integerArgument(call.arguments[2], into: &reply) else { return }
-        // Older nodes take this count, and propagate it.
-        guard limit != .min || call.isEffect else { return reply.reject(.notNegatable) }
+        guard limit != .min else { return reply.reject(.notNegatable) }
         guard let lookup = find(call, 1, as: .list, into: &reply) else { return }
         let end: ListEnd = limit < 0 ? .tail : .head
         var count = 0

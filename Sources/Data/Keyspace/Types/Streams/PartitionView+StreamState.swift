@@ -9,9 +9,8 @@
 // The first creates a missing stream, and the second a missing group or consumer.
 //
 // With pending entries, the seen time is also the consumer's active time. Another active time takes
-// two commands, which nodes of 0.6.0 can execute too. The first has -2 for `entries-read`, the
-// active time for `seen-time`, and the pending entries. The second has no entries. An older node
-// takes the first as an ordinary command, and the second corrects both numbers.
+// two commands. The first has -2 for `entries-read`, the active time for `seen-time`, and the
+// pending entries. The second has no entries, and corrects both numbers.
 
 import RESPCodec
 
@@ -197,8 +196,8 @@ extension PartitionView {
             let entry = existingStream(call, 1, into: &reply)
         else { return nil }
         let stream = entry.stream
-        // A deleted id must not be used again. Older nodes allow that, and propagate it.
-        guard id >= stream.value.maxDeletedID || call.isEffect else {
+        // A deleted id must not be used again.
+        guard id >= stream.value.maxDeletedID else {
             reply.error(
                 "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id")
             return nil

@@ -7,7 +7,7 @@ import RDBFormat
 ///
 /// The digest hashes single entries and batches of a fixed size, so borders of chunks and pages do
 /// not change it. Only what goes to other nodes has the active times of consumers: Redis 7.0 must
-/// load files and payloads, and nodes of 0.6.0 must get the same digest.
+/// load files and payloads.
 struct StreamSnapshot: ValueSnapshot {
     private enum Part {
         case entries

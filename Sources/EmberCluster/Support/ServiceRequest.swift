@@ -1,0 +1,28 @@
+/// What one node asks the service of another node (DESIGN D8). The engine only carries it.
+package enum ServiceRequest: Hashable, Sendable {
+    /// The request of an HTTP client.
+    case client(ForwardedRequest)
+    /// A `NodeQuestion` in its wire form. It is decoded by the service, off the control thread.
+    case question([UInt8], to: NodeID)
+
+    /// The largest question is the dry run of a restore, which names a position for each shard.
+    package static let questionByteLimit = 512 << 10
+
+    /// The node that is meant. Another node may use its address now.
+    package var node: NodeID {
+        switch self {
+        case .client(let request): request.node
+        case .question(_, let node): node
+        }
+    }
+}
+
+/// The reply to a ``ServiceRequest``.
+package enum ServiceReply: Hashable, Sendable {
+    case client(ForwardedReply)
+    /// A `NodeAnswer` in its wire form.
+    case answer([UInt8])
+
+    /// Both kinds of replies share one stream, so they have the same limit.
+    package static let answerByteLimit = ForwardedReply.bodyByteLimit
+}

@@ -1,0 +1,255 @@
+// An answer is the byte of its question's kind (`NodeQuestion+Wire.swift`), and then its value. A
+// node that cannot answer sends a refusal of the bus instead.
+
+import ArchiveReplay
+import ClusterEngine
+import EmberCluster
+import Keyspace
+package import WireCodec
+
+extension NodeAnswer: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        switch self {
+        case .usage(let usage): writer.kind(0, usage)
+        case .memory(let memory): writer.kind(1, memory)
+        case .boot(let boot): writer.kind(2, boot)
+        case .hotKeys(let rates): writer.kind(3, rates)
+        case .keys(let page): writer.kind(4, page)
+        case .streamEnd(let position): writer.kind(5, position)
+        case .importStatus(let status): writer.kind(6, status)
+        case .archive(let answer): writer.kind(7, answer)
+        }
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        switch try reader.uint8("answer") {
+        case 0: self = .usage(try reader.value())
+        case 1: self = .memory(try reader.value())
+        case 2: self = .boot(try reader.value())
+        case 3: self = .hotKeys(try reader.value())
+        case 4: self = .keys(try reader.value())
+        case 5: self = .streamEnd(try reader.value())
+        case 6: self = .importStatus(try reader.value())
+        case 7: self = .archive(try reader.value())
+        case let kind: throw reader.error("answer", .unknownKind(UInt64(kind)))
+        }
+    }
+}
+
+// MARK: Usage
+
+extension NodeUsage: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(memory)
+        writer.varint(commandCount)
+        writer.varint(errorCount)
+        writer.list(durationCounts) { $0.varint($1) }
+        writer.amount(clientCount)
+        writer.amount(keyCount)
+        writer.list(replicas)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init()
+        memory = try reader.value()
+        commandCount = try reader.counter("commands")
+        errorCount = try reader.counter("errors")
+        for _ in 0..<(try reader.count("buckets", limit: AnswerLimit.bucketCount)) {
+            durationCounts.append(try reader.counter("bucket"))
+        }
+        clientCount = try reader.amount("clients")
+        keyCount = try reader.amount("keys")
+        replicas = try reader.list(
+            "replicas", limit: ClusterState.nodeLimit, elementByteCountMin: 22)
+    }
+}
+
+extension NodeMemory: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.amount(byteCount)
+        writer.value(limit)
+        writer.value(ownLimit)
+        writer.amount(fixedByteCount)
+        writer.amount(volatileByteCount)
+        writer.optionalAmount(diskRoom)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(byteCount: try reader.amount("bytes"), limit: try reader.value())
+        ownLimit = try reader.value()
+        fixedByteCount = try reader.amount("fixed bytes")
+        volatileByteCount = try reader.amount("volatile bytes")
+        diskRoom = try reader.optionalAmount("disk room")
+    }
+}
+
+extension NodeMemory.Limit: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.amount(byteCount, limit: .max)
+        writer.shortText(policy)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            byteCount: try reader.number("memory limit", limit: .max),
+            policy: try reader.shortText("policy"))
+    }
+}
+
+extension LinkedReplica: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(node)
+        writer.optionalShortText(lastEnd)
+        writer.bool(status != nil)
+        guard let status else { return }
+        writer.shortText(status.link.rawValue)
+        writer.varint(status.offset)
+        writer.varint(status.lagBytes)
+        writer.amount(Int(status.lag.wholeMilliseconds))
+        writer.amount(Int(status.silence.wholeMilliseconds))
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(try reader.value(as: NodeID.self))
+        lastEnd = try reader.optionalShortText("last end")
+        guard try reader.bool("has link") else { return }
+        guard let link = ReplicationStatus.Link(rawValue: try reader.shortText("link")) else {
+            throw reader.error("link", .malformed("an unknown state"))
+        }
+        status = ReplicationStatus.Replica(
+            node: node, link: link, offset: try reader.counter("offset"),
+            lagBytes: try reader.counter("lag bytes"), lag: .milliseconds(try reader.amount("lag")),
+            silence: .milliseconds(try reader.amount("silence")))
+    }
+}
+
+// MARK: Keys
+
+extension KeyName: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.counted(bytes)
+        writer.bool(isTruncated)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        let name = try reader.counted("name", limit: ListedKey.nameByteLimit)
+        self.init(name, isTruncated: try reader.bool("is truncated"))
+        guard bytes.count == name.count else {
+            throw reader.error("name", .malformed("it ends inside a character"))
+        }
+    }
+}
+
+extension KeyRates: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.real(commands)
+        writer.list(keys)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            commands: try reader.real("commands"),
+            keys: try reader.list("keys", limit: Self.keyLimit, elementByteCountMin: 16))
+    }
+}
+
+extension KeyRates.Key: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(name)
+        writer.value(slot)
+        writer.real(reads)
+        writer.real(writes)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            try reader.value(), slot: try reader.value(), reads: try reader.real("reads"),
+            writes: try reader.real("writes"))
+    }
+}
+
+extension KeyPage: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.list(keys)
+        writer.optional(cursor)
+        writer.value(budget)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        // Keys with the same hash share a cursor, so a page may have a few keys too many.
+        self.init(
+            keys: try reader.list("keys", limit: 2 * Self.keyLimit, elementByteCountMin: 7),
+            cursor: try reader.optional("cursor"), budget: try reader.value())
+    }
+}
+
+extension ListedKey: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(name)
+        writer.value(slot)
+        writer.shortText(value.type)
+        writer.amount(value.length)
+        writer.amount(value.memoryBytes)
+        writer.optionalTime(timeToLive)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        let name: KeyName = try reader.value()
+        let slot: HashSlot = try reader.value()
+        let value = ValueDescription(
+            type: try reader.shortText("type"), length: try reader.amount("length"),
+            memoryBytes: try reader.amount("memory"))
+        self.init(name, slot: slot, value, timeToLive: try reader.optionalTime("time to live"))
+    }
+}
+
+// MARK: Streams and imports
+
+extension ReplicationPosition: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.shortText(historyID)
+        writer.varint(offset)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(historyID: try reader.shortText("history"), offset: try reader.counter("offset"))
+    }
+}
+
+extension ImportStatus: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.amount(keysCopied)
+        writer.optionalAmount(keysTotal)
+        writer.optionalAmount(keysBehind)
+        writer.optionalAmount(keysExpired)
+        writer.optionalAmount(keysPerSecond)
+        writer.optionalAmount(bytesCopied)
+        writer.optionalAmount(nextOffset)
+        writer.bool(percent != nil)
+        if let percent { writer.real(percent) }
+        writer.optionalTime(millisecondsLeft)
+        writer.optionalShortText(trouble)
+        writer.bool(leftOut != nil)
+        guard let leftOut else { return }
+        writer.list(Array(leftOut.prefix(AnswerLimit.leftOutCount))) { $0.shortText($1) }
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(keysCopied: try reader.amount("keys copied"))
+        keysTotal = try reader.optionalAmount("keys total")
+        keysBehind = try reader.optionalAmount("keys behind")
+        keysExpired = try reader.optionalAmount("keys expired")
+        keysPerSecond = try reader.optionalAmount("keys per second")
+        bytesCopied = try reader.optionalAmount("bytes copied")
+        nextOffset = try reader.optionalAmount("next offset")
+        if try reader.bool("has percent") { percent = try reader.real("percent", limit: 100) }
+        millisecondsLeft = try reader.optionalTime("time left")
+        trouble = try reader.optionalShortText("trouble")
+        guard try reader.bool("has left out") else { return }
+        var texts: [String] = []
+        for _ in 0..<(try reader.count("left out", limit: AnswerLimit.leftOutCount)) {
+            texts.append(try reader.shortText("left out"))
+        }
+        leftOut = texts
+    }
+}

@@ -1,0 +1,108 @@
+import ArchiveReplay
+import ClusterEngine
+package import ClusterService
+import EmberCluster
+import Keyspace
+import WireCodec
+
+// What the service of one node asks another: every kind of question and answer.
+
+extension Draw {
+    mutating func questionSpecimens() -> [Specimen] {
+        let asked = questions().map { Specimen("question \($0.wireBytes[0])", $0) }
+        return asked + answers().map { Specimen("answer \($0.wireBytes[0])", $0) }
+    }
+
+    package mutating func questions() -> [NodeQuestion] {
+        let filter = KeyFilter(
+            pattern: optional { $0.bytes(0...8) },
+            type: optional { ValueType.allCases[$0.int(0...5)] },
+            in: optional { Database($0.slot()) })
+        let window = Duration.milliseconds(int(10...60_000))
+        let reading = ArchiveReading(jobID(), of: clusterID(), cuts: [], at: 5)
+        return [
+            .usage, .memory, .boot, .hotKeys(window: window, database: filter.database),
+            .keys(filter, from: scanCursor(), scanBudget()), .streamEnd(shardID()),
+            .importStatus(jobID()), .archive(.run), .archive(.probe("a/b")),
+            .archive(.pause(counter())), .archive(.mark(counter())),
+            .archive(.preview(RestoreOrder(reading))),
+        ]
+    }
+
+    package mutating func answers() -> [NodeAnswer] {
+        let key = KeyRates.Key(keyName(), slot: slot(), reads: 1.5, writes: Double(amount()))
+        let page = KeyPage(
+            keys: list(0...2) { $0.listedKey() }, cursor: optional { $0.scanCursor() },
+            budget: scanBudget())
+        return [
+            .usage(nodeUsage()), .memory(nodeMemory()), .boot(boot()),
+            .hotKeys(KeyRates(commands: 4.5, keys: [key])), .keys(page),
+            .streamEnd(ReplicationPosition(historyID: text(), offset: counter())),
+            .importStatus(importStatus()), .archive(.done), .archive(.run(nil, trouble: text())),
+            .archive(.counts(fewSlots(), ArchiveCounts())), .archive(.failed(error())),
+        ]
+    }
+
+    private mutating func amount() -> Int { int(0...1_000_000_000_000) }
+
+    private mutating func scanCursor() -> ScanCursor {
+        ScanCursor(
+            slot(), opening: counter(), fingerprint: counter(), position: UInt32(int(0...99_999)))
+    }
+
+    private mutating func scanBudget() -> KeyScan.Budget {
+        KeyScan.Budget(
+            visits: int(0...KeyPage.visitLimit), keys: int(0...KeyPage.keyLimit),
+            bytes: int(0...KeyPage.byteLimit), steps: amount())
+    }
+
+    private mutating func keyName() -> KeyName { KeyName(bytes(0...8), isTruncated: bool()) }
+
+    private mutating func listedKey() -> ListedKey {
+        let value = ValueDescription(type: "hash", length: amount(), memoryBytes: amount())
+        return ListedKey(
+            keyName(), slot: slot(), value, timeToLive: optional { Int64($0.amount()) })
+    }
+
+    private mutating func nodeMemory() -> NodeMemory {
+        let limit = NodeMemory.Limit(byteCount: amount(), policy: "allkeys-lru")
+        var memory = NodeMemory(byteCount: amount(), limit: limit)
+        memory.ownLimit = NodeMemory.Limit(byteCount: amount())
+        memory.fixedByteCount = amount()
+        memory.volatileByteCount = amount()
+        memory.diskRoom = optional { $0.amount() }
+        return memory
+    }
+
+    private mutating func nodeUsage() -> NodeUsage {
+        var linked = LinkedReplica(node())
+        linked.lastEnd = text()
+        linked.status = ReplicationStatus.Replica(
+            node: linked.node, link: ReplicationStatus.Link.allCases[int(0...2)], offset: counter(),
+            lagBytes: counter(), lag: .milliseconds(amount()), silence: .milliseconds(amount()))
+        var usage = NodeUsage()
+        usage.memory = nodeMemory()
+        usage.commandCount = counter()
+        usage.errorCount = counter()
+        usage.durationCounts = list(0...3) { $0.counter() }
+        usage.clientCount = amount()
+        usage.keyCount = amount()
+        usage.replicas = [linked, LinkedReplica(node())]
+        return usage
+    }
+
+    private mutating func importStatus() -> ImportStatus {
+        var status = ImportStatus(keysCopied: amount())
+        status.keysTotal = optional { $0.amount() }
+        status.keysBehind = optional { $0.amount() }
+        status.keysExpired = optional { $0.amount() }
+        status.keysPerSecond = optional { $0.amount() }
+        status.bytesCopied = optional { $0.amount() }
+        status.nextOffset = optional { $0.amount() }
+        status.percent = optional { Double($0.int(0...1_000)) / 10 }
+        status.millisecondsLeft = optional { Int64($0.amount()) }
+        status.trouble = optional { $0.text() }
+        if bool() { status.leftOut = list(0...2) { $0.text() } }
+        return status
+    }
+}
