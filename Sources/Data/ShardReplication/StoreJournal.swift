@@ -14,7 +14,7 @@
 //   whole     a position. The keys that `restart` or `base` has announced are complete.
 //
 // A position is: has a cluster (1 byte), cluster (20), offset (8), has histories (1), their chain
-// as in LinkMessage.swift; since 0.2.0 also has a writer (1), its boot (8), place (8), and
+// as in LinkMessage.swift; then has a writer (1), its boot (8), place (8), and
 // whether it flushes first (1); then, only if one of them is not 0: is damaged (1), cut before (8),
 // set-aside number (8). Numbers are little-endian. A position may grow at its end.
 

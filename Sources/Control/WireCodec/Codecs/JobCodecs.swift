@@ -68,12 +68,12 @@ extension Job.Kind: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch self {
         case .bootstrap(let manifest) where manifest.keyspace == .databases:
-            writer.uint8(65)
+            writer.uint8(66)
             writer.list(manifest.nodes)
             writer.varint(UInt64(manifest.replicasPerShard))
             writer.bool(manifest.writesSpec)
         case .bootstrap(let manifest):
-            writer.uint8(manifest.writesSpec ? 64 : 0)
+            writer.uint8(manifest.writesSpec ? 64 : 63)
             writer.list(manifest.nodes)
             writer.varint(UInt64(manifest.replicasPerShard))
         case .join(let target) where target.replicaOf != nil:
@@ -101,7 +101,6 @@ extension Job.Kind: WireCodable {
 
     package init(from reader: inout WireReader) throws(WireError) {
         switch try reader.uint8("job kind") {
-        case 0: self = .bootstrap(try reader.manifest(writesSpec: false))
         case 1: self = .join(try reader.value())
         case 2: self = .join(try reader.value(as: JoinTarget.self).takingOverAddress)
         case 3: self = .failover(try reader.value())
@@ -125,8 +124,10 @@ extension Job.Kind: WireCodable {
             var target: JoinTarget = try reader.value()
             target.replicaOf = try reader.value(as: ShardID.self)
             self = .join(kind == 21 ? target.takingOverAddress : target)
+        // Outdated files have 0 and 65 with other layouts, so these numbers stay unused.
+        case 63: self = .bootstrap(try reader.manifest(writesSpec: false))
         case 64: self = .bootstrap(try reader.manifest(writesSpec: true))
-        case 65: self = .bootstrap(try reader.manifestOfDatabases())
+        case 66: self = .bootstrap(try reader.manifestOfDatabases())
         case let kind: throw reader.error("job kind", .unknownKind(UInt64(kind)))
         }
     }
