@@ -24,7 +24,8 @@ extension RealProcesses {
         func `each alert rule fires when its trouble is there`() async throws {
             let folder = Repository.root
             let tests = "Tests/IntegrationTests/Fixtures/alerts-test.yml"
-            let check = try await run(["promtool", "test", "rules", tests], in: folder)
+            let check = try await run(
+                ["promtool", "test", "rules", tests], in: folder, within: .seconds(300))
             #expect(check.succeeded, "\(check)")
         }
 
