@@ -39,29 +39,27 @@ package struct BusStreamReader: Sendable {
     /// - Parameter cluster: Ours, at this moment.
     /// - Returns: Nil when the next message is not complete yet.
     package mutating func next(in cluster: ClusterID) throws(WireError) -> Event? {
-        while let frame = try frames.next(in: cluster) {
-            if let kind = frame.kind, kind.carriesData, let peer {
-                return .data(kind, greeting: frame.payload, from: peer)
-            }
-            let message: BusMessage
-            do throws(WireError) {
-                message = try decode(frame)
-            } catch {
-                guard case .unknownKind = error.reason else { throw error }
-                return .skipped(error)
-            }
-            if case .hello(let identity) = message {
-                peer = identity
-                return .greeting(identity)
-            }
-            guard let peer else {
-                throw WireError(
-                    field: "stream", offset: 0,
-                    reason: .malformed("the first message is not a hello"))
-            }
-            return .message(message, from: peer)
+        guard let frame = try frames.next(in: cluster) else { return nil }
+        if let kind = frame.kind, kind.carriesData, let peer {
+            return .data(kind, greeting: frame.payload, from: peer)
         }
-        return nil
+        let message: BusMessage
+        do throws(WireError) {
+            message = try decode(frame)
+        } catch {
+            guard case .unknownKind = error.reason else { throw error }
+            return .skipped(error)
+        }
+        if case .hello(let identity) = message {
+            peer = identity
+            return .greeting(identity)
+        }
+        guard let peer else {
+            throw WireError(
+                field: "stream", offset: 0,
+                reason: .malformed("the first message is not a hello"))
+        }
+        return .message(message, from: peer)
     }
 
     private func decode(_ frame: BusFrame) throws(WireError) -> BusMessage {
