@@ -101,10 +101,10 @@ struct WaitCommand: ParsableCommand {
             guard obstacles.isEmpty else { return .missed(.convergence, reasons: obstacles) }
             // The first summary may be from before this node had applied the last changes.
             let latest = try summary(for: check)
-            guard latest.revision == cluster.revision else {
-                return .missed(.convergence, reasons: ["the topology is still changing"])
+            guard latest.revision == cluster.revision, latest.health == cluster.health else {
+                return .missed(.convergence, reasons: ["the cluster is still changing"])
             }
-            return .reached(cluster, plan)
+            return .reached(latest, plan)
         } catch let error as CommandError where error.status == .unavailable {
             return .missed(firstGoal, reasons: [error.description])
         }
