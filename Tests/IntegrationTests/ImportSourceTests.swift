@@ -43,6 +43,7 @@ extension RealProcesses.Import {
             try await nodes[2].kill()
             try await ask(new, "del key:2")
             try await nodes[2].start()
+            try await Cluster.wait(clients, "--allow-operations")
             try await waitForCopies(1, of: new)
             for client in clients { try await wait(for: "following", id, client) }
             try await cutOver(id, clients[0])
