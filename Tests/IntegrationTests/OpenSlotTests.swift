@@ -252,7 +252,8 @@ extension RealProcesses {
         @Test func `a key that does not fit into the target's memory stays`() async throws {
             try await withThree(options: ["--max-memory", "8000000"]) { nodes in
                 try await expectRefusal(with: "OOM", in: nodes) {
-                    #expect(try await nodes[0].client.redisCluster("DEL", "{bar}0") == "1")
+                    let deleted = try await nodes[0].client.redisCluster("DEL", "{bar}0")
+                    #expect(deleted == "1")
                 }
             }
         }
