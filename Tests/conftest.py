@@ -21,6 +21,7 @@ def pytest_addoption(parser):
     add("--seed", type=int, default=1, help="of the random commands")
     add("--only", action="append", default=[], metavar="NAME",
         help="a unit of the Tcl suite, or a family of the differential test; it may be repeated")
+    add("--no-skips", action="store_true", help="the run fails if a test was skipped")
     add("--screenshots", metavar="DIR", help="the browser leaves some there")
     add("--against-redis", action="store_true",
         help="the applications run on redis-server, which checks the checks")
@@ -78,6 +79,12 @@ def pytest_runtest_call(item):
 
 def pytest_runtest_logreport(report):
     reports[programs[report.nodeid]].append(report)
+
+
+def pytest_sessionfinish(session):
+    has_skipped = any(report.skipped for some in reports.values() for report in some)
+    if has_skipped and session.config.option.no_skips:
+        session.exitstatus = session.exitstatus or pytest.ExitCode.TESTS_FAILED
 
 
 def result(some):

@@ -36,6 +36,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: mamba-org/setup-micromamba@v2
       - run: .ci/nightly "$PART"
       - name: Show this part's row of the ledger
         if: ${{ !cancelled() }}

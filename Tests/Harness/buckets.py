@@ -19,7 +19,7 @@ import signal
 from Tests.Harness.cluster import Cluster
 from Tests.Harness.processes import BUS_OFFSET, HOST, Process, free_ports, wait_until
 from Tests.Harness.servers import credentials
-from Tests.Harness.tools import REPOSITORY, attempt, prepared, run
+from Tests.Harness.tools import REPOSITORY, attempt, conda_tools, prepared
 
 SEAWEEDFS = "seaweedfs=4.18"
 
@@ -27,13 +27,9 @@ SEAWEEDFS = "seaweedfs=4.18"
 @functools.cache
 def weed():
     """The program of SeaweedFS; None where it cannot be had."""
-    path = REPOSITORY / ".build/seaweedfs/bin/weed"
     if "WEED" in os.environ:
         return os.environ["WEED"] or None
-    if not path.exists() and shutil.which("micromamba"):
-        run("micromamba", "create", "--yes", "--prefix", path.parents[1], "--channel",
-            "conda-forge", SEAWEEDFS)
-    return path if path.exists() else None
+    return conda_tools("seaweedfs", SEAWEEDFS) / "weed" if shutil.which("micromamba") else None
 
 
 @functools.cache

@@ -106,6 +106,14 @@ def require(*names):
         raise Unavailable(f"install {' '.join(PACKAGES[name] for name in missing)}") from failure
 
 
+def conda_tools(name, *packages):
+    """Installs packages of conda-forge in .build/NAME, and returns the directory of programs."""
+    if not shutil.which("micromamba"):
+        raise Unavailable(f"install micromamba, to get {' '.join(packages)}")
+    prepared('ensure_conda_tools "$@"', name, *packages)
+    return REPOSITORY / ".build" / name / "bin"
+
+
 def require_root(reason):
     if os.geteuid() != 0:
         raise Unavailable(f"{reason} need root")

@@ -12,22 +12,16 @@ from Tests.Harness.cluster import Cluster
 from Tests.Harness.processes import HOST, HTTP_OFFSET, Process, free_ports, wait_until
 from Tests.Harness.resp import TLSConnection
 from Tests.Harness.servers import credentials, with_tls
-from Tests.Harness.tools import REPOSITORY, attempt, product, run
+from Tests.Harness.tools import REPOSITORY, attempt, conda_tools, product, run
 
 CHART = REPOSITORY / "deploy/helm/ember-cluster"
-PREFIX = REPOSITORY / ".build/helm"
 BUCKET = {"url": "s3://backups/ember"}
 
 
 @pytest.fixture
 def helm(tmp_path):
     """Renders the chart with these values. Helm comes from PATH, or else from conda-forge."""
-    program = shutil.which("helm") or PREFIX / "bin/helm"
-    if not os.path.exists(program):
-        if not shutil.which("micromamba"):
-            pytest.skip("it needs micromamba, or helm in PATH")
-        run("micromamba", "create", "--quiet", "--yes", "--prefix", PREFIX, "-c", "conda-forge",
-            "kubernetes-helm")
+    program = shutil.which("helm") or conda_tools("helm", "kubernetes-helm") / "helm"
 
     def template(values):
         (tmp_path / "values.json").write_text(json.dumps(values))

@@ -11,7 +11,7 @@ import shutil
 import pytest
 
 from Tests.Harness.tools import (
-    BUILT_NODE, REPOSITORY, attempt, product, require, require_root, run, run_visibly)
+    BUILT_NODE, REPOSITORY, attempt, conda_tools, product, require, require_root, run, run_visibly)
 
 HERE = pathlib.Path(__file__).parent
 UNIT = "ember@6379.service"
@@ -69,11 +69,9 @@ def test_the_image_and_the_compose_file(namespaces, package):
 @pytest.mark.program("kubernetes")
 def test_the_chart_on_a_real_control_plane(namespaces):
     """Helm, etcd and Kubernetes come from PATH, or else from conda-forge."""
-    prefix = REPOSITORY / ".build/kubernetes"
-    path = f"{os.environ['PATH']}:{prefix}/bin"
-    if not all(shutil.which(name, path=path) for name in KUBERNETES):
-        if not shutil.which("micromamba"):
-            pytest.skip("it needs micromamba, or helm, etcd and Kubernetes in PATH")
-        run("micromamba", "create", "--quiet", "--yes", "--prefix", prefix, "-c", "conda-forge",
-            "kubernetes-helm", "kubernetes-client=1.34", "kubernetes-server=1.34", "etcd")
+    path = os.environ["PATH"]
+    if not all(shutil.which(name) for name in KUBERNETES):
+        programs = conda_tools("kubernetes", "kubernetes-helm", "kubernetes-client=1.34",
+                               "kubernetes-server=1.34", "etcd")
+        path += f":{programs}"
     assert run_visibly(HERE / "kubernetes", product("emberctl").parent, PATH=path)

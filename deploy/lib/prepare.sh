@@ -7,6 +7,7 @@ set -euo pipefail
 #   require_swift                  a toolchain of at least `swift_minimum` is first in PATH
 #   ensure_packages PROBE=PACKAGE  Debian packages whose probe is missing (see `is_present`)
 #   ensure_python_tools FILE [DIR] a private environment in .build/DIR (venv), first in PATH
+#   ensure_conda_tools DIR PACKAGE programs that Debian lacks, in .build/DIR/bin; needs micromamba
 #
 # It also sources build.sh, which has the functions that compile.
 
@@ -131,6 +132,19 @@ ensure_python_tools() {
         cp "$list" "$venv/installed.txt"
     fi
     export PATH=$venv/bin:$PATH
+}
+
+# Installs packages of conda-forge. Users may lack micromamba, so the README's commands never call
+# this function.
+ensure_conda_tools() {
+    local prefix=$repository/.build/$1 packages=("${@:2}")
+    [[ $(cat "$prefix/installed.txt" 2>/dev/null) != "${packages[*]}" ]] || return 0
+    is_present micromamba || fail "please install micromamba, to get ${packages[*]}"
+    note "installing ${packages[*]} into .build/$1"
+    rm -rf "$prefix"
+    micromamba create --quiet --yes --prefix "$prefix" --channel conda-forge "${packages[@]}" >&2 ||
+        fail "micromamba could not install ${packages[*]}; check the network and run again"
+    echo "${packages[*]}" >"$prefix/installed.txt"
 }
 
 # What compiling takes, for every script that compiles.
