@@ -14,17 +14,11 @@ import Testing
 
     @Test func `every planted bug was caught within a thousand seeds`() throws {
         let kills = try table().kills
-        let withoutSeed: [Mutant] = [.keyLogNotKept, .windowPrunedEarly, .writesAwaitArchive]
         #expect(Mutant.allCases.count >= 20)
         for mutant in Mutant.allCases {
             let own = kills.filter { $0.mutant == mutant.rawValue }
             #expect(own.count == 1, "\(mutant.rawValue) has \(own.count) rows")
-            let isCaught = own.allSatisfy { (1...1_000).contains($0.seedCount) }
-            withKnownIssue("no seed yet; run `Tests/Mutants/run --renew`") {
-                #expect(isCaught, "\(mutant.rawValue)")
-            } when: {
-                !isCaught && withoutSeed.contains(mutant)
-            }
+            #expect(own.allSatisfy { (1...1_000).contains($0.seedCount) }, "\(mutant.rawValue)")
         }
     }
 
