@@ -20,9 +20,10 @@ import Testing
         "raft-storage", "lease-drift", "slots-return", "damaged-keys", "lease-timing",
         "last-effects", "scans", "surveys",
     ])
-    func `the seed that CI sweeps has faults`(name: String) throws {
-        let scenario = try #require(Scenario.named(name))
-        #expect(!scenario.plan(seed: 11).schedule.faults.isEmpty)
+    func `a fixed seed has faults, and breaks nothing`(name: String) throws {
+        let run = try PassedRun(name, seed: 11)
+        #expect(try run.count(of: "faults") > 0)
+        #expect(try run.wholeSeconds >= 8)
     }
 
     @Test func `a run fails when it reaches the limit on events`() throws {
@@ -117,6 +118,14 @@ private struct PassedRun {
         let output = try Tool([Tool.built("ember-sim")] + run, within: .seconds(1_800)).finish()
         try #require(output.status == 0, "\(output.text)")
         text = output.text
+    }
+
+    /// How long it has run in simulated time.
+    var wholeSeconds: Int {
+        get throws {
+            let digits = text.firstMatch(of: #/(\d+)\.\d+ s simulated/#)?.1
+            return try #require(digits.flatMap { Int($0) }, "\(text)")
+        }
     }
 
     /// - Parameter counter: The name of a field of `RunCounters`.

@@ -41,7 +41,8 @@ struct GapCauses {
     /// When the archive was last off or being reset, and the log's manifest at that time.
     private var suspendedAt: Int64 = 0
     private var suspendedManifest: UInt64 = 0
-    private var owners: Set<ShardID> = []
+    /// The shards that have slots.
+    private(set) var owners: Set<ShardID> = []
     /// The revision at which each shard gave its last slots away, until the archive has passed it.
     private var formerOwners: [ShardID: Revision] = [:]
 

@@ -74,11 +74,11 @@ final class WindowChecker: Checker, @unchecked Sendable {
         let dropped = last.backups.filter { next.backup($0.id) == nil }
         for backup in dropped { check(dropped: backup, by: next, in: world) }
         if next.epoch != last.epoch { checkStreamGap(from: last, to: next, in: world) }
-        // The manual: the window "begins with a backup", and "has only times for which every slot
-        // is complete". So it loses the times of a backup that an operator has deleted.
-        if !dropped.contains(where: { deletedBackups.contains($0.id) }) {
-            checkRetention(from: last, to: next, in: world)
-            if next.epoch == last.epoch { checkShortGap(from: last, to: next, in: world) }
+        let deletedStarts = dropped.filter { deletedBackups.contains($0.id) }
+            .compactMap { $0.base?.startTime }
+        checkRetention(from: last, to: next, deletedSince: deletedStarts.min(), in: world)
+        if next.epoch == last.epoch, deletedStarts.isEmpty {
+            checkShortGap(from: last, to: next, in: world)
         }
         causes.noteProgress(of: next)
         lastManifest = next
@@ -90,7 +90,12 @@ final class WindowChecker: Checker, @unchecked Sendable {
             return
         }
         let runs = next.runs(since: last, withOrigin: .gap)
-        if runs.contains(where: { causes.explainsGap(before: $0, recorder) }) { return }
+        let unexplained = runs.filter { !causes.explainsGap(before: $0, recorder) }
+        // A shard loses nothing if it has no slots, or if this is the beginning of its stream.
+        let hasOtherLoss = unexplained.map(\.history.shard).contains {
+            causes.owners.contains($0) && last.streams[$0]?.head != nil
+        }
+        if unexplained.count < runs.count, !hasOtherLoss { return }
         let heads = runs.compactMap { last.streams[$0.history.shard]?.head }
         world.fail(
             "B7", "manifest \(next.number) has a gap without a cause, from \(heads) to \(runs)")
@@ -107,7 +112,11 @@ final class WindowChecker: Checker, @unchecked Sendable {
         world.fail("B7", "manifest \(next.number) ends \(span) without a cause")
     }
 
-    private func checkRetention(from last: Catalog, to next: Catalog, in world: World) {
+    /// - Parameter deletedSince: The first time that was served by a backup that an operator has
+    ///   deleted with this manifest, in Unix milliseconds.
+    private func checkRetention(
+        from last: Catalog, to next: Catalog, deletedSince: Int64?, in world: World
+    ) {
         guard let length = log.state?.settings.archiveWindow.wholeMilliseconds else { return }
         // The manual: "Backups and the window age at most twice as fast as real time".
         let now = world.wallMilliseconds
@@ -116,7 +125,15 @@ final class WindowChecker: Checker, @unchecked Sendable {
         for span in last.window where span.end >= horizon {
             // The manual: "times that are still in the future go when the clocks are back".
             if TimeMark.isSetback(from: span.end, to: now) { continue }
-            let start = max(span.start, horizon)
+            var start = max(span.start, horizon)
+            // The manual: the window "begins with a backup". So it loses the times between a
+            // deleted backup and the next one.
+            if let deletedSince, deletedSince <= span.end {
+                let starts = next.backups.filter { !$0.isDamaged }.compactMap { $0.base?.startTime }
+                let remaining = starts.filter { span.start <= $0 && $0 <= span.end }
+                guard let first = remaining.min() else { continue }
+                start = max(start, first)
+            }
             if next.window.contains(where: { $0.start <= start && span.end <= $0.end }) { continue }
             world.fail("B7", "the window had \(start) to \(span.end), and is \(next.window) now")
         }
