@@ -42,7 +42,8 @@ public struct FeatureLevel: Hashable, Comparable, Sendable {
         }
         return "the data has the outdated format of feature level \(number), and this version "
             + "needs level \(Self.oldest.number) or higher; start the version that wrote it, and "
-            + "copy the keys into a new cluster with 'emberctl import'"
+            + "copy the keys into a new cluster with that version's 'emberctl backup' and "
+            + "'emberctl restore --merge'"
     }
 
     public static func < (left: FeatureLevel, right: FeatureLevel) -> Bool {

@@ -100,6 +100,11 @@ package final class NodeRuntime: ControlPlane {
         _ directory: DataDirectory, knowing highest: FeatureLevel = .highest, log: Logger
     ) throws -> NodeRuntime {
         let (stored, opened) = try recover(directory, knowing: highest)
+        do {
+            _ = try opened.recovered.snapshot.map { try ClusterState(wireBytes: $0.bytes) }
+        } catch {
+            throw LogError.unknownRecord(file: "the log's snapshot", why: "\(error)")
+        }
         for repair in opened.recovered.repairs {
             log.notice("log repaired after a crash", metadata: ["repair": "\(repair)"])
         }
@@ -130,7 +135,7 @@ package final class NodeRuntime: ControlPlane {
     ///     not know the cluster's feature level. This process serves nothing any more. The default,
     ///     `EX_CONFIG`, shows a supervisor that a restart does not help.
     /// - Returns: Where others reach this node, with the bus port in use.
-    /// - Throws: A bind error, or `WireError` for a snapshot of another version.
+    /// - Throws: A bind error.
     package func start(
         listening: NodeListening, settings: EngineSettings = EngineSettings(),
         protection: BusProtection? = nil, data: any DataSide, witness: Witness? = nil,

@@ -64,23 +64,35 @@ import WireCodec
         let error = #expect(throws: LogError.unknownLevel(level)) {
             _ = try data.openLog(generation: 1)
         }
-        #expect(error?.description.contains("emberctl import") == true)
+        #expect(error?.description.contains("emberctl restore --merge") == true)
     }
 
-    @Test func `a snapshot of an outdated level is refused`() throws {
+    /// A directory whose log is a snapshot of that level, followed by `extra` bytes.
+    private func withSnapshot(at level: FeatureLevel, extra: [UInt8] = []) throws -> DataDirectory {
         let data = try DataDirectory(directory("a"))
         let identity = try data.start().identity
         var state = ClusterState(id: identity.cluster)
-        _ = state.apply(.found(founder: identity.node, address: .none, at: Self.outdated), at: 1)
+        _ = state.apply(.found(founder: identity.node, address: .none, at: level), at: 1)
         let point = SnapshotPoint(
             index: LogIndex(1), term: Term(1), configuration: identity.origin.configuration)
         var log = try data.openLog(generation: 1).log
         log.append(
             RaftWrite(
                 token: WriteToken(1), hardState: HardState(term: Term(1)),
-                snapshot: SnapshotToInstall(point: point, bytes: state.wireBytes),
+                snapshot: SnapshotToInstall(point: point, bytes: state.wireBytes + extra),
                 truncateFrom: nil, entries: [], messagesAfterFlush: []))
         try log.flush()
+        return data
+    }
+
+    @Test func `a snapshot that cannot be decoded is refused with advice`() throws {
+        let data = try withSnapshot(at: .highest, extra: [255, 255])
+        let error = #expect(throws: LogError.self) { _ = try NodeRuntime.open(data, log: quietLog) }
+        #expect(error?.description.contains("start the version that wrote it") == true)
+    }
+
+    @Test func `a snapshot of an outdated level is refused`() throws {
+        let data = try withSnapshot(at: Self.outdated)
         #expect(throws: LogError.unknownLevel(Self.outdated)) {
             _ = try data.openLog(generation: 1)
         }

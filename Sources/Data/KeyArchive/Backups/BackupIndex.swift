@@ -42,7 +42,9 @@ package struct SavedState: Hashable, Sendable {
     /// - Throws: ``ArchiveError/refused(_:)`` if its format is outdated, or of a newer release.
     package func decoded() throws(ArchiveError) -> ClusterState {
         do { return try ClusterState(wireBytes: bytes) } catch {
-            throw .refused("this release cannot read the saved users and settings: \(error)")
+            throw .refused(
+                "this release cannot read the saved users and settings (\(error)); restore the "
+                    + "backup with the version that wrote it")
         }
     }
 }

@@ -24,7 +24,7 @@ struct Restore: ParsableCommand {
             --merge and '--on-conflict replace' overwrite keys of the same name.
             """)
 
-    @Argument(help: "A backup or an export.", completion: .directory)
+    @Argument(help: "The directory of a backup.", completion: .directory)
     var directory: String?
 
     @Option(
