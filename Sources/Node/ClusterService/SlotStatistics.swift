@@ -27,6 +27,8 @@ extension ClusterService {
     package func slotStatisticsOfCluster() async throws(ClusterError) -> (
         slots: [SlotStatistics], silent: [NodeID]
     ) {
+        // A silent primary may have been replaced by the time the query ends.
+        let asked = view.state.shards
         guard
             case .primaries(.statistics(let reports)) = try await control.call(.query(.statistics))
         else { throw .internal("a query was answered as something else") }
@@ -39,7 +41,7 @@ extension ClusterService {
         let state = view.state
         let heard = Set(slots.compactMap { state.slots.owner(of: $0.slot) })
         let silent = Set(state.slots.runs.map(\.shard)).subtracting(heard).sorted()
-            .compactMap { state.shards[$0]?.primary }
+            .compactMap { (asked[$0] ?? state.shards[$0])?.primary }
         let listed = state.settings.slotsOfKeys
         return (slots.filter { listed.contains($0.slot) }.sorted { $0.slot < $1.slot }, silent)
     }
