@@ -51,6 +51,23 @@ extension RealProcesses {
             }
         }
 
+        @Test func `a new node does not answer for members that are down`() async throws {
+            try await withNodes(2) { nodes in
+                let clients = nodes.map(\.client)
+                try await Cluster.bootstrap([clients[0]])
+                try await nodes[0].kill()
+                let endpoints = "\(clients[1].url),\(clients[0].url)"
+                let wait = [Tool.built("emberctl"), "wait", "-e", endpoints]
+                let early = try await run(wait + ["--timeout", "500ms"])
+                #expect(early.ending == .exited(6), "\(early)")
+
+                async let patient = run(wait + ["--healthy"])
+                try await nodes[0].start()
+                let output = try await patient
+                #expect(output.ending == .exited(0), "\(output)")
+            }
+        }
+
         @Test func `it names a running operation, unless operations are allowed`() async throws {
             try await withNodes(2) { nodes in
                 let clients = nodes.map(\.client)

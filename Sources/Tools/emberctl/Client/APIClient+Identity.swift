@@ -27,6 +27,9 @@ extension APIClient {
         }
         for thread in threads { pthread_join(thread, nil) }
         let clusters = found.withLock { $0 }
+        // Otherwise each silent endpoint would delay the first request by a whole timeout.
+        let members = Set(clusters.values.joined())
+        for endpoint in endpoints where !members.contains("\(endpoint)") { demote(endpoint) }
         guard clusters.count > 1 else { return clusters.keys.first }
         throw CommandError(
             "the endpoints are of \(clusters.count) different clusters",

@@ -43,6 +43,8 @@ final class APIClient: Sendable {
 
     var endpoints: [Endpoint] { state.withLock { $0.endpoints } }
 
+    var knowsCluster: Bool { state.withLock { $0.clusterID != nil } }
+
     /// From now on only nodes of this cluster get requests.
     func require(clusterID: String) { state.withLock { $0.clusterID = clusterID } }
 
@@ -89,16 +91,23 @@ final class APIClient: Sendable {
         _ path: String, _ items: KeyPath<Page, [Item]>, query: [String: String] = [:],
         limit: Int = 1_000_000
     ) throws -> [Item] {
-        var query = query
+        try list(APIRequest("GET", path, query: query), items, limit: limit)
+    }
+
+    /// The same, with the timeouts of the given request for each page.
+    func list<Page: Decodable, Item>(
+        _ request: APIRequest, _ items: KeyPath<Page, [Item]>, limit: Int = 1_000_000
+    ) throws -> [Item] {
+        var request = request
         var all: [Item] = []
         repeat {
-            query["page_size"] = String(min(max(limit - all.count, 1), 1_000))
-            let response = try send(APIRequest("GET", path, query: query))
+            request.query["page_size"] = String(min(max(limit - all.count, 1), 1_000))
+            let response = try send(request)
             let page = try response.decode(Page.self)[keyPath: items]
             all += page
             guard !page.isEmpty else { break }
-            query["page_token"] = try response.decode(PageEnd.self).next_page_token
-        } while query["page_token"] != nil && all.count < limit
+            request.query["page_token"] = try response.decode(PageEnd.self).next_page_token
+        } while request.query["page_token"] != nil && all.count < limit
         return all
     }
 
@@ -146,7 +155,7 @@ final class APIClient: Sendable {
             let parts = (0..<2).map { _ in String(UInt64.random(in: 0 ... .max), radix: 16) }
             request.headers["Idempotency-Key"] = "emberctl-" + parts.joined()
         }
-        var retry = RetryState(for: request, until: .now + retryTimeout)
+        var retry = RetryState(for: request, until: request.deadline ?? .now + retryTimeout)
         retry.hasToken = credentials.token != nil
         retry.wasAdmitted = state.withLock { $0.clusterID != nil }
         while true {

@@ -16,6 +16,8 @@ struct APIRequest {
     var upload: [UInt8]?
     /// For one attempt. A download or an upload has no limit, but may stall for this long.
     var timeout: Duration
+    /// No further endpoint is tried after this. Nil leaves it to the client's retry timeout.
+    var deadline: ContinuousClock.Instant?
     /// Whether a node's "try again" is followed. A node that does not answer is always skipped.
     var isRetried = true
     /// Whether a `POST` gets an idempotency key.

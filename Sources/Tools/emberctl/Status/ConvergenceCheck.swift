@@ -44,6 +44,7 @@ struct ConvergenceCheck {
     func request(_ path: String, query: [String: String] = [:]) -> APIRequest {
         var request = APIRequest("GET", path, query: query)
         request.isRetried = false
+        request.deadline = deadline
         request.timeout = min(request.timeout, max(deadline - .now, Self.requestTimeoutMin))
         return request
     }
@@ -85,7 +86,7 @@ struct ConvergenceCheck {
     private func quarantineObstacle(in topology: TopologyDocument) throws -> String? {
         guard !topology.unassigned_slots.isEmpty else { return nil }
         let ranges = try client.list(
-            "/v1/slots", \SlotListDocument.ranges, query: ["state": "unassigned"])
+            request("/v1/slots", query: ["state": "unassigned"]), \SlotListDocument.ranges)
         let shards: [String] = ranges.compactMap { $0.quarantine_shard_id }
         return shards.first.map { "\(topology.name(ofShard: $0)) may still serve its former slots" }
     }

@@ -57,8 +57,8 @@ struct WaitCommand: ParsableCommand {
     }
 
     func run() throws {
-        let client = try options.client()
         let start = ContinuousClock.now
+        let client = try options.client()
         let check = ConvergenceCheck(
             client: client, deadline: start + timeout.duration, requiresHealth: healthy,
             allowsDownNodes: allowDown, allowsOperations: allowOperations)
@@ -87,6 +87,7 @@ struct WaitCommand: ParsableCommand {
     private func poll(_ check: ConvergenceCheck) throws -> Outcome {
         let firstGoal: Goal = healthy ? .health : inShape ? .shape : .convergence
         do {
+            try identifyCluster(for: check)
             let cluster = try summary(for: check)
             let isUnhealthy = healthy && cluster.health != "healthy"
             var reasons = isUnhealthy ? cluster.failedConditions : []
@@ -108,6 +109,20 @@ struct WaitCommand: ParsableCommand {
         } catch let error as CommandError where error.status == .unavailable {
             return .missed(firstGoal, reasons: [error.description])
         }
+    }
+
+    /// A new or wiped node must not answer in place of members that have not started yet. So it
+    /// counts as the cluster only if all endpoints answer, and none of them is a member of one.
+    private func identifyCluster(for check: ConvergenceCheck) throws {
+        let client = check.client
+        guard !client.knowsCluster, client.endpoints.count > 1 else { return }
+        if let id = try client.identifyCluster() { return client.require(clusterID: id) }
+        for endpoint in client.endpoints {
+            // A founder refuses this request while it waits for the other founders.
+            try client.pinned(to: endpoint).send(check.request("/v1/slots"))
+        }
+        // A member may have started since the first attempt.
+        if let id = try client.identifyCluster() { client.require(clusterID: id) }
     }
 
     private func summary(for check: ConvergenceCheck) throws -> ClusterDocument {
