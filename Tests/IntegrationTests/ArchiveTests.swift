@@ -5,6 +5,8 @@ import Testing
 /// Nodes with a directory as their location.
 private struct ArchivedCluster {
     let clients: [NodeClient]
+    /// The data directory of the first node.
+    let data: String
 
     /// Runs the body with a new cluster of so many shards, which is gone afterwards.
     static func run<Result>(
@@ -18,7 +20,8 @@ private struct ArchivedCluster {
         let options = ["--archive-url", location, "--archive-key-file", keyFile]
         return try await withNodes(shards, options: options) { nodes in
             try await Cluster.bootstrap(nodes.map(\.client), keyspace: keyspace)
-            return try await body(ArchivedCluster(clients: nodes.map(\.client)))
+            return try await body(
+                ArchivedCluster(clients: nodes.map(\.client), data: nodes[0].data))
         }
     }
 
@@ -156,7 +159,13 @@ extension RealProcesses {
             try await cluster.emberctl("backup", folder + "/saved")
             try await cluster.emberctl("backup", "export", folder + "/saved", folder + "/export")
             try await cluster.send(["FLUSHALL"])
-            try await cluster.emberctl("restore", folder + "/export", "--skip-users", "--yes")
+            let names = try FileManager.default.contentsOfDirectory(atPath: folder + "/export")
+            for name in names where name.hasSuffix(".rdb") {
+                try FileManager.default.copyItem(
+                    atPath: "\(folder)/export/\(name)", toPath: "\(cluster.data)/\(name)")
+                try await cluster.emberctl("import", "--merge", "--file", name, "--yes")
+            }
+            #expect(try await cluster.send(["SELECT 3", "GET foo"]) == ["OK", "3"])
             try await cluster.send(["SELECT 3", "DEL foo"])
             try await cluster.emberctl("restore", folder + "/saved", "--database", "3", "--yes")
             #expect(

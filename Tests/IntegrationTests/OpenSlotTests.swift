@@ -201,7 +201,11 @@ extension RealProcesses {
                     try await client.send("POST", path + "/cancel?unsafe").text.contains("alive"))
                 try await nodes[gone].kill()
                 try await Cluster.wait([client], "--allow-down", "--allow-operations")
-                let closed = try await client.send("POST", path + "/cancel?unsafe")
+                // The slot stays with a dead owner for as long as that node's lease could last.
+                let closed = try await eventually("the lease has ended") { () -> Loopback.Reply? in
+                    let reply = try await client.send("POST", path + "/cancel?unsafe")
+                    return try reply.json["code"].string == "slot_quarantined" ? nil : reply
+                }
                 #expect(closed.status == 200, "\(closed.text)")
                 #expect(try await client.get(path).text.contains("are lost"))
                 try await client.expectClosed(withKeys: left)

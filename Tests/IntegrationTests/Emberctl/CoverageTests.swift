@@ -15,7 +15,7 @@ import Testing
         "listRebalances", "listRestores", "getDrain", "getFailover", "getKeyOperation",
         "getMigration", "getRebalance", "getRestore",
         // emberctl takes these items from their lists.
-        "getRaftMember", "getToken", "getBackup",
+        "getRaftMember", "getToken", "getBackup", "getBackupSchedule", "getPause",
         // emberctl has the same facts from the topology, or from the operation.
         "listShards", "getSlot", "listSlotAssignments", "listOperationSlots",
         // emberctl asks for these by the id of a node.
