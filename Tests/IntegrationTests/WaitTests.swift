@@ -61,9 +61,9 @@ extension RealProcesses {
                 let early = try await run(wait + ["--timeout", "500ms"])
                 #expect(early.ending == .exited(6), "\(early)")
 
-                async let patient = run(wait + ["--healthy"])
+                async let waiting = run(wait + ["--healthy"])
                 try await nodes[0].start()
-                let output = try await patient
+                let output = try await waiting
                 #expect(output.ending == .exited(0), "\(output)")
             }
         }
