@@ -45,6 +45,15 @@ import TransportSecurity
         settings.scripts.limitMilliseconds = 120_000
     }
 
+    /// Releases the lock even if the body throws. Otherwise the node could not stop.
+    private func withLock<Result>(
+        ofPartition index: Int, at node: TestNode, _ body: () async throws -> Result
+    ) async throws -> Result {
+        _ = node.keyspace.partitions.lock(index)
+        defer { node.keyspace.partitions.unlock(index) }
+        return try await body()
+    }
+
     /// Another thread may answer once more before it learns of the script.
     private func expectBusy(_ client: RESPClient, _ words: String...) async throws {
         for _ in 0..<10_000 {
@@ -157,12 +166,12 @@ import TransportSecurity
             let script = SlowScript(
                 isFunction: false, command: [], startedAt: .zero, hasWritten: false)
             let index = node.keyspace.layout.partition(of: keySlot("k"))
-            _ = node.keyspace.partitions.lock(index)
-            try await clients[0].send(words: ["GET", "k"])
-            slow.add(script)
-            try await expectBusy(clients[2], "PING")
-            slow.remove(script)
-            node.keyspace.partitions.unlock(index)
+            try await withLock(ofPartition: index, at: node) {
+                try await clients[0].send(words: ["GET", "k"])
+                slow.add(script)
+                defer { slow.remove(script) }
+                try await expectBusy(clients[2], "PING")
+            }
             #expect(try await ["$-1", "-BU"].contains(clients[0].reply().prefix(3)))
         }
     }
@@ -201,13 +210,17 @@ import TransportSecurity
                 isFunction: false, command: [], startedAt: .zero, hasWritten: false)
             var next = ClusterFixture.alone()
             next.revision += 1
-            _ = node.keyspace.partitions.lock(0)
-            slow.add(script)
-            node.publish(next)
-            let late = try await node.client()
-            try await late.expect("PING", begins: "-BUSY")
-            slow.remove(script)
-            node.keyspace.partitions.unlock(0)
+            let late = try await withLock(ofPartition: 0, at: node) {
+                slow.add(script)
+                defer { slow.remove(script) }
+                // The thread publishes the topology itself, so it follows it before its next poll.
+                // A connection that it has only half accepted would wait for the lock too.
+                let loop = node.server.context.acceptors.withLock { $0.loops[0] }
+                try await loop.submit { [next] in node.publish(next) }.get()
+                let late = try await node.client()
+                try await late.expect("PING", begins: "-BUSY")
+                return late
+            }
             try await late.expect("PING", is: "+PONG\r\n")
         }
     }
@@ -219,11 +232,11 @@ import TransportSecurity
             for each in [client, other, blocker] { try await each.expect("PING", is: "+PONG\r\n") }
             // The thread waits for this lock, and then finds both requests in one poll.
             let index = node.keyspace.layout.partition(of: keySlot("k"))
-            _ = node.keyspace.partitions.lock(index)
-            try await blocker.send(words: ["GET", "k"])
-            try await client.send(words: ["EVAL", loop, "0"])
-            try await other.send("PING\r\nECHO half")
-            node.keyspace.partitions.unlock(index)
+            try await withLock(ofPartition: index, at: node) {
+                try await blocker.send(words: ["GET", "k"])
+                try await client.send(words: ["EVAL", loop, "0"])
+                try await other.send("PING\r\nECHO half")
+            }
             #expect(try await ["-BUSY", "+PONG"].contains(other.reply().prefix(5)))
             try await waitUntilBusy(node)
             let late = try await node.client()
