@@ -9,14 +9,21 @@ extension APIClient {
     /// A node that is alone and has no slots does not count: it is new, or was removed, and gets
     /// another id when it joins.
     ///
-    /// - Returns: Nil if no node of a cluster answers within a second.
+    /// - Returns: Nil if no node of a cluster answers.
     /// - Throws: If the endpoints are of several clusters.
     func identifyCluster() throws -> String? {
+        if let id = try identifyCluster(within: .seconds(1)) { return id }
+        // The members may only be slow, and a removed node must not get their requests.
+        return endpoints.count > 1 ? try identifyCluster(within: .seconds(4)) : nil
+    }
+
+    /// One attempt of ``identifyCluster()``.
+    func identifyCluster(within timeout: Duration) throws -> String? {
         let found = Mutex<[String: [String]]>([:])
         let threads = endpoints.map { endpoint in
             startThread { [credentials] in
                 var request = APIRequest("GET", "/v1/cluster")
-                request.timeout = .seconds(1)
+                request.timeout = timeout
                 let reply = try? Transport().perform(
                     request, at: endpoint, as: credentials, download: nil)
                 guard let cluster = try? reply?.decode(ClusterDocument.self),

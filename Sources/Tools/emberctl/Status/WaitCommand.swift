@@ -116,7 +116,9 @@ struct WaitCommand: ParsableCommand {
     private func identifyCluster(for check: ConvergenceCheck) throws {
         let client = check.client
         guard !client.knowsCluster, client.endpoints.count > 1 else { return }
-        if let id = try client.identifyCluster() { return client.require(clusterID: id) }
+        if let id = try client.identifyCluster(within: .seconds(1)) {
+            return client.require(clusterID: id)
+        }
         for endpoint in client.endpoints {
             // A founder refuses this request while it waits for the other founders.
             try client.pinned(to: endpoint).send(check.request("/v1/slots"))
