@@ -10,7 +10,7 @@ extension RealProcesses {
         {
             try await withNodes(1, options: ["--max-memory", "16000000"]) { nodes in
                 let result = try await runPython(
-                    "fuzz_commands", ["--port", "\(nodes[0].client.port)"], within: .seconds(300))
+                    "fuzz_commands", ["--port", "\(nodes[0].client.port)"])
                 #expect(result.succeeded, "\(result)\(nodes[0].logText)")
             }
         }

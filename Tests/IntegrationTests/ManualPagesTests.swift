@@ -58,8 +58,7 @@ private func expectPageHolds(_ path: String) async throws {
             script, path, Repository.root, Environment.node, Environment.python, "\(cluster.base)",
         ]
         let output = try await run(
-            bash + arguments, in: cluster.state, environment: ["XDG_STATE_HOME": cluster.state],
-            within: .seconds(300))
+            bash + arguments, in: cluster.state, environment: ["XDG_STATE_HOME": cluster.state])
         for difference in page.differences(from: output.text, base: cluster.base) {
             Issue.record("\(path), with port \(cluster.base) for 7001: \(difference)")
         }

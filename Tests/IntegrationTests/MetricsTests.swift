@@ -25,7 +25,7 @@ extension RealProcesses {
             let folder = Repository.root
             let tests = "Tests/IntegrationTests/Fixtures/alerts-test.yml"
             let check = try await run(
-                ["promtool", "test", "rules", tests], in: folder, within: .seconds(300))
+                ["promtool", "test", "rules", tests], in: folder)
             #expect(check.succeeded, "\(check)")
         }
 

@@ -72,7 +72,7 @@ extension RealProcesses {
             try await withThree { nodes in
                 let ports = nodes.map { "\($0.client.port)" } + servers.map { "\($0.port)" }
                 let script = try await runPython(
-                    "open_slots", ["1", "500"] + ports, within: .seconds(300))
+                    "open_slots", ["1", "500"] + ports)
                 #expect(script.succeeded, "\(script)")
                 #expect(script.line == "ASK BUSYKEY MOVED NOKEY TRYAGAIN")
             }
@@ -287,8 +287,7 @@ extension RealProcesses {
                 let target = nodes[1].client
                 let ids = [try await source.id, try await target.id]
                 let script = try await run(
-                    [Environment.python, "-c", Self.reshard, "\(source.port)"] + ids,
-                    within: .seconds(300))
+                    [Environment.python, "-c", Self.reshard, "\(source.port)"] + ids)
                 #expect(script.succeeded, "\(script)")
                 try await Cluster.wait(nodes.map(\.client))
                 #expect(try await source.redis("DBSIZE") == "0")

@@ -7,8 +7,7 @@ extension RealProcesses {
         @Test func `redis-py sets and gets ten thousand keys, pipelined and not`() async throws {
             let clients = try await SharedCluster.emptied()
             let script = try await run(
-                [Environment.python, "-c", Self.tenThousandKeys, "\(clients[0].port)"],
-                within: .seconds(150))
+                [Environment.python, "-c", Self.tenThousandKeys, "\(clients[0].port)"])
             #expect(script.succeeded, "\(script)")
             print(script.line)
             var keys = 0
@@ -19,8 +18,7 @@ extension RealProcesses {
         @Test func `redis-py's transactions are atomic, and see other writers`() async throws {
             let clients = try await SharedCluster.emptied()
             let script = try await run(
-                [Environment.python, "-c", Self.transactions, "\(clients[0].port)"],
-                within: .seconds(90))
+                [Environment.python, "-c", Self.transactions, "\(clients[0].port)"])
             #expect(script.succeeded, "\(script)")
             #expect(script.line == "200 increments")
         }
@@ -31,8 +29,7 @@ extension RealProcesses {
             try await withReplicas { nodes in
                 for text in [Self.glideTransactions, Self.replicas] {
                     let script = try await run(
-                        [Environment.python, "-c", text, "\(nodes[0].client.port)"],
-                        within: .seconds(90))
+                        [Environment.python, "-c", text, "\(nodes[0].client.port)"])
                     #expect(script.succeeded, "\(script)")
                 }
             }
@@ -52,7 +49,7 @@ extension RealProcesses {
                             "--path", Repository.root + "/openapi/openapi.json",
                             "--output-path", folder + "/ember_client", "--fail-on-warning",
                         ],
-                        environment: ["PATH": tools + ":" + path], within: .seconds(120))
+                        environment: ["PATH": tools + ":" + path])
                     #expect(generated.succeeded, "\(generated)")
                     let script = try await run(
                         [

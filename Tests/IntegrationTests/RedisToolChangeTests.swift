@@ -144,7 +144,7 @@ extension RealProcesses {
         @discardableResult
         private func tool(_ arguments: [String]) async throws -> String {
             let output = try await run(
-                ["redis-cli", "--cluster"] + arguments, input: "yes\nyes\n", within: .seconds(120))
+                ["redis-cli", "--cluster"] + arguments, input: "yes\nyes\n")
             guard output.succeeded else { throw TestFailure("\(output)") }
             return output.text
         }

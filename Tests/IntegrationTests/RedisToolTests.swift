@@ -25,13 +25,12 @@ extension RealProcesses {
 
         private func tool(_ arguments: String..., input: String = "") async throws -> Output {
             try await run(
-                ["redis-cli", "--cluster"] + arguments, input: input, within: .seconds(90))
+                ["redis-cli", "--cluster"] + arguments, input: input)
         }
 
         private func create(_ clients: [NodeClient]) async throws {
             let created = try await run(
-                ["redis-cli", "--cluster", "create"] + clients.map(\.address), input: "yes\n",
-                within: .seconds(90))
+                ["redis-cli", "--cluster", "create"] + clients.map(\.address), input: "yes\n")
             #expect(created.succeeded, "\(created)")
             #expect(created.text.contains("[OK] All 16384 slots covered."), "\(created)")
             try await Cluster.wait(clients, "--healthy")

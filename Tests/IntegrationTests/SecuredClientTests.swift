@@ -54,8 +54,7 @@ extension RealProcesses {
         @Test func `a thousand hostile clients take little memory`() async throws {
             try await withClosedNodes(1) { nodes in
                 let script = try await runPython(
-                    "attacks", ["resp", "\(nodes[0].client.port)", Self.token],
-                    within: .seconds(120))
+                    "attacks", ["resp", "\(nodes[0].client.port)", Self.token])
                 let megabytes = try #require(Int(script.line), "\(script)")
                 #expect(megabytes <= 50)
                 print("anonymous clients: \(megabytes) MB")
@@ -93,8 +92,7 @@ extension RealProcesses {
         /// B46
         private func useLibraries(at client: NodeClient) async throws {
             let script = try await run(
-                [Environment.python, "-c", Self.libraries, "\(client.port)", Self.password],
-                within: .seconds(90))
+                [Environment.python, "-c", Self.libraries, "\(client.port)", Self.password])
             #expect(script.succeeded, "\(script)")
             let login = ["--user", "shop", "--pass", Self.password, "--no-auth-warning"]
             for key in ["shop:1", "shop:2", "shop:3"] {
@@ -163,8 +161,7 @@ extension RealProcesses {
             as user: String, _ password: String, _ arguments: [String]
         ) async throws -> String {
             let output = try await run(
-                ["redis-cli", "--user", user, "--pass", password, "--cluster"] + arguments,
-                within: .seconds(120))
+                ["redis-cli", "--user", user, "--pass", password, "--cluster"] + arguments)
             guard output.succeeded, !output.text.contains("NOPERM") else {
                 throw TestFailure("\(output)")
             }

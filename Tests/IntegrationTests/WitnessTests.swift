@@ -11,11 +11,17 @@ extension RealProcesses {
             #expect(try await nodes[0].client.redis("SET", "kept", "1") == "OK")
             #expect(try await nodes[0].client.redis("WAIT", "2", "30000") == "2")
             if losesWrite {
+                // The upload comes first, because the lease runs out while the voters are stopped.
+                let socket = RawSocket(connectingTo: nodes[0].client.port)
+                let head = "*3\r\n$3\r\nSET\r\n$4\r\nlost\r\n$\(Self.valueLength)\r\n"
+                #expect(socket.send(head.utf8))
+                let piece = [UInt8](repeating: UInt8(ascii: "v"), count: Self.valueLength / 100)
+                for _ in 0..<100 { try #require(socket.send(piece)) }
                 // The sockets to the stopped replicas take only a part of this value.
                 for node in nodes[1...] { try await node.suspend() }
-                let value = String(repeating: "v", count: Self.valueLength)
-                let command = ["redis-cli", "-p", "\(nodes[0].client.port)", "-x", "SET", "lost"]
-                #expect(try await run(command, input: value).line == "OK")
+                #expect(socket.send("\r\n".utf8))
+                let reply = try socket.receive { $0.last == UInt8(ascii: "\n") }
+                try #require(String(decoding: reply, as: UTF8.self) == "+OK\r\n")
             }
             try await nodes[0].kill()
             for node in nodes[1...] { node.send(SIGCONT) }

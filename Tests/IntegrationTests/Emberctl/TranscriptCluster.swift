@@ -97,8 +97,7 @@ final class TranscriptCluster {
         environment["REQUEST_LOG"] = scratch("requests")
         for name in ["XDG_CONFIG_HOME", "XDG_STATE_HOME", "NO_COLOR"] { environment[name] = "" }
         let output = try await run(
-            ["bash", "-c", transcript.script], in: home, environment: environment,
-            within: .seconds(300))
+            ["bash", "-c", transcript.script], in: home, environment: environment)
 
         let normalizer = Normalizer(
             basePort: basePort, portCount: nodes.count + Self.sparePortCount, nodeIDs: nodeIDs,

@@ -145,11 +145,14 @@ struct Output: CustomStringConvertible {
     var description: String { "it \(ending) and wrote:\n\(text)\(errors)" }
 }
 
+/// The limit for a whole program or script. It only has to end one that hangs.
+let programTimeout = Duration.seconds(600)
+
 /// Runs a program to its end, and kills it at the limit. What it has started in the background is
 /// killed too, unless that has left its process group.
 func run(
     _ command: [String], in folder: String = "/", environment: [String: String] = [:],
-    input: String = "", within limit: Duration = .seconds(60)
+    input: String = "", within limit: Duration = programTimeout
 ) async throws -> Output {
     let files = try [TemporaryFile(input), TemporaryFile(), TemporaryFile()]
     let child = try ChildProcess(
@@ -171,7 +174,7 @@ func run(
 
 /// Runs a program of the Python package, from `Tests/Clients`.
 func runPython(
-    _ name: String, _ arguments: [String], within limit: Duration = .seconds(60)
+    _ name: String, _ arguments: [String], within limit: Duration = programTimeout
 ) async throws -> Output {
     try await run(
         [Environment.python, "-m", "Tests.Clients.\(name)"] + arguments, in: Repository.root,

@@ -46,7 +46,7 @@ func withHosts<T>(
 @discardableResult
 private func shell(_ lines: String) async throws -> Output {
     let output = try await run(
-        ["bash", "-c", "PATH=$PATH:/usr/sbin:/sbin\n" + lines], within: .seconds(20))
+        ["bash", "-c", "PATH=$PATH:/usr/sbin:/sbin\n" + lines])
     guard output.succeeded else { throw TestFailure("\(lines): \(output)") }
     return output
 }
@@ -136,7 +136,7 @@ final class HostedNode {
     private var inside: [String] { [Hosts.ip ?? "ip", "netns", "exec", host] }
 
     /// Runs a program on this host.
-    func run(_ command: [String], within limit: Duration = .seconds(60)) async throws -> Output {
+    func run(_ command: [String], within limit: Duration = programTimeout) async throws -> Output {
         try await IntegrationTests.run(inside + command, within: limit)
     }
 

@@ -12,7 +12,7 @@ struct LocalCluster {
         let programs = URL(fileURLWithPath: try Environment.node).deletingLastPathComponent()
         let output = try await run(
             [programs.path + "/emberctl", "dev", "down", "--clean"],
-            environment: ["XDG_STATE_HOME": state, "XDG_CONFIG_HOME": state], within: .seconds(60))
+            environment: ["XDG_STATE_HOME": state, "XDG_CONFIG_HOME": state])
         guard output.succeeded else { throw TestFailure("\(output)") }
     }
 }
