@@ -12,7 +12,7 @@ extension RealProcesses {
             #expect(try await nodes[0].client.redis("WAIT", "2", "30000") == "2")
             if losesWrite {
                 // The upload comes first, because the lease runs out while the voters are stopped.
-                let socket = RawSocket(connectingTo: nodes[0].client.port)
+                let socket = try RawSocket(to: nodes[0].client.port, within: testTimeout)
                 let head = "*3\r\n$3\r\nSET\r\n$4\r\nlost\r\n$\(Self.valueLength)\r\n"
                 #expect(socket.send(head.utf8))
                 let piece = [UInt8](repeating: UInt8(ascii: "v"), count: Self.valueLength / 100)
