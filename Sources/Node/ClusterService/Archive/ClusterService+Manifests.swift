@@ -96,12 +96,14 @@ extension ClusterService {
             return divergence
         }
         let (runs, trouble) = await surveyRuns()
+        // A verification that finishes during the write must wait for the next manifest to list it.
+        let finished = Set(view.state.archiveJobs.filter { $0.remaining.isEmpty }.map { $0.id })
         let catalog = try await writeManifest(with: runs, to: archive, as: &writer)
         let state = view.state
         for job in state.archiveJobs where job.remaining.isEmpty && job.order.restore == nil {
-            if job.order.backup == nil || catalog.backup(job.id) != nil {
-                try await end(job, .succeeded)
-            }
+            let isListed =
+                job.order.backup == nil ? finished.contains(job.id) : catalog.backup(job.id) != nil
+            if isListed { try await end(job, .succeeded) }
         }
         try await startDueBackup(after: catalog)
         return trouble
