@@ -10,7 +10,7 @@ struct NodeGathering: Sendable {
         var isMeeting = false
         /// Error of the last meeting, if it failed.
         var error: ClusterError?
-        /// Time since when no node answers at the address.
+        /// Time since when no node answers at the address, or since it is in a rival cluster.
         var missingSince: Instant?
     }
 
@@ -43,7 +43,10 @@ struct NodeGathering: Sendable {
     /// Meetings that can begin now.
     mutating func beginMeetings(limit: Int) -> [JobStep] {
         let free = max(0, limit - targets.count(where: \.isMeeting))
-        let idle = targets.indices.filter { targets[$0].node == nil && !targets[$0].isMeeting }
+        let idle = targets.indices.filter { position in
+            let target = targets[position]
+            return target.node == nil && !target.isMeeting && target.error?.isRetryable != false
+        }
         return idle.prefix(free).map { position in
             targets[position].isMeeting = true
             return .meet(targets[position].address, position: position)
@@ -65,7 +68,22 @@ struct NodeGathering: Sendable {
 
     mutating func noteAbsences(at now: Instant) {
         for position in targets.indices {
-            if case .notReached(_, let failure) = targets[position].error, failure.isDefinite {
+            let isMissing: Bool
+            switch targets[position].error {
+            case .notReached(_, let failure)?:
+                isMissing = failure.isDefinite
+            case .joinRefused(.apart(let here, let there))? where here.nodeCount == 1:
+                // If the other cluster consists of this job's nodes, it may have got the same
+                // request a moment earlier. It is then about to take this node in.
+                isMissing = there.members.allSatisfy { member in
+                    targets.contains {
+                        $0.address.host == member.host && $0.address.respPort == member.respPort
+                    }
+                }
+            default:
+                isMissing = false
+            }
+            if isMissing {
                 targets[position].missingSince = targets[position].missingSince ?? now
             } else {
                 targets[position].missingSince = nil
@@ -82,7 +100,8 @@ struct NodeGathering: Sendable {
             guard let error = target.error else { continue }
             let isMissing =
                 target.missingSince.map { $0.advanced(by: Self.absenceTimeout) <= now } ?? false
-            if !error.isRetryable || isMissing || isLate { return error }
+            let isFinal = !error.isRetryable && target.missingSince == nil
+            if isFinal || isMissing || isLate { return error }
         }
         return nil
     }

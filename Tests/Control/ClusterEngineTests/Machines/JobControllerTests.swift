@@ -104,6 +104,26 @@ struct JobControllerTests {
                 == [.setPhase("assigning slots"), .assign(assignments)])
     }
 
+    @Test(arguments: [true, false])
+    func `a bootstrap waits for a cluster of its own nodes, but not for another one`(isOwn: Bool) {
+        let targets = ["a", "b", "c"].map { JoinTarget(host: $0, respPort: 1, busPort: 3) }
+        let members = ["b", isOwn ? "c" : "x"].map {
+            NodeAddress(host: $0, respPort: 1, httpPort: 2, busPort: 3)
+        }
+        let here = ClusterOutline(nodeCount: 1, members: [own.address])
+        let there = ClusterOutline(nodeCount: 2, members: members)
+        let refusal = ClusterError.joinRefused(.apart(here: here, there: there))
+        var controller = JobController(settings: EngineSettings())
+        let job = job(.bootstrap(BootstrapManifest(nodes: targets)))
+        _ = controller.takeUp(job, own: own, at: start)
+        controller.meetingEnded(of: job.id, target: 1, .failure(refusal))
+        let failure: [JobStep] = [.end(.failed(refusal))]
+        let waits = controller.nextSteps(for: job, in: view(), at: start) != failure
+        #expect(waits == isOwn)
+        let later = controller.nextSteps(for: job, in: view(), at: start.advanced(by: .seconds(20)))
+        #expect(later == failure)
+    }
+
     @Test func `a final refusal ends the job, another one is reported and tried again`() {
         var controller = JobController(settings: EngineSettings())
         let job = job(.join(target))
