@@ -40,6 +40,12 @@ private struct HalfMovedSlot {
 }
 
 extension NodeClient {
+    /// Writes 2,000,001 bytes, and returns the reply.
+    fileprivate func setLargeValue(for key: String) async throws -> String {
+        let set = "head -c 2000001 /dev/zero | redis-cli -x -p \(port) SET \(key)"
+        return try await run(["bash", "-c", set]).line
+    }
+
     fileprivate func expectClosed(withKeys count: Int) async throws {
         try await Cluster.wait([self], "--allow-down")
         #expect(try await !redis("CLUSTER", "NODES").contains("["))
@@ -234,8 +240,7 @@ extension RealProcesses {
             var moved = -1
             while reply == "OK", moved < 9 {
                 moved += 1
-                let set = "head -c 2000001 /dev/zero | redis-cli -x -p \(source.port) SET {bar}"
-                #expect(try await run(["bash", "-c", set + "\(moved)"]).line == "OK")
+                #expect(try await source.setLargeValue(for: "{bar}\(moved)") == "OK")
                 reply = try await slot.migrate(moved)
             }
             #expect(reply.hasPrefix("ERR Target instance replied with error: \(code)"), "\(reply)")
@@ -276,7 +281,13 @@ extension RealProcesses {
                 try await nodes[1].start()
                 try await Cluster.wait(nodes.map(\.client), "--healthy")
                 try await expectRefusal(with: "MISCONF", in: nodes) {
-                    _ = try await run(["mount", "-o", "remount,size=200m", folder])
+                    let remount = try await run(["mount", "-o", "remount,size=200m", folder])
+                    try #require(remount.succeeded, "\(remount)")
+                    // A node measures its free space once a second. Small writes have fitted all
+                    // along, so only a large one shows it. The key `c` belongs to the target.
+                    try await eventually("the target has noticed the free space") {
+                        try await nodes[1].client.setLargeValue(for: "c") == "OK"
+                    }
                 }
             }
         }
