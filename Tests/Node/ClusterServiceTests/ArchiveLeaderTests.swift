@@ -125,6 +125,33 @@ private struct SilentStream: PrimaryStream {
         #expect(!folders.contains { catalog.isGarbage($0.index) })
     }
 
+    @Test func `a verification that finishes during a write ends after the next one`() async throws
+    {
+        let control = control
+        let cluster = control.published.view.state.id
+        let backup = JobID(high: 0x7001, low: 1 << 63)
+        let index = BackupIndex(backup, of: cluster, state: SavedState(bytes: [], wasClosed: false))
+        try await store.location().write(index, to: names.backup(backup, after: 0))
+        let order = ArchiveOrder(.verify(ArchiveReading(backup, of: cluster, at: 0)))
+        let id = JobID(high: 0x7002, low: 1 << 63)
+        let job = Job(id: id, kind: .archive(order), createdAt: 1, createdBy: "test")
+        control.publish { draft in
+            // The reset makes the leader list the backup in its second manifest.
+            draft.apply(.archive(.reset))
+            draft.apply(.createJob(job))
+        }
+        let second = names.manifest(2)
+        store.fail { call in
+            guard call.kind == .create, call.name == second else { return nil }
+            control.publish { $0.apply(.steerArchiveJob(id, .verified(.all, ArchiveCounts()))) }
+            return nil
+        }
+        try await lead(control) { _ in control.published.view.state.jobs[id]?.status != .running }
+        #expect(control.published.view.state.jobs[id]?.status == .succeeded)
+        let catalog = try #require(await store.location().catalog(of: cluster))
+        #expect(catalog.backup(backup)?.verifiedAt != nil)
+    }
+
     @Test func `a dead location is reported, and its return too`() async throws {
         store.fail { _ in .refusal }
         try await lead(control) { $0.trouble?.kind == .unavailable }
