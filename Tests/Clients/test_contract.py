@@ -11,7 +11,7 @@ import pytest
 from Tests.Harness.cluster import Cluster
 from Tests.Harness.resp import slot_of
 from Tests.Harness.servers import credentials, with_tls, with_token
-from Tests.Harness.tools import REPOSITORY, attempt, report, require, run, run_visibly
+from Tests.Harness.tools import REPOSITORY, attempt, product, report, require, run, run_visibly
 
 HERE = pathlib.Path(__file__).parent
 CONTRACT = REPOSITORY / "openapi/openapi.json"
@@ -102,8 +102,10 @@ def test_schemathesis_finds_no_difference(phases, role, tmp_path, pytestconfig):
 def test_a_request_that_is_repeated_after_a_kill_makes_one_operation(size):
     """The test is in Swift, where it has three rounds. It can have 450 at most."""
     rounds = size(200, 1)
+    # The `production` build has no test runner, so only the nodes come from the chosen variant.
     result = attempt(REPOSITORY / "deploy/test", "--filter", "RepeatedRequests.*killed",
-                     EMBER_TEST_ROUNDS=str(rounds))
+                     EMBER_TEST_ROUNDS=str(rounds), EMBER_NODE=str(product("ember-node")),
+                     BUILD_VARIANT="shared")
     report(text := result.stderr + result.stdout)
     assert result.returncode == 0
     assert f"{rounds} kills: " in text, "the filter has chosen no test"
