@@ -106,7 +106,8 @@ show_progress() {
         elapsed=$((SECONDS - start))
         printf -v text '%d:%02d elapsed' $((elapsed / 60)) $((elapsed % 60))
         # SwiftPM lists the modules during the first minute, so an earlier estimate would be wrong.
-        if ((compiled > 0 && pending > 0 && elapsed >= 60)); then
+        # So would one from less than a tenth of the code, because a module counts only at its end.
+        if ((9 * compiled >= pending && pending > 0 && elapsed >= 60)); then
             text+=", $((100 * compiled / (compiled + pending))) % compiled"
             text+=", about $((elapsed * pending / compiled / 60 + 1)) min left"
         fi
