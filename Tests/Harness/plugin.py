@@ -1,4 +1,8 @@
-"""The options of `Tests/long`, its build, and its table."""
+"""The options of `Tests/long`, its build, and its table.
+
+This is a plugin and not a conftest.py, because pytest must know the options before it looks for
+such files. Otherwise it takes the 5 of `--seed 5` for the directory of the tests.
+"""
 
 import collections
 import os
