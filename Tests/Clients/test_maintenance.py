@@ -33,7 +33,14 @@ class RestartingCluster(ZonedCluster):
         self.configure(sync_without_replicas="refuse")
         self.specify(replicas_per_shard=self.replicas_per_shard, repair_wait_ms=60_000)
         self.await_shape()
+        # The first voters are chosen in a hurry, so one zone may have the majority for a while.
+        wait_until(self.can_lose_any_zone, "the votes are spread over the zones", 60, self)
         self.groups = list(self.shards().values())
+
+    def can_lose_any_zone(self):
+        votes = collections.Counter(
+            node["zone"] for node in self.members().values() if node["raft_role"] == "voter")
+        return 2 * max(votes.values()) < votes.total()
 
     def kill(self, nodes):
         """Each shard must keep the processes that its writes need."""
