@@ -11,10 +11,10 @@ internal import TransportSecurity
 /// which costs a poller five sixths of its speed. Replies that refuse a body unread want just that.
 final class HTTPExchange {
     /// A refused body up to this size is read and dropped, so that the connection stays open and
-    /// the client gets the reply and not a reset. Larger ones are not waited for.
-    static let discardLimit = 64 * 1024
-    /// A chunked body that has been refused may go on for this long before it is cut off.
-    static let overrunLimit = 1 << 20
+    /// the client gets the reply and not a reset. It is well above the default limit of a body,
+    /// because many clients read nothing before they have sent everything. Larger bodies are not
+    /// waited for, and a chunked one is cut off when it exceeds its limit by this much.
+    static let discardLimit = 1 << 20
 
     private let server: HTTPServerCore
     private let connection: OpaquePointer
@@ -181,7 +181,7 @@ final class HTTPExchange {
         }
         if refusal == nil, !isDiscarded {
             body.append(contentsOf: bytes)
-        } else if bodyCount > bodyLimit + Self.overrunLimit {
+        } else if bodyCount > bodyLimit + Self.discardLimit {
             return .NO
         }
         return .YES

@@ -244,8 +244,10 @@ private func withServer(
         try await withServer { server in
             let client = try HTTPClient(port: server.port)
             // Small enough to be read and dropped: the connection is kept.
-            let small = try await client.post("/v1/items", String(repeating: "x", count: 101))
-            #expect(small.status == 413 && small.member("code") == "payload_too_large")
+            for count in [101, 300_000] {
+                let reply = try await client.post("/v1/items", String(repeating: "x", count: count))
+                #expect(reply.status == 413 && reply.member("code") == "payload_too_large")
+            }
             let chunk = "40\r\n" + String(repeating: "x", count: 64) + "\r\n"
             client.send(
                 "POST /v1/items HTTP/1.1\r\nHost: t\r\nContent-Type: application/json\r\n"
@@ -256,7 +258,7 @@ private func withServer(
             client.send(
                 HTTPClient.request(
                     "POST", "/v1/items",
-                    ["Content-Type": "application/json", "Content-Length": "70000"]))
+                    ["Content-Type": "application/json", "Content-Length": "2000000"]))
             let early = try await client.reply()
             #expect(early.status == 413 && early.fields["connection"] == "close")
             #expect(try await client.isClosed())
