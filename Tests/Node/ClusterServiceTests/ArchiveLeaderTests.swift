@@ -136,9 +136,9 @@ private struct SilentStream: PrimaryStream {
         let id = JobID(high: 0x7002, low: 1 << 63)
         let job = Job(id: id, kind: .archive(order), createdAt: 1, createdBy: "test")
         control.publish { draft in
+            draft.apply(.createJob(job))
             // The reset makes the leader list the backup in its second manifest.
             draft.apply(.archive(.reset))
-            draft.apply(.createJob(job))
         }
         let second = names.manifest(2)
         store.fail { call in
