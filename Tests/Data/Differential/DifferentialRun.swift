@@ -85,11 +85,14 @@ import TestKit
 /// A lone node on the loopback.
 private struct NodeProcess {
     private let process = Process()
+    private let emberctl: String
     private let directory = FileManager.default.temporaryDirectory
         .appendingPathComponent("ember-differential-\(UUID().uuidString)")
 
     init(_ program: String, clock: FrozenClock) throws {
-        process.executableURL = URL(fileURLWithPath: program)
+        let url = URL(fileURLWithPath: program)
+        emberctl = url.deletingLastPathComponent().appendingPathComponent("emberctl").path
+        process.executableURL = url
         process.arguments = [
             "--data-dir", directory.path, "--port", "0", "--http-port", "0", "--bus-port", "0",
             "--persistence", "none", "--log-level", "error",
@@ -114,6 +117,9 @@ private struct NodeProcess {
     /// Forms a cluster of this node, with the keyspace `databases`.
     func formDatabases() throws {
         let ports = try ports()
+        // A node listens before it has started, and answers 503 until then.
+        let wait = try Tool([emberctl, "wait", "-e", "127.0.0.1:\(ports.http_port)"]).finish()
+        guard wait.status == 0 else { throw TestFailure("the node does not start: \(wait.text)") }
         let node = #"{"address": "127.0.0.1:\#(ports.resp_port)", "bus_port": \#(ports.bus_port)}"#
         let (status, text) = try Tool([
             "curl", "--silent", "--fail-with-body", "--json",
