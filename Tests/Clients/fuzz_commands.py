@@ -158,7 +158,9 @@ def converse(client, commands):
         for words in commands:
             if words[0] == b"sync" and client.input.peek(1)[:1] == b"$":
                 return
-            reply = client.read()
+            # As in Redis, a client that monitors already gets no reply to MONITOR.
+            if words[0] != b"monitor":
+                reply = client.read()
         if any(map(brings_more_replies, commands)):
             for _ in range(MORE_REPLIES_MAX):
                 if reply == b"the end":
