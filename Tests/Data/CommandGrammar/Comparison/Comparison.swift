@@ -118,6 +118,9 @@ package struct Comparison {
             theirReplies = theirReplies.dropFirst(replies.count)
             let their = sent[index].position.map { replies[$0] } ?? our
             var difference = Difference(request, our, their, of: version)
+            if version?.hidesDueFields(our, their, to: request, at: generator.now) == true {
+                difference = nil
+            }
             if request.name == "spop", replies.count > 2, difference == nil {
                 let count = Reply(marker: ":", bytes: Array("\(our.strings.count)".utf8))
                 difference = Difference(sent[index].requests[4], count, replies[4], of: version)

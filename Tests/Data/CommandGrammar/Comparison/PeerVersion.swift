@@ -96,6 +96,21 @@ package enum PeerVersion: Sendable {
         return (ours.dropping(fields), theirs.dropping(fields))
     }
 
+    /// Whether the replies differ only in fields that expire in this very millisecond. If the hash
+    /// is a listpack, `HTTL` of Redis 8 calls such a field missing, although `HGET` still finds it.
+    func hidesDueFields(_ ours: Reply, _ theirs: Reply, to request: Request, at now: Int64) -> Bool
+    {
+        let dueAnswers = [
+            "httl": 0, "hpttl": 0, "hexpiretime": (now + 999) / 1_000, "hpexpiretime": now,
+        ]
+        guard self == .redis8, let due = dueAnswers[request.name], !ours.elements.isEmpty else {
+            return false
+        }
+        return ours.elements.elementsEqual(theirs.elements) { our, their in
+            our == their || our.text == "\(due)" && their.text == "-2"
+        }
+    }
+
     /// An attempt to read counts as being seen, and a read as being active. The count of entries
     /// that a group has read stays right when the stream is trimmed.
     private static let changedStreamFields: Set = [
