@@ -11,9 +11,9 @@ internal import TransportSecurity
 /// which costs a poller five sixths of its speed. Replies that refuse a body unread want just that.
 final class HTTPExchange {
     /// A refused body up to this size is read and dropped, so that the connection stays open and
-    /// the client gets the reply and not a reset. It is well above the default limit of a body,
-    /// because many clients read nothing before they have sent everything. Larger bodies are not
-    /// waited for, and a chunked one is cut off when it exceeds its limit by this much.
+    /// the client gets the reply and not a reset. Many clients read the reply only after they have
+    /// sent the whole body. A larger body is not waited for, even if its endpoint would take it. A
+    /// chunked body is cut off when it exceeds its endpoint's limit by this much.
     static let discardLimit = 1 << 20
 
     private let server: HTTPServerCore

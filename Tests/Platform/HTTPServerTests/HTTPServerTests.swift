@@ -244,7 +244,7 @@ private func withServer(
         try await withServer { server in
             let client = try HTTPClient(port: server.port)
             // Small enough to be read and dropped: the connection is kept.
-            for count in [101, 300_000] {
+            for count in [101, 1 << 20] {
                 let reply = try await client.post("/v1/items", String(repeating: "x", count: count))
                 #expect(reply.status == 413 && reply.member("code") == "payload_too_large")
             }
@@ -258,7 +258,7 @@ private func withServer(
             client.send(
                 HTTPClient.request(
                     "POST", "/v1/items",
-                    ["Content-Type": "application/json", "Content-Length": "2000000"]))
+                    ["Content-Type": "application/json", "Content-Length": "1048577"]))
             let early = try await client.reply()
             #expect(early.status == 413 && early.fields["connection"] == "close")
             #expect(try await client.isClosed())
