@@ -154,13 +154,16 @@ def converse(client, commands):
     commands = [c for c in commands if not is_silencing(c)] + [[b"reset"], [b"echo", b"the end"]]
     writer = threading.Thread(target=client.send, args=[commands])
     writer.start()
+    is_monitoring = False
     try:
         for words in commands:
             if words[0] == b"sync" and client.input.peek(1)[:1] == b"$":
                 return
             # As in Redis, a client that monitors already gets no reply to MONITOR.
-            if words[0] != b"monitor":
-                reply = client.read()
+            if words[0] == b"monitor" and is_monitoring:
+                continue
+            is_monitoring = words[0] == b"monitor" or is_monitoring and words[0] != b"reset"
+            reply = client.read()
         if any(map(brings_more_replies, commands)):
             for _ in range(MORE_REPLIES_MAX):
                 if reply == b"the end":
