@@ -284,7 +284,7 @@ extension RealProcesses {
                     let remount = try await run(["mount", "-o", "remount,size=200m", folder])
                     try #require(remount.succeeded, "\(remount)")
                     // A node measures its free space once a second. Small writes have fitted all
-                    // along, so only a large one shows it. The key `c` belongs to the target.
+                    // along, so the probe is a large write. The key `c` belongs to the target.
                     try await eventually("the target has noticed the free space") {
                         try await nodes[1].client.setLargeValue(for: "c") == "OK"
                     }

@@ -106,7 +106,7 @@ show_progress() {
         elapsed=$((SECONDS - start))
         printf -v text '%d:%02d elapsed' $((elapsed / 60)) $((elapsed % 60))
         # SwiftPM lists the modules during the first minute, so an earlier estimate would be wrong.
-        # So would one from less than a tenth of the code, because a module counts only at its end.
+        # It also needs a tenth of the code, because a module counts only when it is finished.
         if ((9 * compiled >= pending && pending > 0 && elapsed >= 60)); then
             text+=", $((100 * compiled / (compiled + pending))) % compiled"
             text+=", about $((elapsed * pending / compiled / 60 + 1)) min left"
