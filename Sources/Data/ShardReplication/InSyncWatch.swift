@@ -166,6 +166,7 @@ package struct InSyncWatch: Sendable {
         let pauseEnd = pauseEnd ?? now.advanced(by: pause)
         self.pauseEnd = pauseEnd
         isPaused = now < pauseEnd
+        noteLinks(replicas)
         noteAbsent(replicas, at: now)
         noteAdvances(replicas, at: now)
         updateCandidates(replicas, end: end, at: now)
@@ -199,6 +200,14 @@ package struct InSyncWatch: Sendable {
         for member in committed where !staying.contains(member) { departures[member] = now }
     }
 
+    /// Remembers that these members have had a link. Call this before a link is removed,
+    /// because a link may begin and end between two updates.
+    package mutating func noteLinks(_ replicas: [ReplicaProgress]) {
+        let nodes = replicas.lazy.map(\.member.node)
+        linked = awaited.filter { linked.contains($0) || nodes.contains($0.node) }
+        for replica in replicas { absent[replica.member] = nil }
+    }
+
     /// Replicas have acknowledged more.
     ///
     /// - Parameter acknowledged: Nil for a member without a link, or without a whole copy.
@@ -215,8 +224,6 @@ package struct InSyncWatch: Sendable {
 
     private mutating func noteAbsent(_ replicas: [ReplicaProgress], at now: Instant) {
         let missing = committed.filter { member in !replicas.contains { $0.member == member } }
-        let nodes = replicas.lazy.map(\.member.node)
-        linked = awaited.filter { linked.contains($0) || nodes.contains($0.node) }
         absent = Dictionary(uniqueKeysWithValues: missing.map { ($0, absent[$0] ?? now) })
     }
 

@@ -106,7 +106,7 @@ extension DataDriver {
     private func end(_ link: DataLink, _ reason: String, at now: Instant) {
         switch link.kind {
         case .replication:
-            replicator.closed(link.id, reason, at: now)
+            member.closed(link.id, reason, at: now)
             linksChanged(at: now)
         case .migration: mover.closed(link.id, reason, at: now)
         case .keys: keyMover.closed(link.id, reason, at: now)

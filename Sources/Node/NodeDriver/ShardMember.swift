@@ -89,6 +89,12 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         }
     }
 
+    /// The connection of a replication link is closed, or could not be opened.
+    func closed(_ link: LinkID, _ reason: String, at now: Instant) {
+        inSync.noteLinks(replicator.progress(at: now))
+        replicator.closed(link, reason, at: now)
+    }
+
     /// Whether the shard has other members, or writes still wait for one that has left it.
     package var hasPeers: Bool {
         guard let role = replicator.assignment?.role else { return false }

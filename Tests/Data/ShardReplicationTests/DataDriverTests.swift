@@ -121,6 +121,27 @@ final class DrivenNode: DataPorts {
         #expect(replica.driver.replicator.current == now)
     }
 
+    @Test func `a replica whose first link ends before a tick is awaited only briefly`() throws {
+        var settings = ClusterSettings()
+        settings.durability = .sync
+        let primary = DrivenNode(1, .primary(isFollowed: true), settings, at: now)
+        let replica = DrivenNode(2, .replica(of: TestNode.id(1)), settings, at: now)
+        let members = [primary, replica].map {
+            InSyncMember(node: $0.driver.replicator.node, boot: $0.driver.replicator.boot)
+        }
+        // After a handover, the log lists the replica before it has connected.
+        let role = try #require(primary.driver.replicator.assignment)
+        let assignment = MemberAssignment(role, inSync: [members[1]], settings)
+        primary.driver.handle(.follow(assignment), at: now)
+        let link = primary.driver.accept(.replication, at: now)
+        primary.link = link
+        exchange(primary, replica)
+
+        primary.driver.closed(link, "the replica was killed", at: now)
+        primary.driver.timerFired(at: now.advanced(by: .milliseconds(200)))
+        #expect(primary.proposals == [.setInSync(ShardWorld.shard, primarySince: 1, [members[0]])])
+    }
+
     /// Executes a write, and releases its reply as an I/O thread does.
     private func acknowledgeWrite(at primary: DrivenNode, byteCount: Int = 1) {
         primary.node.send("SET", "a", String(repeating: "v", count: byteCount))
