@@ -249,6 +249,7 @@ public enum Mutant: String, CaseIterable, Sendable {
     case coveredNodeReplaced = "D27-covered-node-replaced"
     case grantedBeforeHandover = "D27-granted-before-handover"
     case leaderGranted = "D27-leader-granted"
+    case grantedBeforeLink = "D27-granted-before-link"
 
     // The archive.
     case earlySourceTaken = "D28-early-source-taken"

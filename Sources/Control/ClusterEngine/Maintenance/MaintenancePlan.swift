@@ -187,7 +187,7 @@ private struct Assessment {
             let harm = "\(name) would refuse writes without a replica in sync"
             risk(.refusedWrites, node, subject, harm, because: cause)
         }
-        guard plan.nodes.contains(shard.primary) else { return }
+        guard plan.nodes.contains(shard.primary) else { return awaitLinks(in: shard) }
         if Mutant.grantedBeforeHandover.isPlanted { return }
         let fitting = heirs.filter { !isFull($0) || isFull(shard.primary) }
         if fitting.isEmpty {
@@ -198,6 +198,18 @@ private struct Assessment {
             shard: shard.id, successor: best(of: fitting) ?? heir, mode: .graceful)
         order.expectedPrimary = shard.primary
         plan.steps.append(.handOver(order))
+    }
+
+    /// After a handover, the new primary gives each in-sync replica a second to connect, and with
+    /// `sync` its writes wait meanwhile. A replica that is stopped before it has connected would
+    /// use up that second, whereas the primary notices a closed connection at once. The obstacle
+    /// does not last, because a replica without a link leaves the in-sync set.
+    private mutating func awaitLinks(in shard: Shard) {
+        if Mutant.grantedBeforeLink.isPlanted { return }
+        guard tolerance == .none, let linked = readings.linkedReplicas else { return }
+        for node in plan.nodes where shard.isInSync(anyOf: [node]) && !linked.contains(node) {
+            obstruct(node, .notReady("node \(node.short) has not connected to its primary yet"))
+        }
     }
 
     private func isFull(_ node: NodeID) -> Bool { readings.memory[node]?.isFull == true }

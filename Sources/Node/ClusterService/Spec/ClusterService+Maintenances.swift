@@ -55,14 +55,14 @@ extension ClusterService {
     }
 
     /// Asks the participants of the plans for their processes, and before a handover for their
-    /// memory. If writes need a replica, the primaries are asked for their links.
+    /// memory. If writes wait for replicas, the primaries are asked for their links.
     func readings(for plans: [MaintenancePlan], in view: ClusterView) async -> MaintenanceReadings {
         let nodes = Set(plans.flatMap(\.participants)).sorted()
         var readings = MaintenanceReadings()
         if plans.contains(where: { !$0.steps.isEmpty }) {
             readings.memory = await memory(of: nodes, in: view)
         }
-        if view.state.settings.requiresReplicas {
+        if view.state.settings.durability == .sync {
             let primaries = nodes.filter { view.state.role(of: $0) == .primary }
             let links = await usage(of: primaries, in: view).values.flatMap(\.replicas)
             readings.linkedReplicas = Set(
@@ -70,6 +70,12 @@ extension ClusterService {
         }
         readings.boots = await survey(.boot, of: nodes, in: view).compactMapValues {
             if case .boot(let boot) = $0 { boot } else { nil }
+        }
+        // A handover may have ended meanwhile, and a link to the former primary does not count.
+        let latest = self.view.state
+        for shard in view.state.shards
+        where latest.shards[shard.id]?.primarySince != shard.primarySince {
+            readings.linkedReplicas?.subtract(shard.replicas)
         }
         return readings
     }

@@ -18,6 +18,7 @@ import ShardReplication
 ///   writes need one. Most voters live. (That no write is lost is part of F7.)
 /// - N6: no node leads when it is granted.
 /// - N7: a single node is not refused if its shard can do without it.
+/// - N9: with `sync`, an in-sync replica is granted only after it has connected to its primary.
 final class MaintenanceChecker: Checker {
     private struct Copy: Hashable {
         let shard: ShardID
@@ -43,6 +44,8 @@ final class MaintenanceChecker: Checker {
     private var copies: Set<Copy> = []
     /// When each replica last ran with a link to its primary, by ``unpausedTime``.
     private var connectedAt: [InSyncMember: Int64] = [:]
+    /// For N9: the `primarySince` of the latest primary that each node has had a link to.
+    private var followedSince: [NodeID: Revision] = [:]
     /// The replicas that were in sync and connected when a leader proposed a grant.
     private var reliableReplicas: [Proposal: Set<NodeID>] = [:]
     /// True time without the pauses of leaders, which may come between an answer and a grant.
@@ -141,6 +144,12 @@ final class MaintenanceChecker: Checker {
             {
                 fail("N2", "and leaves its shard no connected replica in sync")
             }
+            if world.autopilotRun.hasOnlyMaintenances, state.settings.durability == .sync,
+                state.hasSlots(shard), shard.isInSync(anyOf: [id]),
+                followedSince[id] != shard.primarySince
+            {
+                fail("N9", "which has not connected to its primary")
+            }
         }
     }
 
@@ -166,6 +175,8 @@ final class MaintenanceChecker: Checker {
         lastStep = world.time
         for link in process.replicator.replicas where link.isComplete {
             guard let member = link.member else { continue }
+            let since = process.replicator.assignment?.since ?? 0
+            followedSince[member.node] = max(followedSince[member.node] ?? 0, since)
             let isRunning = world.nodes.contains {
                 $0.identity?.node == member.node && $0.process?.replicator.boot == member.boot
             }

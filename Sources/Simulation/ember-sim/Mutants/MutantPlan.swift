@@ -64,7 +64,7 @@ enum MutantPlan {
         case .deadCopyCounted, .slotsGoToThinShard: ["reshaping", "autopilot"]
         case .loadLacksThreshold: ["balance"]
         case .otherGrantsIgnored, .grantGuardIgnored, .nodesNotProbed, .coveredNodeReplaced,
-            .grantedBeforeHandover, .leaderGranted:
+            .grantedBeforeHandover, .leaderGranted, .grantedBeforeLink:
             ["maintenance", "maintenance-faults"]
         default: scenarios(forKeys: mutant)
         }

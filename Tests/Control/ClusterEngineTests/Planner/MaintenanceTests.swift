@@ -115,8 +115,16 @@ import Testing
         var readings = MaintenanceReadings()
         readings.linkedReplicas = [PlannedCluster.id(1)]
         #expect(!cluster.plan(of: id, readings).isGrantable)
-        readings.linkedReplicas = [PlannedCluster.id(2)]
+        readings.linkedReplicas = [PlannedCluster.id(1), PlannedCluster.id(2)]
         #expect(cluster.plan(of: id, readings).isGrantable)
+    }
+
+    @Test func `with sync, a replica is not granted before it has connected to its primary`() {
+        var cluster = cluster("abc", isSync: true)
+        let id = cluster.ask(.of(1))
+        var readings = MaintenanceReadings()
+        readings.linkedReplicas = [PlannedCluster.id(2)]
+        #expect(cluster.plan(of: id, readings).obstacles.map(\.node) == [PlannedCluster.id(1)])
     }
 
     @Test func `a restarted replica is no copy until it is in sync`() {
