@@ -363,7 +363,9 @@ struct FailoverController: Sendable {
         }
         let members = (hasReturned ? [shard.primary] : []) + shard.replicas
         let missing = members.filter { attempt.answers[$0] == nil }
-        let waitsLonger = attempt.target != nil || attempt.mayGain(from: missing, in: view)
+        // Clients wait during a handover, so only a possible successor gets time to catch up.
+        let isCatchingUp = attempt.target != nil && shard.isInSync(anyOf: missing)
+        let waitsLonger = isCatchingUp || attempt.mayGain(from: missing, in: view)
         let timeout = waitsLonger ? Self.handoverTime : Self.collectingTime
         let isOver = since.advanced(by: timeout) <= now
         guard missing.isEmpty || isOver else {

@@ -187,6 +187,13 @@ extension FailoverPlanTests {
         #expect(wait(in: view, answers: [answer(2, 5), answer(3, 5)]) == .milliseconds(100))
     }
 
+    @Test func `a handover waits a second only for a replica that is in sync`() {
+        let view = view(shard, job: order(.graceful), ready: [2, 3].map(Self.node))
+        // The primary answers after 50 ms. Node 3 is in sync, and node 4 is not.
+        #expect(wait(in: view, answers: [1, 2, 4].map { answer($0, 5) }) == .milliseconds(1_050))
+        #expect(wait(in: view, answers: [1, 2, 3].map { answer($0, 5) }) == .milliseconds(150))
+    }
+
     @Test func `a primary that has come back is waited for if no replica could take over`() {
         #expect(wait(in: view(shard), answers: [], hasReturned: true) == .seconds(1))
         let replaceable = view(shard, ready: [Self.node(2)])
