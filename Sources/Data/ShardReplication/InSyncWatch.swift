@@ -200,12 +200,15 @@ package struct InSyncWatch: Sendable {
         for member in committed where !staying.contains(member) { departures[member] = now }
     }
 
-    /// Remembers that these members have had a link. Call this before a link is removed,
+    /// Remembers that these members have had a link. Call this when a connection closes,
     /// because a link may begin and end between two updates.
     package mutating func noteLinks(_ replicas: [ReplicaProgress]) {
+        // The wait for a first link does not count towards the absence that follows that link.
+        for replica in replicas where !linked.contains(replica.member) {
+            absent[replica.member] = nil
+        }
         let nodes = replicas.lazy.map(\.member.node)
         linked = awaited.filter { linked.contains($0) || nodes.contains($0.node) }
-        for replica in replicas { absent[replica.member] = nil }
     }
 
     /// Replicas have acknowledged more.
