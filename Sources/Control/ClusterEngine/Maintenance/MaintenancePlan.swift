@@ -112,7 +112,7 @@ private struct Assessment {
         let unlinked = shards.sorted().flatMap { view.state.shards[$0]?.replicas ?? [] }
             .filter { readings.linkedReplicas?.contains($0) == false }
         let silent =
-            unlinked
+            (view.state.settings.requiresReplicas ? unlinked : [])
             + view.state.nodes.map(\.id).filter { node in
                 view.health(of: node) != .alive
                     || readings.boots.map { $0[node] != view.boot(of: node) } ?? false
@@ -206,7 +206,7 @@ private struct Assessment {
     /// does not last, because a replica without a link leaves the in-sync set.
     private mutating func awaitLinks(in shard: Shard) {
         if Mutant.grantedBeforeLink.isPlanted { return }
-        guard tolerance == .none, let linked = readings.linkedReplicas else { return }
+        guard tolerance < .outage, let linked = readings.linkedReplicas else { return }
         for node in plan.nodes where shard.isInSync(anyOf: [node]) && !linked.contains(node) {
             obstruct(node, .notReady("node \(node.short) has not connected to its primary yet"))
         }
