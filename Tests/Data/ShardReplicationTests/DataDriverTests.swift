@@ -133,7 +133,7 @@ final class DrivenNode: DataPorts {
         let role = try #require(primary.driver.replicator.assignment)
         let assignment = MemberAssignment(role, inSync: [members[1]], settings)
         primary.driver.handle(.follow(assignment), at: now)
-        let link = primary.driver.accept(.replication, at: now)
+        let link = try #require(primary.driver.accept(.replication, at: now))
         primary.link = link
         exchange(primary, replica)
 
