@@ -44,8 +44,8 @@ final class MaintenanceChecker: Checker {
     private var copies: Set<Copy> = []
     /// When each replica last ran with a link to its primary, by ``unpausedTime``.
     private var connectedAt: [InSyncMember: Int64] = [:]
-    /// For N9: the `primarySince` of the latest primary that each node has had a link to.
-    private var followedSince: [NodeID: Revision] = [:]
+    /// For N9: the assignments of all primaries that each node has had a link to.
+    private var followed: [NodeID: Set<ReplicationAssignment>] = [:]
     /// The replicas that were in sync and connected when a leader proposed a grant.
     private var reliableReplicas: [Proposal: Set<NodeID>] = [:]
     /// True time without the pauses of leaders, which may come between an answer and a grant.
@@ -144,9 +144,11 @@ final class MaintenanceChecker: Checker {
             {
                 fail("N2", "and leaves its shard no connected replica in sync")
             }
+            let hasConnected = followed[id, default: []].contains {
+                $0.shard == shard.id && $0.since == shard.primarySince
+            }
             if world.autopilotRun.hasOnlyMaintenances, state.settings.durability == .sync,
-                state.hasSlots(shard), shard.isInSync(anyOf: [id]),
-                followedSince[id] != shard.primarySince
+                state.hasSlots(shard), shard.isInSync(anyOf: [id]), !hasConnected
             {
                 fail("N9", "which has not connected to its primary")
             }
@@ -175,8 +177,9 @@ final class MaintenanceChecker: Checker {
         lastStep = world.time
         for link in process.replicator.replicas where link.isComplete {
             guard let member = link.member else { continue }
-            let since = process.replicator.assignment?.since ?? 0
-            followedSince[member.node] = max(followedSince[member.node] ?? 0, since)
+            if let primary = process.replicator.assignment {
+                followed[member.node, default: []].insert(primary)
+            }
             let isRunning = world.nodes.contains {
                 $0.identity?.node == member.node && $0.process?.replicator.boot == member.boot
             }
