@@ -18,6 +18,11 @@ import Testing
         }
     }
 
+    @Test(arguments: [7_725_350_335_216_091_209, 7_725_350_335_216_091_536] as [UInt64])
+    func `a replica's silence or lag of centuries does not crash its reader`(number: UInt64) {
+        #expect(throws: Never.self) { try MessageTarget.run(case: number) }
+    }
+
     @Test func `damage is drawn from the seed alone`() {
         var first = SplitMix64(seed: 4)
         var second = SplitMix64(seed: 4)

@@ -97,6 +97,9 @@ extension NodeMemory.Limit: WireCodable {
 }
 
 extension LinkedReplica: WireCodable {
+    /// Durations are converted through 64-bit nanoseconds, so a longer one would overflow.
+    private static var millisecondLimit: Int { Int.max / 1_000_000 }
+
     package func encode(into writer: inout WireWriter) {
         writer.value(node)
         writer.optionalShortText(lastEnd)
@@ -118,8 +121,9 @@ extension LinkedReplica: WireCodable {
         }
         status = ReplicationStatus.Replica(
             node: node, link: link, offset: try reader.counter("offset"),
-            lagBytes: try reader.counter("lag bytes"), lag: .milliseconds(try reader.amount("lag")),
-            silence: .milliseconds(try reader.amount("silence")))
+            lagBytes: try reader.counter("lag bytes"),
+            lag: .milliseconds(try reader.number("lag", limit: Self.millisecondLimit)),
+            silence: .milliseconds(try reader.number("silence", limit: Self.millisecondLimit)))
     }
 }
 
