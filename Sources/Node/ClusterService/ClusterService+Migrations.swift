@@ -286,7 +286,14 @@ package struct MigrationProgress: Hashable, Sendable {
         remainingTime =
             movedSlotCount > 0 && !job.status.isEnded
                 && state.options(of: job.id, plan).allowsCutOver
-            ? .milliseconds(Int64(elapsed * Double(remaining) / Double(movedSlotCount))) : nil
+            ? Self.estimate(for: remaining, moved: movedSlotCount, milliseconds: elapsed) : nil
+    }
+
+    /// The time that the remaining slots need at the rate so far, but at most a century. If a job
+    /// is paused for a week after its first slot, the exact result overflows 64-bit nanoseconds.
+    static func estimate(for remaining: Int, moved: Int, milliseconds: Double) -> Duration {
+        let century: Double = 36_500 * 86_400_000
+        return .milliseconds(Int64(min(milliseconds * Double(remaining) / Double(moved), century)))
     }
 }
 
