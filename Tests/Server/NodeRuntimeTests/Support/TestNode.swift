@@ -70,9 +70,10 @@ struct TestNode {
         }
     }
 
-    /// Takes the slots as soon as there is a leader.
+    /// Takes the slots as soon as there is a leader. A restarted node also refuses changes until
+    /// it knows that it has applied all committed entries.
     func addSlots(_ slots: SlotSet) async throws {
-        await sees("it knows a leader") { $0.leader != nil }
+        await sees("it accepts changes") { $0.leader != nil && $0.remembered == nil }
         try await service.addSlotsHere(slots)
     }
 
