@@ -78,7 +78,7 @@ def restore(options, table):
             writing = timed(lambda: fill(cluster, count))
             cluster.post("/v1/restore_points", {"name": "written"})
             backup = cluster.operate("/v1/backups", seconds=3_600)["id"]
-            cluster.emberctl("backup", directory)
+            cluster.emberctl("backup", "create", directory)
         upload = restored("an upload",
                           lambda cluster: cluster.emberctl("restore", directory, "--yes"))
         table.compare("restore of a backup, s; beside an upload",

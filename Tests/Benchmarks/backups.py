@@ -78,7 +78,8 @@ def back_up(options, table, backup, count):
                 directory.mkdir()
             growth = watch_growth(cluster)
             ours.append(
-                timed_under_load(cluster, count, lambda: cluster.emberctl("backup", backup)))
+                timed_under_load(cluster, count,
+                                 lambda: cluster.emberctl("backup", "create", backup)))
             extra.append(max(growth()))
             theirs.append(timed_under_load(redis, count, lambda: run(
                 "redis-cli", "--cluster", "backup", redis.nodes[0].address, their_backup)))

@@ -135,7 +135,8 @@ class Steps:
 
     def back_up(self):
         with tempfile.TemporaryDirectory(prefix="ember-") as directory:
-            summary = self.cluster.emberctl("backup", pathlib.Path(directory, "all"), "-o", "json")
+            summary = self.cluster.emberctl(
+                "backup", "create", pathlib.Path(directory, "all"), "-o", "json")
         self.table.zero("keys that the backup lacks",
                         self.primary.ask("DBSIZE") - json.loads(summary)["key_count"])
 

@@ -59,7 +59,7 @@ def test_a_lost_shard_comes_back_as_the_manual_says(tmp_path):
         assert cluster.get("/v1/cluster")["failure_tolerance"] == 2
         shard, lost = members(cluster)
         fill(lost[0])
-        cluster.emberctl("backup", tmp_path / "saved")
+        cluster.emberctl("backup", "create", tmp_path / "saved")
         lose(cluster, lost)
         wait_until(lambda: cluster.get("/v1/cluster")["nodes"]["dead"] == 2, "two dead nodes", 60)
         spare = cluster.nodes[0]

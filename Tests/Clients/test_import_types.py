@@ -174,7 +174,7 @@ def check_way_in(program, cluster, backup):
     ours("FLUSHALL")
     cluster.operate("/v1/imports", {"file": "theirs.rdb"})
     expect_same("its RDB file", expected, ours)
-    cluster.emberctl("backup", backup)
+    cluster.emberctl("backup", "create", backup)
     ours("FLUSHALL")
     cluster.emberctl("restore", backup, "--yes")
     expect_same("a backup, restored", expected, ours)
@@ -185,7 +185,7 @@ def check_way_back(program, cluster, backup, expected):
     node = cluster.nodes[0]
     ours = node.connect()
     ours("SAVE")
-    cluster.emberctl("backup", backup)
+    cluster.emberctl("backup", "create", backup)
     cluster.emberctl("backup", "export", backup, backup / "rdb")
     for file in (node.data / "dump.rdb", next(backup.glob("rdb/*.rdb"))):
         with peer(program, file) as target:

@@ -156,7 +156,7 @@ extension RealProcesses {
         }
 
         private func restoreDirectory(in folder: String, of cluster: ArchivedCluster) async throws {
-            try await cluster.emberctl("backup", folder + "/saved")
+            try await cluster.emberctl("backup", "create", folder + "/saved")
             try await cluster.emberctl("backup", "export", folder + "/saved", folder + "/export")
             try await cluster.send(["FLUSHALL"])
             let names = try FileManager.default.contentsOfDirectory(atPath: folder + "/export")
@@ -184,7 +184,7 @@ extension RealProcesses {
             #expect(try await sharded.send(["GET bar", "GET foo"]) == ["0", "0"])
             try await sharded.emberctl(
                 "restore", folder + "/saved", "--database", "3", "--merge", "--yes")
-            try await sharded.emberctl("backup", folder + "/sharded")
+            try await sharded.emberctl("backup", "create", folder + "/sharded")
             try await plain.emberctl("restore", folder + "/sharded", "--database", "7", "--yes")
             #expect(try await plain.send(["SELECT 7", "MGET bar foo"]) == ["OK", "0", "3"])
         }

@@ -214,7 +214,7 @@ def test_a_backup_goes_from_the_old_version_to_the_new_one(old, tmp_path):
         node.ask("FUNCTION LOAD", LIBRARY)
         node.ask("SET", "key", "value")
         cluster.emberctl("config", "set", "max_lag_ms=7000", "--yes")
-        cluster.emberctl("backup", tmp_path / "old")
+        cluster.emberctl("backup", "create", tmp_path / "old")
     with Cluster(1, has_spec=True) as cluster:
         node = cluster.nodes[0]
         cluster.emberctl("restore", tmp_path / "old", "--yes")

@@ -135,7 +135,7 @@ const setupCard = () =>
       commandBlock("ember-node --archive-url s3://BUCKET/PREFIX"),
       commandBlock("ember-node --archive-url file:///mnt/archive"),
       el("p", "Until then, this command writes a backup to your own machine:"),
-      commandBlock(`emberctl backup DIRECTORY --endpoints ${location.origin}`),
+      commandBlock(`emberctl backup create DIRECTORY --endpoints ${location.origin}`),
     ),
   );
 

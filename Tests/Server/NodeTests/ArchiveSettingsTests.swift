@@ -68,6 +68,11 @@ import Testing
         #expect(problems.allSatisfy { $0.contains(advice) && !$0.contains("hidden") })
     }
 
+    @Test func `a bucket is not taken for the data directory`() {
+        let sources = SettingSources(arguments: ["--data-dir", "s3://b/p"], environment: [])
+        #expect(SettingsReader(sources).problems.contains { $0.contains("got a URL") })
+    }
+
     @Test func `trouble and a bad key file are logged when they begin and end`() throws {
         let directory = try TemporaryDirectory()
         try directory.write(Array("none".utf8), to: "keys")

@@ -51,8 +51,8 @@ struct ArchiveTests {
 
     @Test(arguments: [
         "restore", "restore a --at latest", "restore --point a --backup b", "restore a --match b",
-        "restore --at latest --merge", "restore --point a --slots 1", "backup a --dry-run",
-        "backup create --archive-key-file a",
+        "restore --at latest --merge", "restore --point a --slots 1",
+        "backup create a --dry-run", "backup create --archive-key-file a",
     ])
     func `an option of the other kind of backup is refused, not ignored`(line: String) {
         #expect(throws: (any Error).self) {

@@ -30,7 +30,7 @@ extension Setting {
     private static var storage: [Setting] {
         [
             Setting(
-                "data-dir", \.dataDirectory, .path("DIRECTORY"),
+                "data-dir", \.dataDirectory, .directory,
                 help: "where identity and log are kept; made if missing"),
             Setting(
                 "persistence", \.persistence,

@@ -168,6 +168,15 @@ extension SettingType<String> {
         Self(unit: unit, show: { $0.isEmpty ? nil : $0 }, parse: { text, _ in text })
     }
 
+    /// A URL is refused, because the node would create a local directory with that name.
+    static var directory: Self {
+        Self(unit: "DIRECTORY", show: { $0.isEmpty ? nil : $0 }) { text, problems in
+            guard text.contains("://") else { return text }
+            problems.append("expected a local directory, but got a URL; give a path")
+            return nil
+        }
+    }
+
     static var host: Self {
         simple(
             "HOST", refusal: "is not a host; write a name or an address, without a port",

@@ -8,11 +8,18 @@ import KeyArchive
 struct Backup: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Saves the whole cluster in a directory or in its archive.",
-        usage: "emberctl backup <directory>\nemberctl backup <subcommand>",
         subcommands: [
             Create.self, List.self, Show.self, Verify.self, Delete.self, Export.self,
             ScheduleCommand.self,
-        ], defaultSubcommand: Create.self)
+        ])
+
+    /// The parser would print the help and succeed, which a script would take for a backup.
+    func run() throws {
+        throw CommandError(
+            "'emberctl backup' needs a subcommand",
+            hint: "'emberctl backup create' makes a backup; see 'emberctl backup --help'",
+            status: .usage)
+    }
 
     /// Whether an argument stands for a backup of the archive, and not for a directory.
     static func isID(_ word: String) -> Bool {
@@ -21,7 +28,7 @@ struct Backup: ParsableCommand {
 
     struct Create: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Makes a backup. The word 'create' may be left out.",
+            abstract: "Makes a backup.",
             discussion: """
                 With a directory, emberctl fetches the keys, from replicas where they are in sync. \
                 Without one, the nodes write the backup to the cluster's archive. Slots may move \
@@ -58,7 +65,9 @@ struct Backup: ParsableCommand {
             }
             guard directory == nil || !change.dryRun && !follow.noWait && follow.timeout == nil
             else {
-                throw ValidationError("--dry-run, --no-wait and --timeout go with no directory.")
+                throw ValidationError(
+                    "--dry-run, --no-wait and --timeout are not available for a backup to a local "
+                        + "directory. Remove the option, or back up to the archive.")
             }
         }
 

@@ -18,6 +18,10 @@ struct KeyFileOption: ParsableArguments {
 
     /// The directory of one backup.
     func location(of directory: String) throws -> ArchiveLocation {
+        try Directory.requireLocal(
+            directory,
+            hint: "give a path on this machine; to keep backups in a bucket, start the nodes with "
+                + "--archive-url")
         var sizes = ObjectSizes()
         sizes.partByteCount = Self.partByteCount
         do {

@@ -70,8 +70,8 @@ extension SavedBackup {
 extension KeyFileOption {
     /// Opens the backup in a directory. It does not read the keys.
     func backup(in path: String) throws -> any SavedBackup {
-        guard let names = Directory.list(path) else { throw BackupWriter.error("read", path) }
         let location = try location(of: path)
+        guard let names = Directory.list(path) else { throw BackupWriter.error("read", path) }
         do {
             if names.contains(BackupFolder().index) {
                 let index = try blocking { try await location.index(in: BackupFolder()) }

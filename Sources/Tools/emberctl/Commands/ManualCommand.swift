@@ -43,6 +43,7 @@ struct ManualCommand: ParsableCommand {
     @Argument(help: "It is made if it is missing.", completion: .directory) var directory: String
 
     func run() throws {
+        try Directory.requireLocal(directory)
         let tool = try JSONReader.read(
             ToolDescription.self, from: Array(Emberctl._dumpHelp().utf8), sizeLimit: .max,
             unknownFields: .ignored)

@@ -306,6 +306,7 @@ struct DevOptions: ParsableArguments {
             throw CommandError(
                 "HOME is not set", hint: "name a directory with --dir", status: .usage)
         }
+        try Directory.requireLocal(path)
         return path
     }
 

@@ -2,6 +2,14 @@ import Glibc
 
 /// Directories, by the calls of the C library.
 enum Directory {
+    /// Refuses an argument that is a URL. To the kernel, `s3://bucket` is a valid relative path, so
+    /// the files would silently end up in a local directory named `s3:`.
+    static func requireLocal(_ path: String, hint: String = "give a path on this machine") throws {
+        guard path.contains("://") || path.hasPrefix("s3:") else { return }
+        // The URL is not repeated, because it may contain a password.
+        throw CommandError("expected a local directory, but got a URL", hint: hint, status: .usage)
+    }
+
     /// Makes it with its parents. It is no error if it is there.
     static func make(_ path: String, mode: mode_t) throws {
         makeParents(of: path, mode: mode)
