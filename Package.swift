@@ -344,7 +344,8 @@ let server: [Target] = [
             "KeyArchive", "ArchiveReplay", "ArchiveKit", "RDBFormat",
         ]),
     Layer.server.tests(
-        "ObjectStorageTests", ["EmberCluster", "KeyArchive", "HostSystem", "ObjectStorage"]),
+        "ObjectStorageTests",
+        ["EmberCluster", "KeyArchive", "HostSystem", "CurlClient", "ObjectStorage"]),
     Layer.server.tests(
         "NodeTests",
         [

@@ -2,12 +2,9 @@
 package struct HTTPRequest {
     package var method: String
     package var url: String
-    /// A header with an empty value is not sent, even if libcurl would add it by default. A signed
-    /// request must not have one, because libcurl 7.88 would still sign it.
+    /// A header with an empty value is not sent, even if libcurl would add it by default.
     package var headers: [String: String]
     package var body: [UInt8]?
-    /// The credentials and the region with which libcurl signs the request for S3 (SigV4).
-    package var signer: (id: String, secret: String, region: String)?
     /// The path of a PEM file with the CAs to trust. If it is nil, the system's CAs are trusted.
     package var caFile: String?
     /// The path of a PEM file with the client's certificate.

@@ -111,11 +111,6 @@ final class Transfer {
             ember_curl_set_string(curl, CURLOPT_SSLCERT, file)
             ember_curl_set_string(curl, CURLOPT_SSLKEY, request.keyFile ?? file)
         }
-        if let signer = request.signer {
-            ember_curl_set_string(curl, CURLOPT_AWS_SIGV4, "aws:amz:\(signer.region):s3")
-            ember_curl_set_string(curl, CURLOPT_USERNAME, signer.id)
-            ember_curl_set_string(curl, CURLOPT_PASSWORD, signer.secret)
-        }
     }
 
     // MARK: Callbacks

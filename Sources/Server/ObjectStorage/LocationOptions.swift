@@ -11,6 +11,13 @@ package struct LocationOptions: Sendable {
         case host
     }
 
+    /// How the server encrypts the objects that it stores. The raw values are those of the header
+    /// `x-amz-server-side-encryption`.
+    package enum ServerSideEncryption: String, CaseIterable, Sendable {
+        case managed = "AES256"
+        case kms = "aws:kms"
+    }
+
     /// The URL of the S3 server; nil for the variables of AWS, and then for AWS itself.
     package var endpoint: String?
     /// Nil for the variables and files of AWS, and then for `us-east-1`.
@@ -21,6 +28,10 @@ package struct LocationOptions: Sendable {
     package var caFile: String?
     /// The file of ``ArchiveKeys``; nil if objects are not encrypted.
     package var keyFile: String?
+    /// Nil for the default of the bucket.
+    package var serverSideEncryption: ServerSideEncryption?
+    /// The id or ARN of the key for ``ServerSideEncryption/kms``; nil for the server's own key.
+    package var kmsKeyID: String?
     /// The variables of the process, of which those of AWS count.
     package var environment: [String: String] = [:]
 
@@ -33,6 +44,23 @@ package struct LocationOptions: Sendable {
         self.addressing = addressing
         self.caFile = caFile
         self.keyFile = keyFile
+    }
+
+    /// The headers of a request that begins an object. S3 refuses them on reads and on parts.
+    ///
+    /// - Throws: ``ArchiveError/refused(_:)``, with what to change.
+    func encryptionHeaders() throws(ArchiveError) -> [String: String] {
+        var headers: [String: String] = [:]
+        headers["x-amz-server-side-encryption"] = serverSideEncryption?.rawValue
+        guard let kmsKeyID else { return headers }
+        guard serverSideEncryption == .kms else {
+            throw .refused("--archive-sse-kms-key-id needs --archive-sse aws:kms")
+        }
+        guard !kmsKeyID.isEmpty, kmsKeyID.utf8.allSatisfy({ (0x21..<0x7F).contains($0) }) else {
+            throw .refused("--archive-sse-kms-key-id must be the id or the ARN of a key")
+        }
+        headers["x-amz-server-side-encryption-aws-kms-key-id"] = kmsKeyID
+        return headers
     }
 }
 
@@ -57,6 +85,10 @@ extension ArchiveLocation {
         guard path.hasPrefix("/") else {
             // The text is not repeated, because it may have a password.
             throw .refused("this is no location; write s3://BUCKET/PREFIX or file:///DIRECTORY")
+        }
+        guard try options.encryptionHeaders().isEmpty else {
+            throw .refused(
+                "--archive-sse needs a bucket; to encrypt a directory, use --archive-key-file")
         }
         return DirectoryStore(path: path)
     }

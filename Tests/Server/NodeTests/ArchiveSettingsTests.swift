@@ -59,6 +59,8 @@ import Testing
         ("s3://b --archive-region a:b", "is no region"),
         ("s3://b --archive-addressing virtual", "auto, path or host"),
         ("s3://b --archive-ca-file /no/file", "PEM"),
+        ("s3://b --archive-sse yes", "AES256"), ("/d --archive-sse AES256", "needs a bucket"),
+        ("s3://b --archive-sse-kms-key-id k", "--archive-sse aws:kms"),
         ("/d --archive-key-file /no/keys", "/no/keys"),
         ("/d --restore-memory 12", "from 1mb"),
     ])

@@ -1,3 +1,4 @@
+import CurlClient
 import KeyArchive
 import TestKit
 import Testing
@@ -24,6 +25,72 @@ import Testing
         #expect(request.headers["x-amz-content-sha256"]?.hasPrefix("ba7816bf8f01cfea") == true)
         #expect(request.headers["authorization"]?.contains("/us-east-1/s3/aws4_request") == true)
         #expect(server.requests.map(\.connection) == [1, 1, 1, 1])
+    }
+
+    @Test func `a request that names a KMS key has the signature that botocore computes`() throws {
+        let headers = [
+            "x-amz-server-side-encryption": "aws:kms",
+            "x-amz-server-side-encryption-aws-kms-key-id": "key",
+            RequestSigner.bodyHashHeader: RequestSigner.hash(of: []),
+        ]
+        let request = HTTPRequest(
+            method: "POST", url: "https://host:9000/bucket/a?uploads=", headers: headers)
+        let keys = try #require(AccessKeys(id: "id", secret: "secret", token: "token"))
+        let signer = RequestSigner(keys: keys, region: "eu-west-1")
+        let authorization = signer.sign(request, at: 1_800_000_000_999).headers["Authorization"]
+        let signature = "30c5cbac4850a8dbb7796e6c5e07f5402a0c6bb271fbb4c9d69c8907385ec0f3"
+        #expect(authorization?.hasSuffix("Signature=\(signature)") == true)
+    }
+
+    @Test func `objects and parts have the headers that Object Lock and SSE require`() async throws
+    {
+        let server = try obeying { _, _ in
+            .http(200, "<UploadId>1</UploadId>", headers: ["ETag: 1"])
+        }
+        var options = LocationOptions(endpoint: server.url)
+        options.environment = ["AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "hidden"]
+        options.serverSideEncryption = .kms
+        options.kmsKeyID = "key"
+        let store = try S3Store(url: "s3://bucket", options: options)
+        try await store.create("a", Array("abc".utf8))
+        try await store.beginUpload("b").append(Array("abc".utf8))
+        _ = try await store.read("a", from: 0, count: 1)
+
+        /// Of the object, the start of the upload, its part, and the read.
+        func values(of header: String) -> [String?] {
+            server.requests.suffix(4).map { $0.headers[header] }
+        }
+        let checksum = "kAFQmDzST7DWlj99KOF/cg=="
+        #expect(values(of: "content-md5") == [checksum, nil, checksum, nil])
+        let encryption = "x-amz-server-side-encryption"
+        #expect(values(of: encryption) == ["aws:kms", "aws:kms", nil, nil])
+        #expect(values(of: encryption + "-aws-kms-key-id") == ["key", "key", nil, nil])
+    }
+
+    @Test(arguments: [400, 403, 507])
+    func `an unknown error shows the server's message, without the token`(status: Int) async throws
+    {
+        let server = try FakeServer { _, _ in
+            .http(status, "<Error><Code>Odd</Code><Message>No\nquota for T0KEN</Message></Error>")
+        }
+        let store = try server.store([
+            "AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "hidden",
+            "AWS_SESSION_TOKEN": "T0KEN",
+        ])
+        let text = try await unavailability { try await store.read("a", from: 0, count: 1) }
+        #expect(text.hasSuffix("\(status) Odd; the server says: No quota for [redacted]"))
+    }
+
+    @Test(arguments: [
+        ("Access Denied", "may require --archive-sse"),
+        ("User: u is not authorized to perform: kms:Decrypt", "to perform: kms:Decrypt"),
+    ])
+    func `a denied upload names what may be missing`(message: String, advice: String) async throws {
+        let server = try FakeServer { _, _ in
+            .http(403, "<Error><Code>AccessDenied</Code><Message>\(message)</Message></Error>")
+        }
+        let text = try await unavailability { try await server.store().create("a", [1]) }
+        #expect(text.hasSuffix(advice))
     }
 
     @Test func `passing failures are retried, a few times`() async throws {

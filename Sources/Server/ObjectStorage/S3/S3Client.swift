@@ -4,6 +4,7 @@ import CGnuTLS
 import CurlClient
 import EmberCluster
 import Glibc
+import JSONCoding
 import KeyArchive
 
 struct S3Request: Sendable {
@@ -75,9 +76,8 @@ final class S3Client: Sendable {
         var number = 0
         while true {
             number += 1
-            var signed = unsigned
-            signed.signer = (id: keys.id, secret: keys.secret, region: address.region)
-            signed.headers["x-amz-security-token"] = keys.token
+            let signer = RequestSigner(keys: keys, region: address.region)
+            let signed = signer.sign(unsigned, at: settings.wallClock())
             let result = Result { () throws(HTTPFailure) in
                 try http.perform(signed, isCancelled: { call.isAbandoned })
             }
@@ -88,7 +88,9 @@ final class S3Client: Sendable {
                 }
             case .success(var reply):
                 reply.isRepeat = reply.isRepeat || number > 1
-                if number == Self.attemptLimit || Self.hasSucceeded(request, reply) { return reply }
+                if Self.hasSucceeded(request, reply) { return reply }
+                reply.redact([keys.secret, keys.token].compactMap(\.self))
+                if number == Self.attemptLimit { return reply }
                 let used = keys
                 if Self.staleKeyCodes.contains(reply.errorCode ?? "") {
                     keys = try credentials.keys(for: call, replacing: used)
@@ -117,20 +119,25 @@ final class S3Client: Sendable {
         let draining = Duration.seconds(min(body.count, 4 << 20) / Self.slowestRate)
         let stallTime = settings.stallTime + request.extraTime + draining
         prepared.stallTimeout = max(.seconds(1), stallTime)
-        // libcurl before 8.0 does not add this header. The server checks the body by it.
-        var hash = [UInt8](repeating: 0, count: 32)
-        let status = gnutls_hash_fast(GNUTLS_DIG_SHA256, body, body.count, &hash)
-        precondition(status == 0, "GnuTLS has no SHA-256: \(status)")
-        prepared.headers["x-amz-content-sha256"] =
-            hash.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+        prepared.headers[RequestSigner.bodyHashHeader] = RequestSigner.hash(of: body)
+        if request.method == "PUT" { prepared.headers["Content-MD5"] = Self.checksum(of: body) }
         if request.body != nil, request.headers["Content-Type"] == nil {
             prepared.headers["Content-Type"] = "application/octet-stream"
         }
         return prepared
     }
 
+    /// A bucket with Object Lock refuses a `PUT` without a checksum. MD5 is the one kind that all
+    /// servers know. Nil if the system forbids MD5, as in FIPS mode.
+    private static func checksum(of body: [UInt8]) -> String? {
+        var digest = [UInt8](repeating: 0, count: 16)
+        guard gnutls_hash_fast(GNUTLS_DIG_MD5, body, body.count, &digest) == 0 else { return nil }
+        return Base64.string(digest)
+    }
+
     private func refusal(_ reply: HTTPReply, of request: S3Request) -> ArchiveError {
         let region = reply.headers["x-amz-bucket-region"] ?? reply.xml["Region"]
+        let quotation = reply.errorMessage.map { "the server says: \($0)" }
         let advice: String
         switch (reply.status, reply.errorCode ?? "") {
         case _ where region.map { $0 != address.region && ObjectName.isWord($0) } == true:
@@ -140,15 +147,29 @@ final class S3Client: Sendable {
         case (_, "SignatureDoesNotMatch"): advice = "check the secret key and the region"
         case (_, let code) where Self.staleKeyCodes.contains(code):
             advice = "give the node valid credentials"
-        case (401, _), (403, _):
-            advice =
-                "the credentials must allow s3:ListBucket, GetObject, PutObject, DeleteObject and "
-                + "AbortMultipartUpload"
-        case (501, _): advice = "the server must support conditional writes and uploads in parts"
-        case (429, _), (500..., _): advice = "check the server, its load and its free space"
-        default: advice = "check the endpoint, the region and --archive-addressing"
+        case (401, ""), (403, ""), (403, "AccessDenied"):
+            advice = Self.advice(forDenialOf: request, message: reply.errorMessage)
+        case (501, _):
+            advice = quotation ?? "the server must support conditional writes and uploads in parts"
+        case (429, _), (500..., _):
+            advice = quotation ?? "check the server, its load and its free space"
+        default: advice = quotation ?? "check the endpoint, the region and --archive-addressing"
         }
         return .unavailable(
             "\(address.base) answers \(request.method) with \(reply.summary); \(advice)")
+    }
+
+    /// AWS first names the caller, and then the missing permission, which may also be one of KMS.
+    /// Only that second part fits into a finding. Other servers just say "Access Denied".
+    private static func advice(forDenialOf request: S3Request, message: String?) -> String {
+        if let message, let cause = message.firstRange(of: "not authorized") {
+            return "the server says: \(message[cause.lowerBound...])"
+        }
+        guard request.body == nil else {
+            return "the credentials must allow s3:PutObject, and the bucket's policy may require "
+                + "--archive-sse"
+        }
+        return "the credentials must allow s3:ListBucket, GetObject, PutObject, DeleteObject and "
+            + "AbortMultipartUpload"
     }
 }

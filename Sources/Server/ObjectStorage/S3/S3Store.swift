@@ -18,7 +18,7 @@ package final class S3Store: ObjectStore {
         package var backoff = Duration.milliseconds(200)
         /// The names of one listing. S3 returns no more than 1,000.
         package var pageSize = 1_000
-        /// Unix milliseconds, by which credentials expire.
+        /// Unix milliseconds, by which requests are signed and credentials expire.
         package var wallClock: @Sendable () -> Int64 = { NodeClock.wallMilliseconds() }
 
         package init() {}
@@ -35,6 +35,7 @@ package final class S3Store: ObjectStore {
 
     private let client: S3Client
     private let pageSize: Int
+    private let encryptionHeaders: [String: String]
     /// Whether the server obeys `If-None-Match`, and when that was found; nil before.
     private let conditions = Mutex<(areObeyed: Bool, at: Instant)?>(nil)
 
@@ -49,6 +50,7 @@ package final class S3Store: ObjectStore {
             try BucketAddress(url, options: options),
             environment: AWSEnvironment(options.environment), settings: settings)
         pageSize = settings.pageSize
+        encryptionHeaders = try options.encryptionHeaders()
     }
 
     package func read(
@@ -82,8 +84,8 @@ package final class S3Store: ObjectStore {
     }
 
     private func put(_ name: String, _ bytes: [UInt8]) async throws(ArchiveError) -> HTTPReply {
-        let request = S3Request(
-            method: "PUT", name: name, headers: ["If-None-Match": "*"], body: bytes)
+        var request = S3Request(method: "PUT", name: name, headers: encryptionHeaders, body: bytes)
+        request.headers["If-None-Match"] = "*"
         return try await client.send(request) { $0.status == 412 }
     }
 
@@ -107,7 +109,9 @@ package final class S3Store: ObjectStore {
     }
 
     package func beginUpload(_ name: String) async throws(ArchiveError) -> any ObjectUpload {
-        let request = S3Request(method: "POST", name: name, query: ["uploads": ""], body: [])
+        let request = S3Request(
+            method: "POST", name: name, query: ["uploads": ""], headers: encryptionHeaders, body: []
+        )
         guard let id = try await client.send(request).xml["UploadId"] else {
             throw client.foreignReply
         }

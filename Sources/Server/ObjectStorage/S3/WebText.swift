@@ -19,8 +19,7 @@ extension StringProtocol {
     }
 }
 
-/// The parameters as SigV4 signs them: sorted, encoded, and each with `=`. libcurl before 8.3 signs
-/// a query as it stands.
+/// The parameters as SigV4 signs them: sorted, encoded, and each with `=`.
 func canonicalQuery(_ parameters: [String: String]) -> String {
     parameters.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value.percentEncoded)" }
         .joined(separator: "&")
@@ -53,7 +52,7 @@ struct ServerURL: Sendable, CustomStringConvertible {
 
 /// Part of an XML document in which no element stands within one of its own name.
 struct XMLText {
-    private let bytes: ArraySlice<UInt8>
+    fileprivate let bytes: ArraySlice<UInt8>
 
     init(_ bytes: ArraySlice<UInt8>) { self.bytes = bytes }
 
@@ -110,9 +109,30 @@ struct XMLText {
 extension HTTPReply {
     var xml: XMLText { XMLText(body[...]) }
 
-    /// The code of an error of AWS. Its message is never shown, because it may repeat a token.
+    /// The code of an error of AWS.
     var errorCode: String? {
         xml.elements("Error").first?["Code"].map { String($0.prefix(64).prefix(while: \.isLetter)) }
+    }
+
+    /// The beginning of the server's explanation of an error, as one line of printable ASCII. It
+    /// may repeat the request's credentials, so call ``redact(_:)`` first.
+    var errorMessage: String? {
+        let message = xml.elements("Error").first?["Message"] ?? ""
+        let printable = message.utf8.prefix(500).map { (0x20..<0x7F).contains($0) ? $0 : 0x20 }
+        let line = String(decoding: printable, as: UTF8.self).trimmed
+        return line.isEmpty ? nil : line
+    }
+
+    /// Removes the secrets from the server's explanation of an error.
+    mutating func redact(_ secrets: [String]) {
+        guard let message = xml.elements("Error").first?.elements("Message").first?.bytes else {
+            return
+        }
+        var redacted = Array(message)
+        for secret in secrets + secrets.map(\.percentEncoded) where !secret.isEmpty {
+            redacted.replace(secret.utf8, with: "[redacted]".utf8)
+        }
+        body.replaceSubrange(message.indices, with: redacted)
     }
 
     /// For people, as in `403 AccessDenied`.

@@ -55,6 +55,15 @@ extension Setting {
                 default: "AWS_CA_BUNDLE, or the system's",
                 help: "authorities that certify the server of the bucket, in PEM"),
             Setting(
+                "archive-sse", \.archive.options.serverSideEncryption,
+                .optional(.cases(refusal: "is neither AES256 nor aws:kms")),
+                default: "that of the bucket",
+                help: "the server-side encryption to request, if the bucket's policy requires it"),
+            Setting(
+                "archive-sse-kms-key-id", \.archive.options.kmsKeyID, .optional(.path("KEY")),
+                default: "the key that the server manages",
+                help: "the id or ARN of the KMS key, with archive-sse aws:kms"),
+            Setting(
                 "archive-key-file", \.archive.options.keyFile, .optional(.path("FILE")),
                 default: "none: objects are not encrypted",
                 help: "keys of 64 hexadecimal digits, one a line: the first encrypts, each "
