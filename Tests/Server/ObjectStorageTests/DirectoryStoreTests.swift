@@ -1,4 +1,5 @@
 import Dispatch
+import EmberCluster
 import Foundation
 import KeyArchive
 import Synchronization
@@ -43,6 +44,24 @@ import Testing
             try await group.waitForAll()
         }
         #expect(try directory.names() == [])
+    }
+
+    @Test func `an empty mount point gets no segment and no part of a backup`() async throws {
+        let names = ArchiveNames(of: ClusterID(high: 1, middle: 2, low: 3))
+        let history = History(shard: ShardID(high: 4, middle: 5, low: 6), since: 1, boot: 1)
+        let objects = [
+            names.segment(0, of: StreamRun(1, in: history, after: 1, basis: 0)),
+            names.backup(JobID(high: 0x7001, low: 1 << 63), after: 1).part(1),
+        ]
+        for name in objects {
+            let creation = try await unavailability { try await store.create(name, [1]) }
+            let upload = try await unavailability { try await store.beginUpload(name).finish() }
+            #expect(creation.contains("mount") && upload.contains("mount"))
+        }
+        #expect(try directory.names() == [])
+
+        try await store.create(names.manifest(1), [1])
+        for name in objects { try await store.create(name, [1]) }
     }
 
     @Test func `a missing directory is unavailable, and is not made`() async throws {

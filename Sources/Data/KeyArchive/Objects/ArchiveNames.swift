@@ -53,6 +53,23 @@ package struct ArchiveNames: Sendable {
         "\(folder)probes/\(manifest.hexadecimal)-\(id.hexadecimal)"
     }
 
+    /// The folder of manifests that must exist where this object is written; nil if there is no
+    /// such condition.
+    ///
+    /// Primaries write segments and the parts of backups, and the leader lists these without having
+    /// seen them. No primary begins before the first manifest. So a location without manifests is
+    /// not the one that the leader uses.
+    package static func manifestFolder(requiredBy name: String) -> String? {
+        guard let cluster = ClusterID(hex: name.prefix { $0 != "/" }) else { return nil }
+        let names = ArchiveNames(of: cluster)
+        switch names.kind(of: name) {
+        case .segment: return names.manifests
+        case .backup(let manifest, let id):
+            return name == names.backup(id, after: manifest).index ? nil : names.manifests
+        case .manifest, .state, .probe, nil: return nil
+        }
+    }
+
     /// Nil for a name that this release does not write.
     func kind(of name: String) -> Kind? {
         guard name.hasPrefix(folder) else { return nil }

@@ -41,8 +41,9 @@ extension FindingRules {
         case .diverged:
             return Finding(
                 .archiveDiverged, of: cluster, "nothing is archived: \(trouble.message)",
-                remedy: "check --archive-url, and stop any copy of this cluster; then reset the "
-                    + "archive, which goes on with what the location has",
+                remedy: "if the location's volume is unmounted, just mount it; otherwise check "
+                    + "--archive-url, stop any copy of this cluster, and reset the archive, which "
+                    + "goes on with what the location has",
                 [Self.showArchive, .request(method: "POST", path: "/v1/archive/reset")])
         }
     }

@@ -52,6 +52,7 @@ package struct DirectoryStore: ObjectStore {
         let file = TemporaryFile(for: name)
         let isCreated = try await perform("write \(name)", holding: bytes.count) {
             root throws(FileError) in
+            try Self.requireMountedVolume(root, for: name)
             defer { file.discard(below: root) }
             try file.create(below: root)
             try file.write(bytes, at: 0, below: root)
@@ -63,7 +64,9 @@ package struct DirectoryStore: ObjectStore {
     package func beginUpload(_ name: String) async throws(ArchiveError) -> any ObjectUpload {
         try ObjectName.check(name)
         let file = TemporaryFile(for: name)
-        try await perform("write \(name)") { root throws(FileError) in try file.create(below: root)
+        try await perform("write \(name)") { root throws(FileError) in
+            try Self.requireMountedVolume(root, for: name)
+            try file.create(below: root)
         }
         return Upload(of: name, as: file, in: self)
     }
@@ -123,6 +126,15 @@ package struct DirectoryStore: ObjectStore {
                 names.append(path)
             }
         }
+    }
+
+    /// Fails with `ENOENT` if the object would go into the empty mount point of the archive.
+    ///
+    /// Such a write would succeed, and the object would be hidden when the volume is mounted again.
+    /// The check and the write use the same open directory, so no unmount can come between them.
+    private static func requireMountedVolume(_ root: Folder, for name: String) throws(FileError) {
+        guard let manifests = ArchiveNames.manifestFolder(requiredBy: name) else { return }
+        _ = try root.folder(manifests.split(separator: "/").map(String.init))
     }
 
     private static func split(_ name: String) throws(ArchiveError) -> ([String], file: String) {
