@@ -128,6 +128,31 @@ import Testing
         #expect(leader.window.map(\.upperBound) == [end, leader.time])
     }
 
+    @Test(arguments: [false, true])
+    mutating func `the unarchived time of a lost shard becomes a gap`(isRemovedFirst: Bool) throws {
+        let lost = try #require(leader.log.state.shards[leader.log.shards[1]])
+        let slots = leader.log.state.slots.slots(of: lost.id)
+        let window = leader.window
+        leader.runs[1].segmentCount = 0
+        for _ in 0..<20 { leader.step(silent: [1]) }
+        leader.log.apply(.unassignSlots(slots, from: lost.id))
+        leader.log.apply(.releaseSlots(lost.id, upTo: .max))
+        if isRemovedFirst { leader.log.apply(.removeNode(lost.primary)) }
+        for _ in 0..<10 { leader.step(silent: [1]) }
+        #expect(leader.window == window)
+
+        leader.log.apply(.assignSlots([SlotAssignment(shard: leader.log.shards[0], slots: slots)]))
+        leader.step(silent: [1])
+        #expect(leader.window == window + [leader.time...leader.time])
+    }
+
+    @Test mutating func `unassigning the slots of a living shard leaves no gap`() {
+        let shard = leader.log.shards[1]
+        leader.log.apply(.unassignSlots(leader.log.state.slots.slots(of: shard), from: shard))
+        leader.step()
+        #expect(leader.window.map(\.upperBound) == [leader.time])
+    }
+
     @Test mutating func `the window ends while the continuous archive is off`() {
         let window = leader.window
         for isOn in [false, true] {

@@ -181,18 +181,24 @@ extension Catalog {
     }
 
     private mutating func list(_ tenure: Tenure) {
-        var shards = tenure.shards
-        var rest = tenure.slots
-        for former in tenures.reversed() where !rest.isEmpty {
-            guard !rest.intersection(former.tenure.slots).isEmpty else { continue }
-            shards += former.tenure.shards.filter { streams[$0]?.isLive == true }
-            rest = rest.subtracting(former.tenure.slots)
-        }
-        for shard in shards {
+        let formerOwners = lastOwners(of: tenure.slots).filter { streams[$0]?.isLive == true }
+        for shard in tenure.shards + formerOwners {
             if streams[shard] == nil { streams[shard] = ShardStream(shard) }
             streams.update(shard) { $0.awaited = tenure.revision }
         }
         tenures.append(ListedTenure(tenure: tenure, manifest: number, epoch: epoch))
+    }
+
+    /// The shards of the last listed tenure of each slot. A shard may appear several times.
+    private func lastOwners(of slots: SlotSet) -> [ShardID] {
+        var shards: [ShardID] = []
+        var rest = slots
+        for listed in tenures.reversed() where !rest.isEmpty {
+            guard !rest.intersection(listed.tenure.slots).isEmpty else { continue }
+            shards += listed.tenure.shards
+            rest = rest.subtracting(listed.tenure.slots)
+        }
+        return shards
     }
 
     private mutating func followShards(of state: ClusterState) {
@@ -287,6 +293,11 @@ extension Catalog {
     }
 
     private mutating func extendWindow(in state: ClusterState) {
+        // A shard was removed before its slots got a new owner. Its last writes will never arrive.
+        guard holders(in: state).allSatisfy({ streams[$0]?.isLive == true }) else {
+            isSpanOpen = false
+            return
+        }
         let needed = neededStreams(in: state)
         let times = needed.compactMap { $0.head?.knownTime }
         guard times.count == needed.count, let earliest = times.min(), let latest = times.max()
@@ -322,7 +333,7 @@ extension Catalog {
         // In milliseconds behind the other shards. One that answers may be working off a backlog.
         let silentLimit: Int64 = 5_000
         let slowLimit: Int64 = 120_000
-        let holders = state.holders
+        let holders = self.holders(in: state)
         let needed = neededStreams(in: state)
         let times = needed.filter { holders.contains($0.id) }.map { $0.head?.knownTime ?? 0 }
         guard let reached = times.min(), reached > 0 else { return }
@@ -336,9 +347,21 @@ extension Catalog {
         }
     }
 
+    /// The shards from which a restore of the present moment would take keys.
+    ///
+    /// That includes the last owner of an unassigned slot. Suppose that a shard dies while the
+    /// location is away, and an operator unassigns its slots. The other shards then catch up. If
+    /// only they counted, the window would grow over the outage, and a restore to a time in it
+    /// would silently bring the dead shard's keys as they were before the outage.
+    private func holders(in state: ClusterState) -> Set<ShardID> {
+        var shards = Set(state.slots.runs.map(\.shard) + state.openSlots.map(\.target))
+        if !state.slots.isComplete { shards.formUnion(lastOwners(of: state.slots.unassigned)) }
+        return shards
+    }
+
     /// The shards that have keys, and those whose last writes the archive still lacks.
     private func neededStreams(in state: ClusterState) -> [ShardStream] {
-        let holders = state.holders
+        let holders = self.holders(in: state)
         return streams.filter { $0.isLive && (holders.contains($0.id) || !$0.isCaughtUp) }
     }
 
@@ -368,9 +391,6 @@ extension Catalog {
 }
 
 extension ClusterState {
-    /// The shards with slots, or with a half of an open one.
-    fileprivate var holders: Set<ShardID> { Set(slots.runs.map(\.shard) + openSlots.map(\.target)) }
-
     fileprivate var hasRunningMigration: Bool {
         jobs.contains { if case .migration = $0.kind { $0.status == .running } else { false } }
     }
