@@ -92,4 +92,22 @@ import WireCodec
         #expect(backup.isPartial && backup.base == nil)
         #expect(leader.catalog.summary.lastBackupAt == first.startedAt)
     }
+
+    @Test func `a backup that was copied from another cluster is refused`() async throws {
+        var catalog = leader.catalog
+        let location = MemoryStore().location()
+        let id = JobID(high: 0x7001, low: 1 << 63)
+        let folder = catalog.names.backup(id, after: 1)
+        let state = SavedState(bytes: [], wasClosed: false)
+        let foreign = BackupIndex(id, of: ClusterID(high: 9, middle: 9, low: 9), state: state)
+        try await location.write(foreign, to: folder)
+
+        try await location.relistBackups(in: &catalog)
+        let listed = try #require(catalog.backup(id))
+        #expect(listed.isDamaged)
+        let refusal = ArchiveError.damaged(folder.index, "is of another cluster")
+        await #expect(throws: refusal) { try await location.index(of: listed, in: catalog) }
+        let own = BackupIndex(id, of: catalog.cluster, state: state)
+        await #expect(throws: refusal) { try await location.write(own, to: folder) }
+    }
 }

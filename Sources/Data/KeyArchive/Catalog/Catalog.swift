@@ -289,7 +289,8 @@ extension ArchiveLocation {
                     catalog.backup(id) == nil
                 else { continue }
                 do throws(ArchiveError) {
-                    catalog.relist(id, after: manifest, try await index(in: folder))
+                    let index = try await self.index(in: folder, of: id, by: catalog.cluster)
+                    catalog.relist(id, after: manifest, index)
                 } catch {
                     if error.isRetryable { throw error }
                     catalog.relist(id, after: manifest, nil)
@@ -307,9 +308,20 @@ extension ArchiveLocation {
     package func index(
         of backup: ListedBackup, in catalog: Catalog
     ) async throws(ArchiveError) -> BackupIndex {
-        let name = catalog.folder(of: backup).index
-        let index: BackupIndex = try await read(name)
-        guard index.id == backup.id else { throw .damaged(name, "is of another backup") }
+        try await index(in: catalog.folder(of: backup), of: backup.id, by: catalog.cluster)
+    }
+
+    /// Reads an index, and checks that it belongs in its folder. Encryption does not ensure that,
+    /// because a backup may be copied to any directory. Without the check, somebody without the key
+    /// could pass off another cluster's backup, with its admins, as one of this cluster.
+    private func index(
+        in folder: BackupFolder, of backup: JobID, by cluster: ClusterID
+    ) async throws(ArchiveError) -> BackupIndex {
+        let index = try await self.index(in: folder)
+        guard index.cluster == cluster else {
+            throw .damaged(folder.index, "is of another cluster")
+        }
+        guard index.id == backup else { throw .damaged(folder.index, "is of another backup") }
         return index
     }
 
@@ -346,7 +358,7 @@ extension ArchiveLocation {
     ) async throws(ArchiveError) -> BackupIndex {
         do { try await create(folder.index, with: index) } catch {
             guard case .exists = error else { throw error }
-            return try await self.index(in: folder)
+            return try await self.index(in: folder, of: index.id, by: index.cluster)
         }
         return index
     }
