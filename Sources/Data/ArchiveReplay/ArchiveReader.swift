@@ -19,10 +19,9 @@ package struct KeyBatch: Sendable {
 package final class ArchiveReader {
     package struct Settings: Sendable {
         /// Memory of the keys that are replayed at a time. Lower: the effects are read more often.
-        /// One slot must fit.
         package var scratchByteLimit = 256 << 20
-        /// The memory that the node could take now, in bytes. A database cannot be replayed in
-        /// parts, so it may use this beyond ``scratchByteLimit``.
+        /// The memory that the node could take now, in bytes. A slot or a database cannot be
+        /// replayed in parts, so it may use this beyond ``scratchByteLimit``.
         package var freeByteCount: @Sendable () -> Int = { 0 }
         /// A batch is handed on when it has so many bytes.
         package var batchByteCount = 256 << 10
@@ -102,10 +101,11 @@ package final class ArchiveReader {
         }
     }
 
-    /// A database is in the scratch store while the cluster gets its keys, so it must fit twice.
-    /// After the verification the cluster may have some of them already.
-    private func limitDatabases(toFree byteCount: Int) {
-        slotByteLimit = max(settings.scratchByteLimit, byteCount / 5 * (isVerified ? 4 : 2))
+    /// A slot is in the scratch store while the cluster gets its keys, so it must fit twice. For a
+    /// database the verification has checked that, and the cluster may have some keys already.
+    private func limitSlots(toFree byteCount: Int) {
+        let isKnownToFit = isVerified && mapping.source == .databases
+        slotByteLimit = max(settings.scratchByteLimit, byteCount / 5 * (isKnownToFit ? 4 : 2))
     }
 
     /// Each database must fit beside those that are restored before it.
@@ -114,7 +114,7 @@ package final class ArchiveReader {
         for source in sources {
             var rest = source.slots.intersection(slots)
             while !rest.isEmpty {
-                limitDatabases(toFree: free)
+                limitSlots(toFree: free)
                 let scratch = source.ranges.isEmpty ? nil : try await replay(rest, of: source)
                 let done = scratch?.slots ?? rest
                 var used = scratch?.usedSlots ?? SlotSet()
@@ -174,10 +174,12 @@ package final class ArchiveReader {
                 $0.subtracting($1.slots.intersection(slots))
             }
         }
-        if mapping.source == .databases { limitDatabases(toFree: settings.freeByteCount()) }
+        if mapping.source == .databases { limitSlots(toFree: settings.freeByteCount()) }
         for source in sources {
             var rest = source.slots.intersection(slots)
             while !rest.isEmpty, output.isWanted {
+                // The slots that were restored so far have taken some of the memory.
+                if mapping.source == .slots { limitSlots(toFree: settings.freeByteCount()) }
                 let scratch = source.ranges.isEmpty ? nil : try await replay(rest, of: source)
                 let done = scratch?.slots ?? rest
                 for slot in done.slots where output.isWanted {
@@ -245,13 +247,11 @@ package final class ArchiveReader {
             try scratch.shrink()
         }
         guard scratch.byteCount > slotByteLimit else { return }
-        let need = "\(scratch.slots) needs more than \(slotByteLimit) bytes for its replay; "
-        guard mapping.source == .databases else {
-            throw .refused("slot \(need)start the primaries with a higher --restore-memory")
-        }
+        let unit = mapping.source == .databases ? "database" : "slot"
         throw .refused(
-            "database \(need)give the node more free memory or a higher --restore-memory, or "
-                + "restore a backup, which needs no replay")
+            "\(unit) \(scratch.slots) needs more than \(slotByteLimit) bytes for its replay; give "
+                + "the node more free memory or a higher --restore-memory, or restore a backup, "
+                + "which needs no replay")
     }
 
     /// Nil if the source has no part with the slot.

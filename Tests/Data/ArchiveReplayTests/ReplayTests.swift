@@ -146,6 +146,29 @@ import Testing
         #expect(error?.description.contains("--restore-memory") == true)
     }
 
+    @Test func `a slot that is or was larger than the scratch store uses free memory`() async throws
+    {
+        let cluster = try await ArchivedCluster.withBase("SET a 1", "SET d 2")
+        let value = String(repeating: "v", count: 10_000)
+        for _ in 0..<100 { cluster.run("RPUSH {d}queue \(value)") }
+        cluster.tick()
+        try await cluster.archive()
+        let peak = cluster.time
+        cluster.run("DEL {d}queue")
+        cluster.tick()
+        try await cluster.archive()
+        var settings = ArchiveReader.Settings()
+        settings.scratchByteLimit = 100_000
+        settings.freeByteCount = { 10 << 20 }
+        #expect(try await cluster.keys(at: peak, settings).count == 3)
+        let keys = try await cluster.keys(at: cluster.time, settings)
+        #expect(cluster.strings(in: keys) == ["a": "1", "d": "2"])
+
+        // The list would fit once, but not beside its restored copy.
+        settings.freeByteCount = { 1_500_000 }
+        await #expect(throws: ArchiveError.self) { try await cluster.keys(at: peak, settings) }
+    }
+
     @Test func `the verification names each needed object that is missing or changed`() async throws
     {
         let cluster = try await ArchivedCluster.withBase("SET a 1", "SET b 1")

@@ -72,7 +72,7 @@ extension Setting {
                 "restore-memory", \.archive.settings.reader.scratchByteLimit,
                 .bytes(1 << 20...1 << 40),
                 help: "memory for the keys that a restore replays at a time, beside max-memory; "
-                    + "the largest slot must fit; a database may also use free memory"),
+                    + "a larger slot or database also uses free memory"),
         ]
     }
 }
