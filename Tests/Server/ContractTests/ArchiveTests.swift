@@ -165,6 +165,16 @@ extension RunningAPI {
         }
     }
 
+    @Test func `the dry run of a backup warns of a location that refuses deletes`() async throws {
+        try await withArchive { api in
+            let request = Request.post("/v1/backups?dry_run", "")
+            #expect(try await !api.send(request).text.contains("cannot be deleted"))
+            api.cluster.archive.memory.fail { $0.kind == .remove ? .refusal : nil }
+            let plan = try await api.send(request)
+            #expect(plan.blockers == [] && plan.text.contains("cannot be deleted"))
+        }
+    }
+
     @Test func `a backup that the window needs goes only with an override, and then at once`()
         async throws
     {

@@ -26,7 +26,7 @@ import Testing
 
     /// The blocker of the dry run must also refuse the request.
     private func expect(
-        _ request: Request, blockedBy code: String?, warning: String? = nil, at api: RunningAPI,
+        _ request: Request, blockedBy code: String?, warnings: [String] = [], at api: RunningAPI,
         _ location: SourceLocation = #_sourceLocation
     ) async throws {
         var dryRun = request
@@ -34,9 +34,8 @@ import Testing
         let plan = try await api.send(dryRun).json()
         #expect(plan["blockers"]?.array != nil, "\(plan)", sourceLocation: location)
         #expect(plan["blockers"]?.array?.first?["code"]?.string == code, sourceLocation: location)
-        let warnings = plan["warnings"]?.strings ?? []
-        #expect(warnings.count == (warning == nil ? 0 : 1), sourceLocation: location)
-        #expect(warnings.allSatisfy { $0.contains(warning ?? "") }, sourceLocation: location)
+        let shown = plan["warnings"]?.strings ?? []
+        #expect(shown.elementsEqual(warnings) { $0.contains($1) }, sourceLocation: location)
         let reply = try await api.send(request)
         #expect((reply.status < 300) == (code == nil), "\(reply.text)", sourceLocation: location)
     }
@@ -52,7 +51,7 @@ import Testing
         }
         try await withFormedCluster { api in
             try await expect(
-                Self.upload(merges: true), blockedBy: nil, warning: "3 keys are there", at: api)
+                Self.upload(merges: true), blockedBy: nil, warnings: ["3 keys are there"], at: api)
         }
     }
 
@@ -62,14 +61,14 @@ import Testing
     {
         try await RunningAPI.run { api in
             Exchanges.startUpload(in: api.cluster, at: 1, merges: merged)
-            try await expect(Self.upload(), blockedBy: nil, warning: "goes on", at: api)
+            try await expect(Self.upload(), blockedBy: nil, warnings: ["goes on"], at: api)
             #expect(api.cluster.published.view.state.jobs.count == 1)
             try await expect(Self.upload("tuesday"), blockedBy: "conflicting_operation", at: api)
             api.cluster.apply(.endJob(Exchanges.job, .failed(.noLeader), at: StubCluster.created))
             try await expect(Self.upload("tuesday"), blockedBy: "holds_keys", at: api)
             try await expect(
                 Self.upload(), blockedBy: merged ? "holds_keys" : nil,
-                warning: merged ? nil : "written again", at: api)
+                warnings: merged ? [] : ["written again"], at: api)
         }
     }
 
@@ -110,7 +109,7 @@ import Testing
             try await expect(upload(to: 5_000, evicts: true), blockedBy: "no_memory", at: api)
             try await expect(upload(to: 9_000, evicts: false), blockedBy: "no_memory", at: api)
             try await expect(
-                upload(to: 9_000, evicts: true), blockedBy: nil, warning: "would evict", at: api)
+                upload(to: 9_000, evicts: true), blockedBy: nil, warnings: ["would evict"], at: api)
         }
     }
 
@@ -217,7 +216,10 @@ import Testing
                 [Self.user("default", .admin, isOpen: true), Self.user("old", .admin)],
                 [Self.token("old", secret: "kept")])
             request.fields["Authorization"] = "Bearer bootstrap"
-            try await expect(request, blockedBy: nil, warning: "would open", at: api)
+            let warnings = [
+                "would open", "users are created: old (admin)", "tokens are created: old (admin)",
+            ]
+            try await expect(request, blockedBy: nil, warnings: warnings, at: api)
             #expect(try await status(of: nil, at: api) == 401)
             #expect(try await status(of: "kept", at: api) == 200)
         }
@@ -228,7 +230,7 @@ import Testing
             api.cluster.close()
             var request = Exchanges.restoreUsers([Self.user("viewer", .operator)])
             request.fields["Authorization"] = "Bearer admin"
-            try await expect(request, blockedBy: nil, warning: "replaced: viewer", at: api)
+            try await expect(request, blockedBy: nil, warnings: ["replaced: viewer"], at: api)
         }
     }
 
@@ -236,10 +238,11 @@ import Testing
         try await RunningAPI.run { api in
             api.cluster.close()
             api.cluster.chooseDatabases()
-            for (users, warning) in [([], nil), ([Self.user("app", nil)], "db=0")] {
+            let app = Self.user("app", nil)
+            for (users, warnings) in [([], []), ([app], ["db=0", "created: app (no role)"])] {
                 var request = Exchanges.restoreUsers(users)
                 request.fields["Authorization"] = "Bearer admin"
-                try await expect(request, blockedBy: nil, warning: warning, at: api)
+                try await expect(request, blockedBy: nil, warnings: warnings, at: api)
             }
         }
     }
@@ -252,7 +255,7 @@ import Testing
                     [Self.user("admin", role)], [Self.token("admin", secret: "former")])
                 request.fields["Authorization"] = "Bearer admin"
                 try await expect(
-                    request, blockedBy: code, warning: code == nil ? "stays" : nil, at: api)
+                    request, blockedBy: code, warnings: code == nil ? ["stays"] : [], at: api)
             }
             #expect(try await status(of: "admin", at: api) == 200)
             #expect(try await status(of: "former", at: api) == 401)

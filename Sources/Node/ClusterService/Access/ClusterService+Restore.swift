@@ -36,6 +36,7 @@ extension ClusterService {
         return PlannedChange { view throws(ClusterError) in
             var plan = try Self.plan(entry: command, in: view)
             plan.warnings = warnings + view.state.access.warnings(replacingBy: users, tokens)
+            plan.warnings += view.state.access.warnings(creating: users, tokens)
             return plan
         } commit: { () throws(ClusterError) in
             try await commit(command)
@@ -83,6 +84,27 @@ extension ClusterService {
 }
 
 extension AccessState {
+    /// Names the users and tokens that a restore adds, with their roles. The lists are never cut
+    /// short, because any entry may be an admin that the operator does not expect.
+    fileprivate func warnings(
+        creating saved: [User], _ savedTokens: [Token]
+    ) -> [ChangePlan.Warning] {
+        let newUsers = saved.filter { user in
+            // Every cluster has the user `default`. It counts only if a password logs in to it.
+            let isImplicit = user.name == User.defaultName && (user.isOpen || !user.isEnabled)
+            return users[user.name] == nil && !isImplicit
+        }
+        let userNames = newUsers.map { user in
+            user.role.map { "\(user.name) (\($0))" } ?? "\(user.name) (no role)"
+        }
+        let newTokens = savedTokens.filter { tokens[$0.name] == nil }
+        let tokenNames = newTokens.map { "\($0.name) (\($0.role))" }
+        return [("users", userNames), ("tokens", tokenNames)].compactMap { kind, names in
+            guard !names.isEmpty else { return nil }
+            return .harm("these \(kind) are created: \(names.joined(separator: ", "))")
+        }
+    }
+
     /// Names the users and tokens that a restore changes.
     fileprivate func warnings(replacingBy saved: [User], _ savedTokens: [Token]) -> [ChangePlan
         .Warning]

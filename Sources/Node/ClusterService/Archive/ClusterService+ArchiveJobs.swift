@@ -42,6 +42,16 @@ extension ChangePlan {
         /// All keys of these slots are counted.
         package var slots = SlotSet()
         package var counts = ArchiveCounts()
+
+        /// A clause with advice; nil if the restore writes keys, or not all slots were counted.
+        fileprivate var causeOfNoWrites: String? {
+            guard slots == .all, counts.createdCount + counts.replacedCount == 0 else { return nil }
+            if counts.keptCount > 0 {
+                return "the cluster has them all; if keys are missing, choose an earlier moment"
+            }
+            if counts.expiredCount > 0 { return "all of them have expired" }
+            return "it finds none; check the moment, the source cluster and any filter"
+        }
     }
 }
 
@@ -139,7 +149,7 @@ extension ClusterService {
         switch order.action {
         case .backup:
             plan.steps = [.change(ChangeSummary("back_up", of: "cluster:\(state.id)"))]
-            if isDryRun { plan.blockers += await refusalsOfLocation(in: view) }
+            if isDryRun { await checkLocation(in: view, into: &plan) }
         case .verify(let reading):
             plan.steps = [.change(ChangeSummary("verify_backup", of: "backup:\(reading.backup)"))]
         case .restore(let restore): try await check(restore, in: view, into: &plan)
@@ -147,12 +157,19 @@ extension ClusterService {
         return plan
     }
 
-    private func refusalsOfLocation(in view: ClusterView) async -> [ClusterError] {
+    private func checkLocation(in view: ClusterView, into plan: inout ChangePlan) async {
         let obstacles: [JobObstacle]
-        do { obstacles = try await probeLocation(in: view) } catch {
+        do throws(ClusterError) {
+            let probe = try await probeLocation(in: view)
+            obstacles = probe.obstacles
+            if let error = probe.removalError {
+                plan.warnings.append(
+                    .harm("objects cannot be deleted, so the archive keeps growing: \(error)"))
+            }
+        } catch {
             obstacles = [JobObstacle(address: view.selfAddress.resp, reason: error)]
         }
-        return obstacles.map {
+        plan.blockers += obstacles.map {
             let message =
                 "node \($0.address) cannot use the location: \($0.reason.clause); all nodes need "
                 + "the same directory or bucket, and the same key"
@@ -219,6 +236,9 @@ extension ClusterService {
                 plan.warnings.append(.roomUnknown(shard.id))
             }
         }
+        if let cause = whole.causeOfNoWrites {
+            plan.warnings.append(.harm("this restore writes no keys, because \(cause)"))
+        }
         plan.restore = whole
     }
 
@@ -260,6 +280,9 @@ extension ClusterService {
         into plan: inout ChangePlan
     ) async throws(ClusterError) -> ClusterSettings {
         var settings = view.state.settings
+        if isDryRun, !order.takesUsers {
+            plan.warnings += await warningsAboutAccess(to: order.reading, in: view.state)
+        }
         guard order.takesUsers || order.takesFunctions || order.takesSettings else {
             return settings
         }
@@ -279,11 +302,29 @@ extension ClusterService {
             let show = try await unconditional.restoreUsers(of: saved, wasClosed: wasClosed).plan
         {
             plan.add(try await show(view))
-            if saved.id == view.state.id {
-                plan.warnings += view.state.access.returns(of: saved.access)
-            }
         }
         return settings
+    }
+
+    /// Warns if keys that another cluster has protected would be open to anybody in this one.
+    private func warningsAboutAccess(
+        to reading: ArchiveReading, in state: ClusterState
+    ) async -> [ChangePlan.Warning] {
+        guard reading.cluster != state.id, user(named: User.defaultName, in: state)?.isOpen == true
+        else { return [] }
+        do throws(ClusterError) {
+            guard try await savedState(of: reading).wasClosed else { return [] }
+            let message =
+                "the old cluster required credentials, and this one stays open to anybody; to "
+                + "protect the keys, restore the users too (emberctl: --with users)"
+            return [.harm(message)]
+        } catch {
+            // The keys can be restored without the saved users, so this is no blocker.
+            let message =
+                "this cluster stays open to anybody, and it is not known whether the old one "
+                + "required credentials: \(error.clause)"
+            return [.harm(message)]
+        }
     }
 
     private func refusalOfKeys(
@@ -353,18 +394,6 @@ extension Catalog {
                     + "this moment; to get its keys too, restore the time of that flush")
         }
         return doubts
-    }
-}
-
-extension AccessState {
-    /// Names the users and tokens that were removed since the cluster had the saved ones.
-    fileprivate func returns(of saved: AccessState) -> [ChangePlan.Warning] {
-        let userNames = saved.users.map(\.name).filter { users[$0] == nil }
-        let tokenNames = saved.tokens.map(\.name).filter { tokens[$0] == nil }
-        return [("users", userNames), ("tokens", tokenNames)].compactMap { kind, names in
-            let list = names.prefix(10).joined(separator: ", ") + (names.count > 10 ? ", …" : "")
-            return names.isEmpty ? nil : .harm("\(kind) that were removed since come back: \(list)")
-        }
     }
 }
 

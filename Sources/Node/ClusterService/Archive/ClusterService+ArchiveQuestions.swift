@@ -81,10 +81,13 @@ extension ClusterService {
 
     // MARK: Dry runs
 
-    /// Writes an object, and has all members read it.
+    /// Writes an object, has all members read it, and removes it.
     ///
     /// - Returns: The members that cannot read it, with the reason. One that is down is left out.
-    func probeLocation(in view: ClusterView) async throws(ClusterError) -> [JobObstacle] {
+    ///   Also the error of the removal, if that has failed.
+    func probeLocation(
+        in view: ClusterView
+    ) async throws(ClusterError) -> (obstacles: [JobObstacle], removalError: ArchiveError?) {
         let name = ArchiveNames(of: view.state.id).probe(
             control.randomNumber(), after: view.state.archive.summary.manifest)
         let location = try await withArchive { archive throws(ArchiveError) in
@@ -92,11 +95,12 @@ extension ClusterService {
             return archive.location
         }
         let answers = await survey(.archive(.probe(name)), of: view.state.nodes.map(\.id), in: view)
-        try? await location.store.remove([name])
-        return view.state.nodes.compactMap { node in
+        let obstacles = view.state.nodes.compactMap { node -> JobObstacle? in
             guard case .archive(.failed(let error))? = answers[node.id] else { return nil }
             return JobObstacle(address: node.address.resp, reason: error)
         }
+        do { try await location.store.remove([name]) } catch { return (obstacles, error) }
+        return (obstacles, nil)
     }
 
     /// Has each primary count what the restore would change, for ``ArchiveQuestion/previewTime``.
