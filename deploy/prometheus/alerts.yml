@@ -370,7 +370,7 @@ groups:
         annotations:
           runbook_url: deploy/docs/runbooks.md#archivediverged
           summary: "{{ $labels.job }} has stopped archiving, because its location has another history"
-          action: "Check --archive-url, and stop any copy of the cluster. Then POST /v1/archive/reset."
+          action: "If its volume is unmounted, mount it. Otherwise check --archive-url, stop any copy of the cluster, and POST /v1/archive/reset."
 
       - alert: ClientsRejected
         expr: increase(ember_resp_connections_rejected_total[5m]) > 0
