@@ -48,6 +48,8 @@ struct FailoverAttempt: Identifiable, Sendable {
 
     /// Whether the members that have not answered are worth a longer wait.
     func mayGain(from missing: [NodeID], in view: FailoverController.View) -> Bool {
+        // An unsafe failover can promote any replica, and a slow one may have the most data.
+        if mode == .unsafe, named.map(missing.contains) ?? true { return true }
         let reports = view.ready.compactMap { answers[$0]?.report }.filter(\.isComplete)
         // A primary that has come back may have the only keys.
         if reports.isEmpty, missing.contains(view.shard.primary) { return true }

@@ -187,6 +187,13 @@ extension FailoverPlanTests {
         #expect(wait(in: view, answers: [answer(2, 5), answer(3, 5)]) == .milliseconds(100))
     }
 
+    @Test func `an unsafe failover waits a second for each replica that it could promote`() {
+        for (named, milliseconds) in [(nil, 1_000), (Self.node(4), 1_000), (Self.node(2), 100)] {
+            let view = view(shard, leaseEnd: .zero, job: order(.unsafe, to: named))
+            #expect(wait(in: view, answers: [answer(2, 5)]) == .milliseconds(milliseconds))
+        }
+    }
+
     @Test func `a handover waits a second only for a replica that is in sync`() {
         let view = view(shard, job: order(.graceful), ready: [2, 3].map(Self.node))
         // The primary answers after 50 ms. Node 3 is in sync, and node 4 is not.
