@@ -138,8 +138,9 @@ extension [ClusterWriter] {
         }
         let values = ledgers.flatMap(\.values) + counters.mapValues { "\($0)" }
         let reader = ClusterConnections(ports)
-        let wrong = values.filter { key, value in
-            reader.ask(["GET", key], in: String(key.prefix { $0 != "}" })) != value
+        let wrong = values.compactMap { key, value -> String? in
+            let found = reader.ask(["GET", key], in: String(key.prefix { $0 != "}" }))
+            return found == value ? nil : "\(key) is \(found) instead of \(value)"
         }
         #expect(wrong.isEmpty, "\(wrong.count) keys, such as \(wrong.prefix(3))")
         return values.count
