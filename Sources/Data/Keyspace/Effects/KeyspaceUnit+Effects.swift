@@ -8,6 +8,8 @@ extension KeyspaceUnit {
     /// effects keep their order.
     func begin(original: UnsafeRawBufferPointer?) {
         if scope == .allSlots {
+            // The unit may flush, and no generation can change once it has begun.
+            for index in held.indices { held[index].partition!.pointee.dropMovedSlots() }
             let shared = held[0].partition!.pointee.effects
             for index in held.indices {
                 held[index].effects = held[index].partition!.pointee.effects

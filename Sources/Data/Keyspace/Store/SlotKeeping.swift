@@ -286,6 +286,23 @@ extension StorePartition {
         propagateGeneration(at: tableIndex, isEmptied: true)
     }
 
+    /// Drops the keys of the slots that have moved to another shard, without the usual delay.
+    ///
+    /// This must come before a `FLUSHALL`, which would empty those slots but leave their
+    /// generations. A replica that has not heard of the move would go on answering reads, and say
+    /// that a key does not exist although the new owner has it.
+    mutating func dropMovedSlots() {
+        guard role == .primary, keeping.hasOutdated, let owned = keeping.topology?.owned else {
+            return
+        }
+        for tableIndex in keeping.records.indices {
+            let record = keeping.records[tableIndex]
+            guard record.outdatedSince != nil, let generation = record.generation else { continue }
+            let slot = layout.slot(partition: index, tableIndex: tableIndex)
+            if owned.isHeldElsewhere(slot, generation) { dropOutdated(at: tableIndex) }
+        }
+    }
+
     /// Returns the keys that have been outdated since `limit` or longer, once.
     package mutating func takeFound(since limit: Instant) -> OutdatedKeys {
         var found = OutdatedKeys()
