@@ -123,6 +123,15 @@ private let reading = ArchiveReading(JobID(high: 9, low: 9), of: seal.target, at
         #expect(cluster.archive.pending.map(\.request) == expected)
     }
 
+    @Test mutating func `a suspension leaves a gap, also if no manifest has seen it`() {
+        cluster.journal.expectChange(cluster.record(1, through: cluster.journal.index, by: 1))
+        cluster.journal.expectChange(.configure(SettingsChange(\.archivesContinuously, false)))
+        #expect(cluster.archive.pending.isEmpty)
+        cluster.journal.expectChange(.configure(SettingsChange(\.archivesContinuously, true)))
+        let all = cluster.journal.state.tenures(of: .all)
+        #expect(cluster.archive.pending.map(\.request) == [.restart(all)])
+    }
+
     @Test mutating func `a dead location refuses requests at last, but never a move`() {
         let request = ClusterCommand.archive(.request(.removePoint("p")))
         for _ in 1..<ArchiveState.pendingLimit { cluster.journal.apply(request) }

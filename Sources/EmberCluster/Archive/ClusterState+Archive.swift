@@ -86,6 +86,16 @@ extension ClusterState {
         archive.pending.append(PendingRequest(.tenures(tenures(of: changed)), at: index))
     }
 
+    /// Gives the archive a gap for the time in which `continuous_archive` was off.
+    ///
+    /// The primaries wrote no marks then, so a key that moved within an open slot may be in neither
+    /// half at their cuts. The leader cannot be relied on to notice: if the location is slow, it
+    /// writes no manifest while the setting is off.
+    mutating func noteResumption(_ index: Revision) {
+        if archive.pending.count >= ArchiveState.pendingLimit { archive.pending = [] }
+        restartTenures(index)
+    }
+
     private mutating func restartTenures(_ index: Revision) {
         archive.pending.append(PendingRequest(.restart(tenures(of: .all)), at: index))
     }

@@ -13,7 +13,11 @@ extension ClusterState {
     public mutating func apply(_ command: ClusterCommand, at index: Revision) -> ApplyOutcome {
         proposals.sweep(at: index)
         let owners = archive.isOn ? (generations, openSlots) : nil
-        defer { if let owners, archive.isOn { noteTenures(after: owners, index) } }
+        let wasSuspended = archive.isOn && !archivesStreams
+        defer {
+            if let owners, archive.isOn { noteTenures(after: owners, index) }
+            if wasSuspended, archivesStreams { noteResumption(index) }
+        }
         guard let stamp = command.stamp else {
             defer { endPauses(at: index) }
             return make(command, at: index)
