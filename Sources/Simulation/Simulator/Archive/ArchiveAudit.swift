@@ -78,8 +78,15 @@ struct ArchiveAudit {
         let found = try await read(reading, &random)
         for (index, slot) in watched.enumerated() {
             let halves = halves(of: index, at: reading.cuts)
-            let contents = halves.map {
-                recorder.keys(of: index, at: $0.cut.position, leaving: $0.leaving)
+            let contents = halves.map { half -> [DumpedKey]? in
+                let keys = recorder.keys(of: index, at: half.cut.position, leaving: half.leaving)
+                guard half.leaving < .max else { return keys }
+                // A former owner goes on removing expired keys until its next mark. The manual: a
+                // key "that has expired since does not come back".
+                return keys?.filter { key in
+                    let hasExpired = key.expiry != 0 && key.expiry < half.cut.mark.time
+                    return !hasExpired || found[index].contains { $0.key == key.key }
+                }
             }
             guard let difference = comparison.difference(of: found[index], from: contents) else {
                 continue
