@@ -92,6 +92,22 @@ import Testing
         store.checkInvariants()
     }
 
+    @Test func `a flush does not leave a moved slot empty at its old generation`() {
+        var owner = Owner()
+        let store = StoreHarness()
+        owner.give(.all, to: Owner.node)
+        store.keyspace.follow(owner.owned(), at: at(0))
+        #expect(store.send("SET", "bar", "old") == "+OK\r\n")
+        owner.take(only(Self.bar), from: Owner.node)
+        owner.give(only(Self.bar), to: Owner.other)
+        store.keyspace.follow(owner.owned(), at: at(1))
+        #expect(store.keyspace.generation(of: Self.bar) != 0)
+
+        #expect(store.send("FLUSHALL") == "+OK\r\n")
+        #expect(store.keyspace.generation(of: Self.bar) == 0)
+        store.checkInvariants()
+    }
+
     @Test func `keys of a slot without an owner are kept`() {
         var owner = Owner()
         let store = StoreHarness()
