@@ -10,7 +10,7 @@ from Tests.Harness.tools import name_of, programs_in, redis_server, report, valk
 
 NODE = "ember-node"
 # The options that take a number, with `--small`.
-SMALL = {"rounds": 1, "kills": 2, "seconds": 5, "nodes": 6, "keys": 1_000_000}
+SMALL = {"rounds": 1, "kills": 2, "seconds": 5, "nodes": 6, "keys": 1_000_000, "segments": 100}
 
 
 def load(name):

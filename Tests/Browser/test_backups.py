@@ -155,7 +155,7 @@ def test_a_point_replaces_the_keys_of_a_pattern(page, cluster):
     page.type("dialog [name=on_conflict]", "replace")
     forecast(page, Created=0, Replaced=0, Kept=0)
     page.type("dialog [name=pattern]", "user:1?")
-    page.run("$('dialog [name=functions]').click()")
+    page.type("dialog [name=functions]", "with")
     forecast(page, Created=0, Replaced=10, Kept=0)
     assert page.run("$('dialog .primary').matches('.danger') && !$('[name=time]').offsetParent")
     page.see("--with functions", "dialog")
@@ -190,7 +190,7 @@ def test_the_timeline_gives_a_time_by_pointer_and_by_keyboard(page, cluster):
 
 
 def test_a_gap_is_shown_and_cannot_be_chosen(page, cluster):
-    cluster.configure(continuous_archive=False)
+    cluster.call("PATCH", "/v1/cluster/config?override=loses_keys", {"continuous_archive": False})
     page.wait("!$$('button').some((one) => one.textContent === 'Create point')")
     write(cluster, USERS[-1:], "unseen")
     cluster.operate("/v1/backups")

@@ -8,13 +8,19 @@ SeaweedFS checks signatures, and speaks TLS. It is installed where there is micr
 names another copy. Elsewhere moto stands in, which checks nothing and keeps all in memory.
 """
 
+import contextlib
 import functools
 import json
 import os
 import pathlib
+import re
 import secrets
 import shutil
 import signal
+import socket
+import socketserver
+import threading
+import time
 
 from Tests.Harness.cluster import Cluster
 from Tests.Harness.processes import BUS_OFFSET, HOST, Process, free_ports, wait_until
@@ -103,6 +109,49 @@ class Bucket(Process):
         for port in self.ports:
             for path in pathlib.Path("/tmp").glob(f"seaweedfs-*-grpc-{port + BUS_OFFSET}.sock"):
                 path.unlink(missing_ok=True)
+
+
+class BucketProxy(socketserver.ThreadingTCPServer):
+    """Stands for a bucket without TLS. It notes each request, and delays it by `delay` seconds."""
+
+    daemon_threads = True
+    request_queue_size = 128
+
+    def __init__(self, bucket, delay=0):
+        super().__init__((HOST, 0), None)
+        self.bucket = bucket
+        self.credentials = bucket.credentials
+        self.delay = delay
+        # Each is a method and a target.
+        self.requests = []
+
+    def __enter__(self):
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+        return self
+
+    def __exit__(self, *_):
+        self.shutdown()
+        self.server_close()
+
+    def settings(self):
+        endpoint = f"http://{HOST}:{self.server_address[1]}"
+        return self.bucket.settings() | {"archive_endpoint": endpoint}
+
+    def finish_request(self, request, client_address):
+        with socket.create_connection((HOST, self.bucket.ports[0])) as server:
+            threading.Thread(target=self.relay, args=(server, request), daemon=True).start()
+            self.relay(request, server)
+
+    def relay(self, source, target):
+        """A client waits for each reply, so a request begins with a read."""
+        with contextlib.suppress(OSError):
+            target.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            while data := source.recv(1 << 18):
+                if line := re.match(rb"([A-Z]+) (/\S*) HTTP/1", data):
+                    self.requests.append((line[1].decode(), line[2].decode()))
+                    time.sleep(self.delay)
+                target.sendall(data)
+            target.shutdown(socket.SHUT_RDWR)
 
 
 class BucketCluster(Cluster):

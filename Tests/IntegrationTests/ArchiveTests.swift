@@ -183,7 +183,8 @@ extension RealProcesses {
             #expect(plan.contains("these databases are left out: 3"), "\(plan)")
             #expect(try await sharded.send(["GET bar", "GET foo"]) == ["0", "0"])
             try await sharded.emberctl(
-                "restore", folder + "/saved", "--database", "3", "--merge", "--yes")
+                "restore", folder + "/saved", "--database", "3", "--on-conflict", "replace", "--yes"
+            )
             try await sharded.emberctl("backup", "create", folder + "/sharded")
             try await plain.emberctl("restore", folder + "/sharded", "--database", "7", "--yes")
             #expect(try await plain.send(["SELECT 7", "MGET bar foo"]) == ["OK", "0", "3"])

@@ -229,7 +229,13 @@ function momentFields(contents, moment, time) {
   return [field("From", sources), field("Moment", moments), whenField];
 }
 
-const chosenParts = (values) => PARTS.filter((part) => values[part]);
+const PART_CHOICES = [
+  ["", "Only into a new, empty cluster"],
+  ["with", "Restore"],
+  ["skip", "Leave out"],
+];
+
+const chosenParts = (values, choice = "with") => PARTS.filter((part) => values[part] === choice);
 
 /** The form begins with `moment`. `time` is in Unix milliseconds, for the moment `time`. */
 export const restore = (contents, moment, time) => ({
@@ -247,21 +253,19 @@ export const restore = (contents, moment, time) => ({
         chosen: foreign(contents.archive.cluster_id) ? "refuse" : "keep",
       }),
     ),
-    el(
-      "fieldset.parts",
-      el("legend", "Also restore"),
-      PARTS.map((name) => el("label", el("input", { type: "checkbox", name }), name)),
-    ),
+    PARTS.map((name) => field(`Saved ${name}`, select(name, PART_CHOICES))),
   ],
   request(values) {
     const [member, , value] = target(values);
     const parts = chosenParts(values);
+    const skipped = chosenParts(values, "skip");
     return post("/v1/restores", {
       [member]: value,
       cluster_id: foreign(values.source),
       pattern: values.pattern || undefined,
       on_conflict: values.on_conflict,
       with: parts.length > 0 ? parts : undefined,
+      skip: skipped.length > 0 ? skipped : undefined,
     });
   },
   command: (values) => [
@@ -271,6 +275,7 @@ export const restore = (contents, moment, time) => ({
     ...option("--match", values.pattern.replace(/^-/, "\\-")),
     ...option("--on-conflict", values.on_conflict !== "refuse" && values.on_conflict),
     ...chosenParts(values).flatMap((part) => ["--with", part]),
+    ...chosenParts(values, "skip").map((part) => `--skip-${part}`),
   ],
   preview: (plan) => plan.restore && restoreCounts(plan.restore),
   isDangerous: (values) => values.on_conflict === "replace" || chosenParts(values).length > 0,
@@ -290,6 +295,7 @@ const restoreCounts = (counts) =>
       "p",
       el("strong", `${counts.is_complete ? "" : "At least "}${plural(counts.keys, "key")}`),
       ` with ${bytes(counts.byte_count)}, as of ${preciseClock(counts.at)}. `,
+      counts.with && `It also restores the ${counts.with.join(", ")}. `,
       !counts.is_complete &&
         muted(`${count(counts.slots_counted)} of ${count(SLOT_COUNT)} slots were counted.`),
     ),

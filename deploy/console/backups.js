@@ -57,6 +57,7 @@ const BACKUPS_PER_PAGE = 10;
 const FLUSH_LIMIT = 5;
 const GAP_LIMIT = 3;
 const TROUBLES = {
+  degraded: ["warn", "The archive needs attention. "],
   unavailable: ["warn", "The archive cannot be used now. "],
   diverged: ["bad", "The archive has stopped. "],
 };

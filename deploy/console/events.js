@@ -46,6 +46,8 @@ function sentence({ type, subject, old, new: now, slots }) {
       return [it, ` is now on the host ${now}`];
     case "leaving_changed":
       return [it, now === "true" ? " is leaving" : " is no longer leaving"];
+    case "keys_flushed":
+      return [`A client has flushed ${subject.split(":")[0]} `, it, `; keys removed: ${old}`];
     case "spec_changed":
       return now ? "The cluster has a new spec" : "The spec was removed";
     case "primary_changed":

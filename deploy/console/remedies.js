@@ -13,7 +13,7 @@ import {
   resumeAutopilot,
   resumeFailover,
 } from "./actions.js";
-import { backUp, resetArchive } from "./backup-actions.js";
+import { backUp, resetArchive, restore } from "./backup-actions.js";
 import { el } from "./dom.js";
 import { cluster } from "./model.js";
 import { applyPlan } from "./spec.js";
@@ -81,6 +81,22 @@ const ACTIONS = {
     ...(path.includes("dry_run") && { label: "Try the location", confirmation: "Back up now" }),
   }),
   "POST /v1/archive/reset": resetArchive,
+  "POST /v1/restores": (request, about) => ({
+    ...verbatim("Restore", request, about, [
+      "restore",
+      ...Object.entries(request.body).flatMap(([name, value]) => [
+        `--${name.replaceAll("_", "-")}`,
+        `${value}`,
+      ]),
+    ]),
+    role: "admin",
+    startsOperation: true,
+    preview: restore().preview,
+  }),
+  "DELETE /v1/cluster/problems/*": (request, about) => ({
+    ...verbatim("Dismiss", request, about, ["problems", "dismiss", request.path.split("/").pop()]),
+    role: "admin",
+  }),
 };
 
 /** The same for requests that only read. Each returns a label and a page. */
@@ -95,6 +111,7 @@ const PAGES = {
   "GET /v1/shards/*/failover_preview": ({ id }) => ["See the shard", `shards/${id}`],
   "GET /v1/shards/*/replication": ({ id }) => ["See the shard", `shards/${id}`],
   "GET /v1/archive": () => ["See the archive", "backups"],
+  "GET /v1/backups": () => ["See the backups", "backups"],
   "GET /v1/backup_schedules": () => ["See the schedules", "backups"],
   "GET /readyz": ({ node_id }) => ["See its checks", `nodes/${node_id}`],
 };
@@ -105,7 +122,8 @@ export function remedyControl({ method, path: target, body, node_id }, about) {
   const path = target.replace(/\?wait=\w+$/, "");
   const [bare] = path.split("?");
   const id = bare.split("/")[3];
-  const names = [bare, bare.replace(`/${id}`, "/*")].map((one) => `${method} ${one}`);
+  const patterns = [bare, bare.replace(`/${id}`, "/*"), bare.replace(/[^/]+$/, "*")];
+  const names = patterns.map((one) => `${method} ${one}`);
   const lookUp = (table) => names.map((name) => table[name]).find(Boolean);
   const request = { method, path, body: body && JSON.parse(body), id, node_id };
   if (method === "GET") {

@@ -11,6 +11,8 @@ import { card, muted, pageHead, pending } from "./widgets.js";
 const PATH = "/v1/cluster/config";
 /** These can make a cache evict all its keys, so they need an admin. */
 const EVICTING = ["maxmemory", "maxmemory-policy"];
+/** These decide what can be restored, so they need an admin too. */
+const ARCHIVING = ["continuous_archive", "archive_window_ms", "archive_interval_ms"];
 
 /** The contract has the choices and the meaning of each setting. */
 function schemaOf(name) {
@@ -24,7 +26,7 @@ const prose = (text = "") =>
 
 const patch = (body) => ({ method: "PATCH", path: PATH, body });
 const input = (name, value, more) => el("input", { name, value, autocomplete: "off", ...more });
-const roleFor = (parameter) => (EVICTING.includes(parameter) ? "admin" : "operator");
+const roleFor = (name) => ([...EVICTING, ...ARCHIVING].includes(name) ? "admin" : "operator");
 
 const shown = (value) => (value == null ? "unset" : el("code", `${value}` || '""'));
 const step = (name, old, next) =>
@@ -37,6 +39,7 @@ function changeSetting(name, present) {
     label: "Change",
     title: `Change ${name}`,
     about: "The change takes effect at once on all nodes.",
+    role: roleFor(name),
     fields: () =>
       field(
         "Value",

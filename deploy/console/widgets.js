@@ -186,6 +186,9 @@ export function subjectLink(subject) {
       return slotLink(id);
     case "operation":
       return operationLink(id);
+    case "flush":
+    case "loss":
+      return `${kind} ${id}`;
     case "cluster":
       return "cluster";
     default:

@@ -320,6 +320,16 @@ groups:
             PATCH /v1/operations/ID with a lower bytes_per_second, or pause it until there is less
             load.
 
+      # Only a cluster with an archive has this metric. Remove the rule if flushes are routine.
+      - alert: KeysFlushed
+        expr: >
+          time() - max by (job) (ember_unresolved_flush_timestamp_seconds
+          and on (job, instance) ember_raft_is_leader == 1) < 86400
+        labels: { severity: page }
+        annotations:
+          runbook_url: deploy/docs/runbooks.md#keysflushed
+          summary: "A FLUSHALL or FLUSHDB has removed keys of {{ $labels.job }}"
+          action: "GET /v1/cluster/problems?code=keys_flushed says how to undo or dismiss it."
       # With `continuous_archive` the cluster makes a backup each day, also without a schedule.
       # Raise the 26 hours if that is off and your schedules are rarer.
       - alert: BackupTooOld
@@ -345,7 +355,7 @@ groups:
       - alert: ArchiveBehind
         expr: >
           time() - max by (job) (ember_archive_window_end_timestamp_seconds
-          and on (job, instance) ember_archive_state{state="ok"} == 1
+          and on (job, instance) ember_archive_state{state=~"ok|degraded"} == 1
           and on (job, instance) ember_raft_is_leader == 1) > 600
         labels: { severity: ticket }
         annotations:
@@ -362,6 +372,25 @@ groups:
           runbook_url: deploy/docs/runbooks.md#archiveunavailable
           summary: "{{ $labels.job }} cannot write to its archive"
           action: "GET /v1/archive names the node and the error. Clients are not affected."
+      - alert: ArchiveDamaged
+        expr: >
+          max by (job) (ember_archive_damaged
+          and on (job, instance) ember_raft_is_leader == 1) == 1
+        labels: { severity: ticket }
+        annotations:
+          runbook_url: deploy/docs/runbooks.md#archivedamaged
+          summary: "An object in the archive of {{ $labels.job }} is missing or cannot be read"
+          action: "GET /v1/archive names the object, and shows which times can still be restored."
+      - alert: ArchiveMaintenanceFailing
+        expr: >
+          max by (job) (ember_archive_maintenance_failing
+          and on (job, instance) ember_raft_is_leader == 1) == 1
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          runbook_url: deploy/docs/runbooks.md#archivemaintenancefailing
+          summary: "{{ $labels.job }} cannot check, merge or delete objects in its archive"
+          action: "GET /v1/cluster/problems?code=archive_maintenance_failed has the error."
       - alert: ArchiveDiverged
         expr: >
           max by (job) (ember_archive_state{state="diverged"}

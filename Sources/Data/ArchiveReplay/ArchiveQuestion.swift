@@ -9,6 +9,8 @@ package import WireCodec
 package enum ArchiveQuestion: Hashable, Sendable {
     /// The segments that a primary has written.
     case run
+    /// Defer no segment for a while, because a request waits for the archive.
+    case catchUp
     /// Read this object.
     case probe(String)
     /// Hold writes back for a restore point.
@@ -17,6 +19,10 @@ package enum ArchiveQuestion: Hashable, Sendable {
     case mark(UInt64)
     /// Count what the restore would change in the primary's slots.
     case preview(RestoreOrder)
+    /// To the leader: this object could not be read, so have the scrubber look at it.
+    case suspect(String)
+    /// To the leader: has the scrubber found anything that no manifest says yet?
+    case damage
 
     /// A dry run answers with its counts so far after this time.
     package static let previewTime = Duration.seconds(10)
@@ -24,7 +30,7 @@ package enum ArchiveQuestion: Hashable, Sendable {
     /// How long another node may take.
     package var timeout: Duration {
         switch self {
-        case .run, .pause, .mark: .milliseconds(400)
+        case .run, .catchUp, .pause, .mark, .suspect, .damage: .milliseconds(400)
         case .probe: .seconds(10)
         case .preview: Self.previewTime + .seconds(5)
         }
@@ -40,6 +46,8 @@ package enum ArchiveAnswer: Hashable, Sendable {
     /// All keys of these slots are counted.
     case counts(SlotSet, ArchiveCounts)
     case failed(ClusterError)
+    /// The last manifest, with the scrubber's later verdicts.
+    case catalog(Catalog)
 }
 
 extension ArchiveQuestion: WireCodable {
@@ -56,6 +64,11 @@ extension ArchiveQuestion: WireCodable {
             writer.uint8(3)
             writer.uint64(token)
         case .preview(let order): writer.kind(4, order)
+        case .suspect(let name):
+            writer.uint8(5)
+            writer.text(name)
+        case .catchUp: writer.uint8(6)
+        case .damage: writer.uint8(7)
         }
     }
 
@@ -66,6 +79,9 @@ extension ArchiveQuestion: WireCodable {
         case 2: self = .pause(try reader.uint64("token"))
         case 3: self = .mark(try reader.uint64("token"))
         case 4: self = .preview(try reader.value())
+        case 5: self = .suspect(try reader.text("name", limit: 512))
+        case 6: self = .catchUp
+        case 7: self = .damage
         case let kind: throw reader.error("question", .unknownKind(UInt64(kind)))
         }
     }
@@ -85,6 +101,7 @@ extension ArchiveAnswer: WireCodable {
             writer.value(slots)
             writer.value(counts)
         case .failed(let error): writer.kind(4, error)
+        case .catalog(let catalog): writer.kind(5, catalog)
         }
     }
 
@@ -98,6 +115,7 @@ extension ArchiveAnswer: WireCodable {
         case 2: self = .cut(try reader.value())
         case 3: self = .counts(try reader.value(), try reader.value())
         case 4: self = .failed(try reader.value())
+        case 5: self = .catalog(try reader.value())
         case let kind: throw reader.error("answer", .unknownKind(UInt64(kind)))
         }
     }

@@ -1,17 +1,7 @@
 package import EmberCluster
 package import KeyArchive
 import Keyspace
-package import RDBFormat
-
-/// Some keys of a restore.
-package struct KeyBatch: Sendable {
-    /// Whole values with their absolute expiry times. Some may have expired since.
-    package var keys: [ImportedKey] = []
-    /// Of their names and values.
-    package var byteCount = 0
-    /// The slots whose last keys are in this batch, or in an earlier one.
-    package var finished = SlotSet()
-}
+import RDBFormat
 
 /// Reads the keys of one moment from an archive, for any set of slots (DESIGN D28).
 ///
@@ -21,10 +11,14 @@ package final class ArchiveReader {
         /// Memory of the keys that are replayed at a time. Lower: the effects are read more often.
         package var scratchByteLimit = 256 << 20
         /// The memory that the node could take now, in bytes. A slot or a database cannot be
-        /// replayed in parts, so it may use this beyond ``scratchByteLimit``.
+        /// replayed in parts, so it may use this beyond ``scratchByteLimit``. 0 if unknown.
         package var freeByteCount: @Sendable () -> Int = { 0 }
         /// A batch is handed on when it has so many bytes.
-        package var batchByteCount = 256 << 10
+        package var batchByteCount = 1 << 20
+        /// A larger collection is handed on in chunks, so that it is never in memory twice.
+        package var wholeByteLimit = 4 << 20
+        /// Nil if the effects must be read again for each pass.
+        package var disk: (any ScratchDisk)?
 
         package init() {}
     }
@@ -32,19 +26,30 @@ package final class ArchiveReader {
     /// Takes a batch, and returns whether more are wanted.
     package typealias Receiver = (KeyBatch) async throws(ArchiveError) -> Bool
 
+    /// The free memory is measured again when a large slot has grown by so many bytes.
+    private static let measureInterval = 16 << 20
+
     private let location: ArchiveLocation
     private let names: ArchiveNames
     private let folder: BackupFolder
     private let sources: [RestoreSource]
-    private let settings: Settings
+    let settings: Settings
     private let seed: UInt64
     package let mapping: KeyMapping
-    /// The memory for the replay of one slot.
-    private var slotByteLimit: Int
+    /// The free memory at the start of the present pass.
+    private var freeByteCount = 0
+    /// The size of the scratch store when the free memory was last measured.
+    private var measuredByteCount = 0
+    /// Those of the last ``read(_:matching:into:)``.
+    private(set) var largeSlots: [VerifiedKeys.LargeSlot] = []
     /// The part that was read last.
     private var part: PartReader?
-    /// Whether ``verify(_:databaseCount:)`` has passed, perhaps with another reader.
+    /// Whether ``verify(_:matching:for:)`` has passed, perhaps on another node.
     package var isVerified = false
+    /// The result of this node's verification of the same moment, with the same pattern.
+    package var verified: VerifiedKeys?
+    /// The size of each of the two files that may be on ``Settings/disk`` at a time.
+    package var spoolByteLimit = 0
     /// Called between two reads. It may end the work by an error.
     package var checkpoint: () throws(ArchiveError) -> Void = {}
 
@@ -66,71 +71,19 @@ package final class ArchiveReader {
         }
         sources = try catalog.sources(of: reading, over: index)
         mapping = KeyMapping(from: index.keyspace, to: target ?? index.keyspace, database: database)
-        slotByteLimit = settings.scratchByteLimit
-        self.location = location
+        self.location = location.detectingRefusals(in: catalog.names)
         names = catalog.names
         folder = catalog.folder(of: backup)
         self.settings = settings
         self.seed = seed
     }
 
-    /// Reads every frame that the slots of the cluster need, and checks it. Databases are replayed,
-    /// to see that they fit.
-    ///
-    /// - Parameter databaseCount: Of the cluster.
-    package func verify(
-        _ targets: SlotSet, databaseCount: Int = HashSlot.count
-    ) async throws(ArchiveError) {
-        let slots = mapping.sourceSlots(for: targets)
-        guard mapping.source == .slots else {
-            return try await verify(databases: slots, databaseCount: databaseCount)
-        }
-        for source in sources {
-            let own = source.slots.intersection(slots)
-            guard !own.isEmpty else { continue }
-            for slot in own.slots {
-                try await reader(of: slot, in: source)?.readRecords(of: slot) {
-                    _ throws(ArchiveError) in try checkpoint()
-                }
-            }
-            for range in source.ranges {
-                try await location.read(range, in: names) { _, _ throws(ArchiveError) in
-                    try checkpoint()
-                }
-            }
-        }
-    }
+    /// False for a backup alone.
+    var needsReplay: Bool { sources.contains { !$0.ranges.isEmpty } }
 
-    /// A slot is in the scratch store while the cluster gets its keys, so it must fit twice. For a
-    /// database the verification has checked that, and the cluster may have some keys already.
-    private func limitSlots(toFree byteCount: Int) {
-        let isKnownToFit = isVerified && mapping.source == .databases
-        slotByteLimit = max(settings.scratchByteLimit, byteCount / 5 * (isKnownToFit ? 4 : 2))
-    }
-
-    /// Each database must fit beside those that are restored before it.
-    private func verify(databases slots: SlotSet, databaseCount: Int) async throws(ArchiveError) {
-        var free = settings.freeByteCount()
-        for source in sources {
-            var rest = source.slots.intersection(slots)
-            while !rest.isEmpty {
-                limitSlots(toFree: free)
-                let scratch = source.ranges.isEmpty ? nil : try await replay(rest, of: source)
-                let done = scratch?.slots ?? rest
-                var used = scratch?.usedSlots ?? SlotSet()
-                for slot in done.slots where scratch == nil {
-                    let count = try await reader(of: slot, in: source)?.readRecords(of: slot) {
-                        _ throws(ArchiveError) in try checkpoint()
-                    }
-                    if count ?? 0 > 0 { used.insert(slot) }
-                }
-                if let refusal = mapping.refusal(of: used, byDatabaseCount: databaseCount) {
-                    throw .refused(refusal)
-                }
-                free -= scratch?.byteCount ?? 0
-                rest = rest.subtracting(done)
-            }
-        }
+    func makeSpool() -> Spool? {
+        guard spoolByteLimit > 0, let disk = settings.disk else { return nil }
+        return Spool(on: disk, codec: location.codec)
     }
 
     /// The databases that have keys in the backup, or that were written to since. It ends early if
@@ -163,6 +116,13 @@ package final class ArchiveReader {
     package func read(
         _ targets: SlotSet, matching pattern: [UInt8]?, into receiver: @escaping Receiver
     ) async throws(ArchiveError) {
+        largeSlots = []
+        let wantsMore = try await verified?.read(targets) { batch throws(ArchiveError) in
+            try checkpoint()
+            return try await receiver(batch)
+        }
+        guard wantsMore != false else { return }
+        let targets = targets.subtracting(verified?.spooledSlots ?? SlotSet())
         let slots = mapping.sourceSlots(for: targets)
         let open = sources.filter(\.isImport).reduce(SlotSet()) { $0.union($1.slots) }
         let output = BatchOutput(
@@ -174,42 +134,97 @@ package final class ArchiveReader {
                 $0.subtracting($1.slots.intersection(slots))
             }
         }
-        if mapping.source == .databases { limitSlots(toFree: settings.freeByteCount()) }
-        for source in sources {
-            var rest = source.slots.intersection(slots)
-            while !rest.isEmpty, output.isWanted {
-                // The slots that were restored so far have taken some of the memory.
-                if mapping.source == .slots { limitSlots(toFree: settings.freeByteCount()) }
-                let scratch = source.ranges.isEmpty ? nil : try await replay(rest, of: source)
-                let done = scratch?.slots ?? rest
-                for slot in done.slots where output.isWanted {
-                    try await readKeys(of: slot, in: source, scratch) { keys throws(ArchiveError) in
-                        try checkpoint()
-                        try await output.add(keys, of: slot)
-                    }
-                    if keepsSlots, source.isImport || !open.contains(slot) {
-                        output.batch.finished.insert(slot)
-                    }
+        var rest = slots
+        for group in (verified?.largeSlots ?? []).map({ SlotSet($0.slot) }) + [slots] {
+            for source in sources {
+                let own = source.slots.intersection(group).intersection(rest)
+                if source.ranges.isEmpty {
+                    try await copy(own, of: source, into: output)
+                } else if !own.isEmpty {
+                    try await replay(own, of: source, into: output)
                 }
                 try await output.flush()
-                rest = rest.subtracting(done)
             }
+            rest = rest.subtracting(group)
         }
         if !keepsSlots { output.batch.finished = targets }
         try await output.flush()
     }
 
     /// Without effects to replay, the keys come straight from the backup.
-    private func readKeys(
-        of slot: HashSlot, in source: RestoreSource, _ scratch: ScratchStore?,
-        _ body: ([ImportedKey]) async throws(ArchiveError) -> Void
+    private func copy(
+        _ slots: SlotSet, of source: RestoreSource, into output: BatchOutput
     ) async throws(ArchiveError) {
-        if let scratch { return try await scratch.readKeys(of: slot, body) }
-        try await reader(of: slot, in: source)?.readKeys(of: slot, body)
+        for slot in slots.slots where output.isWanted {
+            let reader = try await reader(of: slot, in: source)
+            try await reader?.readKeys(of: slot, wholeByteLimit: settings.wholeByteLimit) {
+                keys throws(ArchiveError) in
+                try checkpoint()
+                try await output.add(keys, of: slot)
+            }
+            output.finish(slot, of: source)
+        }
     }
 
-    /// Replays the first of these slots, as many as fit.
+    // MARK: Replay
+
+    /// Each pass over the stream replays as many slots as fit into the scratch memory.
     private func replay(
+        _ slots: SlotSet, of source: RestoreSource, into output: BatchOutput
+    ) async throws(ArchiveError) {
+        let stream = SourceStream(
+            source.ranges, for: slots, in: names, at: location,
+            spool: slots.count > 1 ? makeSpool() : nil, spoolByteLimit: spoolByteLimit)
+        var rest = slots
+        var width = slots.count
+        while !rest.isEmpty, output.isWanted {
+            freeByteCount = settings.freeByteCount()
+            measuredByteCount = settings.scratchByteLimit
+            let scratch = try await loadBase(rest.first(min(width, rest.count)), of: source)
+            try await stream.read(scratch.replay) { () throws(ArchiveError) in
+                try makeRoom(in: scratch)
+            }
+            for slot in scratch.slots.slots where output.isWanted {
+                try await drain(slot, of: scratch, into: output)
+                output.finish(slot, of: source)
+            }
+            try await output.flush()
+            rest = rest.subtracting(scratch.slots)
+            // Work on slots that are given up is lost, so the next pass begins with as many as
+            // would have filled most of the memory. A single slot says nothing about the others.
+            guard scratch.slots.count > 1 else { continue }
+            let slotByteCount = max(1, scratch.peakByteCount / scratch.slots.count)
+            width = max(2, settings.scratchByteLimit / 8 * 7 / slotByteCount)
+        }
+    }
+
+    private func drain(
+        _ slot: HashSlot, of scratch: ScratchStore, into output: BatchOutput
+    ) async throws(ArchiveError) {
+        let peak = scratch.peakByteCount
+        let isLarge = peak > settings.scratchByteLimit
+        if isLarge {
+            largeSlots.append(
+                .init(slot: slot, peakByteCount: peak, finalByteCount: scratch.byteCount))
+        }
+        guard var drain = try scratch.drain(slot, wholeByteLimit: settings.wholeByteLimit) else {
+            return
+        }
+        drain.removesKeys = isLarge
+        if isLarge {
+            // A payload is copied while it grows.
+            drain.streamByteLimit = max(
+                settings.scratchByteLimit, (freeByteCount - scratch.byteCount) / 2)
+        }
+        while output.isWanted, case let keys = drain.next(), !keys.isEmpty {
+            if isLarge { scratch.freeDropped() }
+            try checkpoint()
+            try await output.add(keys, of: slot)
+        }
+    }
+
+    /// Loads the first of these slots from the backup, as many as fit.
+    private func loadBase(
         _ slots: SlotSet, of source: RestoreSource
     ) async throws(ArchiveError) -> ScratchStore {
         let scratch = ScratchStore(for: source, in: mapping.source, seed: seed)
@@ -224,18 +239,12 @@ package final class ArchiveReader {
                 throw .refused("the archive lacks effects on slot \(slot); choose another time")
             }
             scratch.add(slot, from: reader.part, at: offset)
-            try await reader.readKeys(of: slot) { keys throws(ArchiveError) in
+            try await reader.readKeys(of: slot, wholeByteLimit: settings.wholeByteLimit) {
+                keys throws(ArchiveError) in
                 if scratch.slots.contains(slot) { try scratch.load(keys, into: slot) }
                 try makeRoom(in: scratch)
             }
             guard scratch.slots.contains(slot) else { break }
-        }
-        for range in source.ranges {
-            scratch.beginRange(at: range.listed.start)
-            try await location.read(range, in: names) { bytes, name throws(ArchiveError) in
-                try scratch.replay(bytes, of: name)
-                try makeRoom(in: scratch)
-            }
         }
         return scratch
     }
@@ -246,12 +255,30 @@ package final class ArchiveReader {
         while scratch.byteCount > settings.scratchByteLimit, scratch.slots.count > 1 {
             try scratch.shrink()
         }
-        guard scratch.byteCount > slotByteLimit else { return }
+        let byteCount = scratch.byteCount
+        scratch.peakByteCount = max(scratch.peakByteCount, byteCount)
+        var limit = slotByteLimit(free: freeByteCount)
+        // Clients, or other nodes of this machine, may have taken memory since the pass began.
+        if byteCount - measuredByteCount >= Self.measureInterval {
+            measuredByteCount = byteCount
+            limit = min(limit, byteCount + settings.freeByteCount() - freeByteCount / 20)
+        }
+        if byteCount > limit, let slot = scratch.slots.ranges.first?.start {
+            throw shortage(for: slot, limit)
+        }
+    }
+
+    /// A slot has to fit only once, because it leaves the scratch store as the cluster gets it.
+    func slotByteLimit(free: Int) -> Int { max(settings.scratchByteLimit, free / 10 * 9) }
+
+    /// A restore that has begun to write waits for memory, instead of ending halfway at once.
+    func shortage(for slot: HashSlot, _ byteLimit: Int) -> ArchiveError {
         let unit = mapping.source == .databases ? "database" : "slot"
-        throw .refused(
-            "\(unit) \(scratch.slots) needs more than \(slotByteLimit) bytes for its replay; give "
-                + "the node more free memory or a higher --restore-memory, or restore a backup, "
-                + "which needs no replay")
+        let text =
+            "\(unit) \(slot) needs more than \(byteLimit) bytes for its replay; give the node more "
+            + "free memory or a higher --restore-memory, or restore a backup, which needs no "
+            + "replay; if an unfinished restore has written keys of that \(unit), remove them first"
+        return isVerified ? .unavailable(text) : .refused(text)
     }
 
     /// Nil if the source has no part with the slot.
@@ -265,57 +292,5 @@ package final class ArchiveReader {
             part = try await PartReader(wanted, of: folder, in: location)
         }
         return part
-    }
-}
-
-/// Filters keys, and gathers them into batches.
-private final class BatchOutput {
-    var batch = KeyBatch()
-    private(set) var isWanted = true
-    private var halves: OpenSlotFilter
-    private var matcher = GlobMatcher()
-    private let mapping: KeyMapping
-    private let targets: SlotSet
-    private let pattern: [UInt8]?
-    private let byteLimit: Int
-    private let receiver: ArchiveReader.Receiver
-
-    init(
-        open: SlotSet, _ mapping: KeyMapping, to targets: SlotSet, _ pattern: [UInt8]?,
-        _ byteLimit: Int, _ receiver: @escaping ArchiveReader.Receiver
-    ) {
-        halves = OpenSlotFilter(open: open)
-        self.mapping = mapping
-        self.targets = targets
-        self.pattern = pattern
-        self.byteLimit = byteLimit
-        self.receiver = receiver
-    }
-
-    func add(_ keys: [ImportedKey], of slot: HashSlot) async throws(ArchiveError) {
-        for found in halves.filter(keys, of: slot) {
-            guard let key = mapping.map(found),
-                mapping.source == mapping.target || targets.contains(key.slot), matches(key.name)
-            else { continue }
-            batch.keys.append(key)
-            batch.byteCount += key.name.count + (key.payload?.count ?? 0)
-        }
-        guard !matcher.isExhausted else {
-            throw .refused("the pattern takes too long to match; use a shorter one")
-        }
-        if batch.byteCount >= byteLimit { try await flush() }
-    }
-
-    func flush() async throws(ArchiveError) {
-        let full = exchange(&batch, with: KeyBatch())
-        guard isWanted, !full.keys.isEmpty || !full.finished.isEmpty else { return }
-        isWanted = try await receiver(full)
-    }
-
-    private func matches(_ name: [UInt8]) -> Bool {
-        guard let pattern else { return true }
-        return pattern.withUnsafeBytes { pattern in
-            name.withUnsafeBytes { matcher.matches(pattern, $0) }
-        }
     }
 }

@@ -24,6 +24,8 @@ final class ScratchStore {
 
     /// The slots that are here.
     private(set) var slots = SlotSet()
+    /// The most memory that these slots were seen to need.
+    var peakByteCount = 0
     private let source: RestoreSource
     private let keyspace: EmbeddedKeyspace<UnguardedPartitions>
     private let kind: KeyspaceKind
@@ -31,8 +33,7 @@ final class ScratchStore {
     private var progress = [Progress](repeating: Progress(), count: HashSlot.count)
     private var leaving: [RestoreSource.Share]
     private var reader = EffectReader()
-    /// The beginning of the next unit, and its offset.
-    private var pending: [UInt8] = []
+    /// Of the present unit.
     private var offset: UInt64 = 0
 
     /// - Parameter seed: Random, because clients have chosen the keys.
@@ -49,11 +50,6 @@ final class ScratchStore {
     }
 
     var byteCount: Int { keyspace.bytesUsed() - emptyByteCount }
-
-    /// The slots that have keys.
-    var usedSlots: SlotSet {
-        SlotSet(slots.slots.filter { keyspace.keyCount(in: $0) > 0 }.map { SlotRange($0) })
-    }
 
     // MARK: The base
 
@@ -74,51 +70,33 @@ final class ScratchStore {
     /// Keys that have expired are loaded too, because later effects may need them.
     func load(_ keys: [ImportedKey], into slot: HashSlot) throws(ArchiveError) {
         for key in keys {
-            let dumped = DumpedKey(key.name, payload: key.payload ?? [], expiry: key.expiry)
             var now: Int64 = 0
             if Mutant.expiredKeysLeaveBase.isPlanted { now = .max }
-            if let refusal = keyspace.restore(dumped, in: slot, replaces: true, now: now) {
+            if let refusal = keyspace.load(key, into: slot, now: now) {
                 throw .refused("a value of the backup in slot \(slot) is refused: \(refusal)")
             }
         }
     }
 
-    /// Gives the higher half of the slots up, to make room. At least one stays.
+    /// Gives slots up, to make room. A slot that has most of the memory stays alone, because it
+    /// would crowd out the others in each later pass. Otherwise the lower half stays.
     func shrink() throws(ArchiveError) {
-        let kept = slots.first((slots.count + 1) / 2)
+        let half = byteCount / 2
+        let largest = slots.slots.first { keyspace.load(of: $0).memoryBytes > half }
+        let kept = largest.map { SlotSet($0) } ?? slots.first((slots.count + 1) / 2)
+        peakByteCount = 0
         try empty(slots.subtracting(kept))
         slots = kept
     }
 
     // MARK: The stream
 
-    /// The next bytes begin at this offset.
-    func beginRange(at offset: UInt64) {
-        pending = []
+    /// Takes the next unit of the stream.
+    func replay(
+        _ head: EffectHead, _ unit: UnsafeRawBufferPointer, at offset: UInt64
+    ) throws(ArchiveError) {
         self.offset = offset
-    }
-
-    /// Takes the next bytes of the stream, cut anywhere.
-    ///
-    /// - Parameter name: Of their object, for errors.
-    func replay(_ bytes: ArraySlice<UInt8>, of name: String) throws(ArchiveError) {
-        var units = exchange(&pending, with: [])
-        units += bytes
-        let count = try units.withUnsafeBufferPointer { all throws(ArchiveError) in
-            var rest = UnsafeRawBufferPointer(all)
-            while rest.count >= EffectHead.byteCount {
-                guard let head = EffectHead(rest) else {
-                    throw .damaged(name, "has bytes that are no effects")
-                }
-                guard head.unitByteCount <= rest.count else { break }
-                try take(head, UnsafeRawBufferPointer(rebasing: rest[..<head.unitByteCount]))
-                offset += UInt64(head.unitByteCount)
-                rest = UnsafeRawBufferPointer(rebasing: rest[head.unitByteCount...])
-            }
-            return all.count - rest.count
-        }
-        units.removeFirst(count)
-        pending = units
+        try take(head, unit)
     }
 
     private func take(_ head: EffectHead, _ unit: UnsafeRawBufferPointer) throws(ArchiveError) {
@@ -196,28 +174,13 @@ final class ScratchStore {
 
     // MARK: The result
 
-    /// Calls `body` with the keys of the slot, some at a time.
-    func readKeys(
-        of slot: HashSlot, _ body: ([ImportedKey]) async throws(ArchiveError) -> Void
-    ) async throws(ArchiveError) {
+    /// The keys of the slot; nil if it has none.
+    func drain(_ slot: HashSlot, wholeByteLimit: Int) throws(ArchiveError) -> SlotDrain? {
         guard progress[slot.index].start != nil else {
             throw .refused("the archive has no whole copy of slot \(slot); choose another time")
         }
-        let database = kind.database(of: slot)
-        var cursor: UInt64 = 0
-        guard keyspace.keyCount(in: slot) > 0 else { return }
-        repeat {
-            let page = keyspace.keys(in: slot, from: cursor, limit: 1_024, byteLimit: 1 << 20)
-            var names = page.keys[...]
-            while !names.isEmpty {
-                let (keys, count) = keyspace.dump(names, in: slot, byteLimit: 256 << 10, now: 0)
-                names = names.dropFirst(count)
-                try await body(
-                    keys.map {
-                        ImportedKey($0.key, in: database, payload: $0.payload, expiry: $0.expiry)
-                    })
-            }
-            cursor = page.next
-        } while cursor != 0
+        guard keyspace.keyCount(in: slot) > 0 else { return nil }
+        return SlotDrain(
+            slot, of: keyspace, database: kind.database(of: slot), wholeByteLimit: wholeByteLimit)
     }
 }

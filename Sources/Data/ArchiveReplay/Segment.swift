@@ -112,9 +112,6 @@ struct MarkScanner {
 }
 
 extension ArchiveLocation {
-    /// The beginnings of so many segments are fetched side by side, because most are small.
-    private static let prefetchCount = 8
-
     /// Calls `body` with the bytes of the stream, cut anywhere, and the name of their object.
     func read(
         _ range: RestoreSource.Range, in names: ArchiveNames,
@@ -122,45 +119,23 @@ extension ArchiveLocation {
     ) async throws(ArchiveError) {
         let run = range.listed.run
         var offset = range.listed.start
-        var numbers = range.listed.segments
-        while offset < range.end {
-            let batch = numbers.prefix(Self.prefetchCount).map { names.segment($0, of: run) }
-            guard !batch.isEmpty else {
-                throw .damaged(names.segment(max(0, run.segmentCount - 1), of: run), "is cut short")
+        let segments = SegmentReader(range.listed.segments, of: run, at: self, names)
+        for number in range.listed.segments {
+            guard offset < range.end else { return }
+            let object = try await segments.open(number, readsAhead: true)
+            guard try await SegmentHead(reading: object, of: run).start == offset else {
+                throw .damaged(object.name, "does not follow the segment before it")
             }
-            numbers = numbers.dropFirst(batch.count)
-            for (name, fetched) in zip(batch, await beginnings(of: batch)) where offset < range.end
+            while offset < range.end,
+                case let piece = try await object.read(upTo: Int(range.end - offset)),
+                !piece.isEmpty
             {
-                let object = ObjectReader(name, in: self, beginning: try fetched.get())
-                guard try await SegmentHead(reading: object, of: run).start == offset else {
-                    throw .damaged(name, "does not follow the segment before it")
-                }
-                while offset < range.end,
-                    case let piece = try await object.read(upTo: Int(range.end - offset)),
-                    !piece.isEmpty
-                {
-                    offset += UInt64(piece.count)
-                    try await body(piece, name)
-                }
+                offset += UInt64(piece.count)
+                try await body(piece, object.name)
             }
         }
-    }
-
-    private func beginnings(of names: [String]) async -> [Result<[UInt8], ArchiveError>] {
-        await withTaskGroup(of: (Int, Result<[UInt8], ArchiveError>).self) { group in
-            for (index, name) in names.enumerated() {
-                group.addTask {
-                    do throws(ArchiveError) {
-                        let bytes = try await store.read(name, from: 0, count: sizes.readByteCount)
-                        return (index, .success(bytes))
-                    } catch {
-                        return (index, .failure(error))
-                    }
-                }
-            }
-            var results = names.map { Result<[UInt8], ArchiveError>.failure(.missing($0)) }
-            for await (index, result) in group { results[index] = result }
-            return results
+        guard offset >= range.end else {
+            throw .damaged(names.segment(max(0, run.segmentCount - 1), of: run), "is cut short")
         }
     }
 
@@ -199,35 +174,53 @@ extension ArchiveLocation {
         if run.last.time <= time {
             return StreamCut(at: run.last, offset: run.end, in: run.history)
         }
-        var numbers = listed.segments
+        let isBeforeDamage = time < listed.damage?.startTime ?? .min
+        var numbers = isBeforeDamage ? listed.intactSegments : listed.segments
         guard !numbers.isEmpty else { return nil }
+        let segments = SegmentReader(numbers, of: run, at: self, names)
+        // A damaged segment must not cost the times before it, so the search goes on among those.
+        var errorOfNext: ArchiveError?
         while numbers.count > 1 {
             let middle = numbers.lowerBound + numbers.count / 2
-            let object = ObjectReader(names.segment(middle, of: run), in: self)
-            let before = try await SegmentHead(reading: object, of: run).previous?.time ?? .min
-            numbers = before <= time ? middle..<numbers.upperBound : numbers.lowerBound..<middle
+            do throws(ArchiveError) {
+                let object = try await segments.open(middle, readsAhead: false)
+                let before = try await SegmentHead(reading: object, of: run).previous?.time ?? .min
+                numbers = before <= time ? middle..<numbers.upperBound : numbers.lowerBound..<middle
+                if before > time { errorOfNext = nil }
+            } catch {
+                guard error.damagedObject != nil else { throw error }
+                numbers = numbers.lowerBound..<middle
+                errorOfNext = error
+            }
         }
-        let object = ObjectReader(names.segment(numbers.lowerBound, of: run), in: self)
+        let object = try await segments.open(numbers.lowerBound, readsAhead: false)
         let head = try await SegmentHead(reading: object, of: run)
         var cut = head.previous.map { StreamCut(at: $0, offset: head.start, in: run.history) }
         var scanner = MarkScanner(at: head.start)
-        while case let piece = try await object.read(), !piece.isEmpty {
-            guard let marks = piece.withUnsafeBytes({ scanner.scan($0) }) else {
-                throw .damaged(object.name, "has bytes that are no effects")
+        do throws(ArchiveError) {
+            while case let piece = try await object.read(), !piece.isEmpty {
+                guard let marks = piece.withUnsafeBytes({ scanner.scan($0) }) else {
+                    throw .damaged(object.name, "has bytes that are no effects")
+                }
+                for found in marks {
+                    guard found.mark.time <= time else { return cut }
+                    cut = StreamCut(at: found.mark, offset: found.offset, in: run.history)
+                }
             }
-            for found in marks {
-                guard found.mark.time <= time else { return cut }
-                cut = StreamCut(at: found.mark, offset: found.offset, in: run.history)
-            }
+        } catch {
+            // The search ends in a damaged segment if only a frame after its head is damaged.
+            guard error.damagedObject != nil else { throw error }
+            errorOfNext = error
         }
+        if let errorOfNext, cut?.mark.time != time { throw errorOfNext }
         return cut
     }
 }
 
 extension Catalog {
-    /// The keys at a restore point; nil unless the archive has all of it.
+    /// The keys at a restore point; nil unless the manifest lists all that it needs.
     package func reading(of point: RestorePoint) -> ArchiveReading? {
-        guard has(point), let base = base(at: point.time) else { return nil }
+        guard hasRecorded(point), let base = base(at: point.time) else { return nil }
         return ArchiveReading(base.id, of: cluster, cuts: point.cuts, at: point.time)
     }
 }

@@ -79,10 +79,14 @@ package final class StreamArchiver {
 
     /// Writes at most one segment.
     ///
-    /// - Parameter id: Random, for a new run.
+    /// - Parameters:
+    ///   - id: Random, for a new run.
+    ///   - period: A run that the log lists gets only one segment in each such time, unless that is
+    ///     full.
     /// - Returns: Whether more is waiting.
     package func step(
-        of shard: ShardID, in state: ClusterState, drawing id: UInt64
+        of shard: ShardID, in state: ClusterState, drawing id: UInt64,
+        oncePer period: Duration? = nil
     ) async throws(ArchiveError) -> Bool {
         let summary = state.archive.summary
         let listed = summary.positions[shard]
@@ -108,6 +112,9 @@ package final class StreamArchiver {
             current = run
         }
         guard let run = current, run.knownEnd < status.last.offset else { return false }
+        if let period, run.id == listed?.run, mayDefer(run, upTo: status.last, within: period) {
+            return false
+        }
         let end = attemptedEnd ?? status.last.offset
         attemptedEnd = end
         let members = state.shards[shard]?.inSync ?? []
@@ -120,6 +127,14 @@ package final class StreamArchiver {
         attemptedEnd = nil
         if next?.end == status.last.offset { hasOtherMembers = false }
         return next.map { $0.knownEnd < status.last.offset } ?? false
+    }
+
+    /// Periods count from 1970, so that all shards write at about the same time. The window ends
+    /// with the shard that is furthest behind, and one manifest can list the segments of all.
+    private func mayDefer(_ run: StreamRun, upTo last: StreamCut, within period: Duration) -> Bool {
+        let length = period.wholeMilliseconds
+        return attemptedEnd == nil && last.mark.time / length == run.knownTime / length
+            && last.offset - run.end < settings.segmentByteLimit
     }
 
     /// A run begins where the listed one ends, or with an empty store, or else after a gap.

@@ -132,6 +132,37 @@ extension StreamRun: WireCodable {
     }
 }
 
+extension ArchiveDamage: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.text(object)
+        writer.text(message)
+        writer.varint(manifest)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            of: try reader.text("object", limit: 512),
+            try reader.text("message", limit: ArchiveSummary.textByteLimit))
+        manifest = try reader.quantity("manifest")
+    }
+}
+
+extension SegmentDamage: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(cause)
+        writer.varint(UInt64(segment))
+        writer.signedVarint(startTime)
+        writer.varint(UInt64(intactByteCount))
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            try reader.value(), at: try reader.number("segment", limit: ArchiveCounts.limit),
+            startTime: try reader.time("start time"),
+            intactByteCount: try reader.number("intact byte count", limit: ArchiveCounts.limit))
+    }
+}
+
 extension ListedRun: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.value(run)
@@ -142,6 +173,7 @@ extension ListedRun: WireCodable {
         writer.varint(UInt64(formerByteCount))
         writer.varint(epoch)
         writer.varint(manifest)
+        writer.optional(damage)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -153,6 +185,7 @@ extension ListedRun: WireCodable {
         formerByteCount = try reader.number("former byte count", limit: ArchiveCounts.limit)
         epoch = try reader.quantity("epoch")
         manifest = try reader.quantity("manifest")
+        damage = try reader.optional("damage")
     }
 }
 
@@ -199,11 +232,12 @@ extension ListedBackup: WireCodable {
         writer.value(origin)
         writer.signedVarint(startedAt)
         writer.signedVarint(finishedAt)
-        writer.uint8((verifiedAt == nil ? 0 : 1) | (isPartial ? 2 : 0) | (isDamaged ? 4 : 0))
+        writer.uint8((verifiedAt == nil ? 0 : 1) | (isPartial ? 2 : 0) | (hasFailedJob ? 4 : 0))
         if let verifiedAt { writer.signedVarint(verifiedAt) }
         writer.varint(UInt64(keyCount))
         writer.varint(UInt64(byteCount))
         writer.optional(base)
+        writer.optional(damage)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -215,10 +249,11 @@ extension ListedBackup: WireCodable {
         let flags = try reader.number("flags", limit: 7)
         verifiedAt = flags & 1 == 0 ? nil : try reader.time("verified at")
         isPartial = flags & 2 != 0
-        isDamaged = flags & 4 != 0
+        hasFailedJob = flags & 4 != 0
         keyCount = try reader.number("key count", limit: ArchiveCounts.limit)
         byteCount = try reader.number("byte count", limit: ArchiveCounts.limit)
         base = try reader.optional("base")
+        damage = try reader.optional("damage")
     }
 }
 
@@ -242,12 +277,14 @@ extension ListedState: WireCodable {
         writer.varint(manifest)
         writer.varint(revision)
         writer.signedVarint(time)
+        writer.optional(damage)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(
             try reader.uint64("id"), after: try reader.quantity("manifest"),
             revision: try reader.quantity("revision"), at: try reader.time("time"))
+        damage = try reader.optional("damage")
     }
 }
 
@@ -294,8 +331,10 @@ extension Catalog: WireCodable {
         writer.list(states)
         writer.list(spans)
         writer.bool(isSpanOpen)
-        if retentionTime != 0 || keyspace != .slots { writer.signedVarint(retentionTime) }
-        if keyspace != .slots { writer.uint8(keyspace.rawValue) }
+        writer.signedVarint(retentionTime)
+        writer.uint8(keyspace.rawValue)
+        writer.varint(prunedManifest)
+        writer.optionalText(maintenanceError)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -315,7 +354,10 @@ extension Catalog: WireCodable {
         states = try reader.list("states", limit: listLimit)
         spans = try reader.list("spans", limit: listLimit)
         isSpanOpen = try reader.bool("is span open") && !spans.isEmpty
-        if reader.remaining > 0 { retentionTime = try reader.time("retention time") }
-        if reader.remaining > 0 { keyspace = try reader.choice("keyspace") }
+        retentionTime = try reader.time("retention time")
+        keyspace = try reader.choice("keyspace")
+        prunedManifest = try reader.quantity("pruned manifest")
+        maintenanceError = try reader.optionalText(
+            "maintenance error", limit: ArchiveSummary.textByteLimit)
     }
 }

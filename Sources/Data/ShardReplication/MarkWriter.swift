@@ -8,8 +8,16 @@ package import Keyspace
 package struct StreamAssignment: Hashable, Sendable {
     /// The end of the shard's stream in the archive; nil if the archive has none of it.
     package let archived: HistoryPosition?
+    /// ``ClusterSettings/archiveInterval``.
+    package let segmentInterval: Duration
 
-    package init(archived: HistoryPosition?) { self.archived = archived }
+    package init(
+        archived: HistoryPosition?,
+        segmentInterval: Duration = ClusterSettings.defaultArchiveInterval
+    ) {
+        self.archived = archived
+        self.segmentInterval = segmentInterval
+    }
 }
 
 /// Decides when the stream gets a mark, and knows which marks can be archived.
@@ -33,8 +41,8 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
         var waiting: [(cut: StreamCut, journaled: UInt64)] = []
     }
 
-    /// Between two marks while there are writes. A restore is so exact.
-    private static var interval: Duration { .milliseconds(100) }
+    /// Between two marks while there are writes, at most. A restore is so exact.
+    private static var intervalMax: Duration { .milliseconds(100) }
     private static var idleInterval: Duration { .seconds(1) }
     /// Between two marks for arrivals that are ahead of the clock. Each takes one millisecond, so
     /// the clock catches up.
@@ -95,6 +103,11 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     // MARK: Time
 
+    /// Between two marks while there are writes. Each segment needs a mark to end with.
+    private var interval: Duration {
+        min(Self.intervalMax, assignment?.segmentInterval ?? Self.intervalMax)
+    }
+
     /// Ends the pauses that are over, and writes a mark if one is due. Call this with each input.
     ///
     /// - Parameter isLeading: Whether this node is a primary, and no failover has paused it.
@@ -109,9 +122,9 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     /// When a primary has to call ``advance(isLeading:at:)`` again. No write wakes its thread.
     package func deadline(at now: Instant) -> Instant {
-        let nextMark = (progress?.newest.at ?? now).advanced(by: Self.interval)
+        let nextMark = (progress?.newest.at ?? now).advanced(by: interval)
         return (pauses.map(\.end) + [nextArrival, nextMark]).filter { $0 > now }
-            .reduce(now.advanced(by: Self.interval), min)
+            .reduce(now.advanced(by: interval), min)
     }
 
     /// Nil unless a mark may be written now.
@@ -128,7 +141,7 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
         // A full disk takes deletions, and each of them is worth a mark.
         guard hasWrites || store.hasRoom else { return false }
         return owned.revision != cut.mark.revision
-            || time.duration(to: now) >= (hasWrites ? Self.interval : Self.idleInterval)
+            || time.duration(to: now) >= (hasWrites ? interval : Self.idleInterval)
     }
 
     @discardableResult

@@ -34,6 +34,8 @@ public struct AuditRecord: Identifiable, Hashable, Sendable {
     public let detail: String
     /// The number of like refusals that the record stands for; 1 for a change.
     public package(set) var count: UInt64 = 1
+    /// Set if the change is a `FLUSHALL` or `FLUSHDB`.
+    package var flush: KeyFlush?
 
     /// In bytes of UTF-8. It bounds the audit to some megabytes.
     public static let textByteLimit = 256
@@ -102,9 +104,12 @@ public struct AuditLog: Hashable, Sendable {
         return .changed
     }
 
+    /// The id that the next record gets.
+    var nextID: UInt64 { max(changes.last?.id ?? 0, refusals.last?.id ?? 0) + 1 }
+
     mutating func append(_ records: [AuditRecord], _ index: Revision) {
         for var record in records {
-            record.id = max(changes.last?.id ?? 0, refusals.last?.id ?? 0) + 1
+            record.id = nextID
             record.revision = index
             switch record.kind {
             case .change: changes[record.id] = record

@@ -14,11 +14,17 @@ package struct ArchiveState: Hashable, Sendable {
     /// No recorded manifest has these yet. Oldest first.
     package var pending: [PendingRequest] = []
     package var schedules: OrderedTable<BackupSchedule> = OrderedTable()
+    /// In the order of their arrival; at most ``FlushRound/countLimit``.
+    package var flushes: [FlushRound] = []
+    /// The subjects of the findings about lost keys that an admin has dismissed. Oldest first.
+    package var dismissed: [String] = []
 
     /// So many leaders in a row may fail to record a manifest.
     package static let writerLimit = 16
     /// Each snapshot carries them while the location is dead. One more, and the archive has a gap.
     package static let pendingLimit = 4_096
+    /// Far more than the findings that can be dismissed at one time.
+    package static let dismissedLimit = 64
     /// Of a restore point or a schedule.
     package static let nameByteLimit = 64
 
@@ -26,6 +32,14 @@ package struct ArchiveState: Hashable, Sendable {
 
     /// Whether a leader has had a location.
     package var isOn: Bool { !writers.isEmpty }
+
+    /// Whether a node has been unable to use the location for some seconds, as when it is full.
+    package var isUnavailable: Bool { trouble?.kind == .unavailable }
+
+    /// Makes room in ``pending``. Removals stay, because their objects may be gone already.
+    mutating func dropRequests() {
+        pending = Array(pending.filter(\.request.freesObjects).prefix(Self.pendingLimit / 2))
+    }
 
     /// Whether the text has 1 to 64 letters, digits, dots, dashes and underscores.
     package static func isName(_ text: String) -> Bool {
@@ -66,8 +80,21 @@ package struct ArchiveSummary: Hashable, Sendable {
     package var backupCount = 0
     /// Of all listed objects, as the location stores them.
     package var byteCount = 0
+    /// A clause about the object that was last found to be missing or unreadable. Nil if there is
+    /// none, or if a backup on request or by a schedule has followed.
+    package var damage: String?
+    /// A clause that says why the leader keeps failing to check, merge or delete objects.
+    package var maintenanceError: String?
+
+    /// Of each clause. The name of an object alone can have 230 bytes.
+    package static let textByteLimit = 2_048
 
     package init() {}
+
+    /// Cuts a clause, which may quote a server, to at most ``textByteLimit`` bytes.
+    package static func shortened(_ clause: String) -> String {
+        String(clause.unicodeScalars.prefix(textByteLimit / 4))
+    }
 }
 
 /// Why the archive does not go on.
@@ -99,6 +126,17 @@ package enum ArchiveRequest: Hashable, Sendable {
     case addPoint(RestorePoint)
     case removePoint(String)
     case removeBackup(JobID)
+    /// Retention has given up the times that begin with this backup, and perhaps the backup itself.
+    /// Usually only the next manifest says that, but a full location takes no manifest.
+    case expire(JobID, keepsBackup: Bool)
+
+    /// Whether objects may be deleted for it before a manifest has it.
+    var freesObjects: Bool {
+        switch self {
+        case .removeBackup, .expire: true
+        case .tenures, .restart, .addPoint, .removePoint: false
+        }
+    }
 }
 
 /// A request with the index of its entry.
@@ -125,6 +163,8 @@ public struct ArchiveChange: Hashable, Sendable {
         case removeSchedule(String)
         /// Turns the archive off. The next leader with a location goes on with what it finds there.
         case reset
+        /// Ends the finding about this subject.
+        case dismiss(subject: String)
     }
 
     package let step: Step
@@ -141,9 +181,11 @@ public struct ArchiveChange: Hashable, Sendable {
         case .request(.addPoint): "add_restore_point"
         case .request(.removePoint): "remove_restore_point"
         case .request(.removeBackup): "remove_backup"
+        case .request(.expire): "expire_backup"
         case .putSchedule: "put_backup_schedule"
         case .removeSchedule: "remove_backup_schedule"
         case .reset: "reset_archive"
+        case .dismiss: "dismiss_problem"
         }
     }
 }

@@ -26,11 +26,15 @@ extension ClusterState {
             }
             archive.schedules[schedule.id] = schedule
         case .removeSchedule(let name): archive.schedules[name] = nil
+        case .dismiss(let subject):
+            guard !archive.dismissed.contains(subject) else { return .unchanged }
+            archive.dismissed =
+                archive.dismissed.suffix(ArchiveState.dismissedLimit - 1) + [subject]
         case .reset:
             archive.writers = []
             archive.adoptsLocation = true
             archive.trouble = nil
-            archive.pending = []
+            archive.dropRequests()
             archive.summary.positions = OrderedTable()
         }
         // `If-Match` names this revision for a schedule.
@@ -40,7 +44,7 @@ extension ClusterState {
 
     private func refusal(of step: ArchiveChange.Step) -> ClusterError? {
         switch step {
-        case .claim, .report, .removeSchedule, .reset: return nil
+        case .claim, .report, .removeSchedule, .reset, .dismiss: return nil
         case .record(let summary, _, let writer):
             let isNext =
                 archive.writers.last == writer && summary.manifest > archive.summary.manifest
@@ -48,7 +52,7 @@ extension ClusterState {
         case .request(let request):
             guard archive.isOn else { return .archiveIsOff }
             guard archive.pending.count < ArchiveState.pendingLimit else { return .overloaded }
-            guard case .removeBackup = request else { return nil }
+            guard request.freesObjects else { return nil }
             return archiveJobs.first { $0.order.reading != nil }.map { .conflictingJob($0.id) }
         case .putSchedule(let schedule):
             let isFull =
@@ -80,7 +84,7 @@ extension ClusterState {
         }
         guard !changed.isEmpty else { return }
         guard archive.pending.count < ArchiveState.pendingLimit else {
-            archive.pending = []
+            archive.dropRequests()
             return restartTenures(index)
         }
         archive.pending.append(PendingRequest(.tenures(tenures(of: changed)), at: index))
@@ -92,7 +96,7 @@ extension ClusterState {
     /// half at their cuts. The leader cannot be relied on to notice: if the location is slow, it
     /// writes no manifest while the setting is off.
     mutating func noteResumption(_ index: Revision) {
-        if archive.pending.count >= ArchiveState.pendingLimit { archive.pending = [] }
+        if archive.pending.count >= ArchiveState.pendingLimit { archive.dropRequests() }
         restartTenures(index)
     }
 

@@ -68,7 +68,7 @@ extension ClusterState {
             let outcome = make(change, at: index)
             note(origin, outcome, index)
             return outcome
-        case .audit(let records): return audit.apply(records, index)
+        case .audit(let records): return addToAudit(records, index)
         case .admitNode(let admission): return admit(admission, index)
         case .withdrawNode(let id, let nonce): return withdraw(id, nonce, index)
         case .arriveNode(let id, let nonce): return arrive(id, nonce)

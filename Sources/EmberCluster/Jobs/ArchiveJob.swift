@@ -5,7 +5,7 @@
 public struct ArchiveOrder: Hashable, Sendable {
     package enum Action: Hashable, Sendable {
         case backup(BackupOrder)
-        /// Reads every byte of a backup.
+        /// Reads every byte of a backup, or replays a moment.
         case verify(ArchiveReading)
         case restore(RestoreOrder)
     }
@@ -24,6 +24,16 @@ public struct ArchiveOrder: Hashable, Sendable {
     }
 
     package var backup: BackupOrder? { if case .backup(let order) = action { order } else { nil } }
+
+    /// The backup of which a verification reads every byte. The replay of a moment does not count,
+    /// because it skips the slots that have moved or have begun empty since the backup.
+    package var verifiedBackup: JobID? {
+        guard case .verify(let reading) = action, reading.cuts.isEmpty else { return nil }
+        return reading.backup
+    }
+
+    /// The slots of this cluster that the job works on.
+    package var slots: SlotSet { restore?.slots ?? .all }
 
     package var restore: RestoreOrder? {
         if case .restore(let order) = action { order } else { nil }
@@ -81,7 +91,13 @@ package struct RestoreOrder: Hashable, Sendable {
     package var pattern: [UInt8]?
     /// The one database that is read or written. Nil for all, and between two sharded clusters.
     package var database: Database?
+    /// Only the keys of these slots are read and written.
+    package var slots = SlotSet.all
+    /// Whether each shard is cut where its own data ends, so that the shards differ in age.
+    package var isPerShard = false
     package var onConflict = Conflict.refuse
+    /// Whether an empty cache takes the keys although it is known that they do not all fit.
+    package var allowsEviction = false
     package var takesUsers = false
     package var takesFunctions = false
     package var takesSettings = false
@@ -238,6 +254,7 @@ extension ArchiveOrder: JobOrder {
             ("action", name), ("backup", reading?.backup),
             ("at_ms", reading.flatMap { $0.cuts.isEmpty ? nil : $0.time }),
             ("on_conflict", restore?.onConflict), ("database", restore?.database),
+            ("slot_count", slots == .all ? nil : slots.count),
             (
                 "pattern",
                 restore?.pattern.map { String(decoding: $0, as: UTF8.self).debugDescription }
@@ -248,7 +265,7 @@ extension ArchiveOrder: JobOrder {
     /// An equal job does not stand for this one: a backup must have the writes before its request.
     package func refusal(in state: ClusterState) -> ClusterError? {
         guard state.archive.isOn else { return .archiveIsOff }
-        if let slot = state.slots.unassigned.ranges.first?.start,
+        if let slot = state.slots.unassigned.intersection(slots).ranges.first?.start,
             backup?.allowsUnassigned != true || state.slots.assignedCount == 0
         {
             return .slotUnassigned(slot)
@@ -269,6 +286,7 @@ extension ArchiveOrder: JobOrder {
 
     package func didStart(_ id: JobID, in state: inout ClusterState) {
         var record = ArchiveJobRecord(of: id)
+        record.pending = slots
         record.manifest = state.archive.summary.manifest
         state.jobRecords.archiveJobs[id] = record
         state.jobs.update(id) { $0.phase = backup == nil ? "verifying" : "copying" }
@@ -278,7 +296,7 @@ extension ArchiveOrder: JobOrder {
 
     /// The slots of the shard are restored again.
     package func didLoseWrites(_ id: JobID, of shard: ShardID, in state: inout ClusterState) {
-        let owned = state.slots.slots(of: shard)
+        let owned = state.slots.slots(of: shard).intersection(slots)
         state.jobRecords.archiveJobs.update(id) {
             if $0.isWriting { $0.pending = $0.pending.union(owned) }
         }
@@ -287,6 +305,11 @@ extension ArchiveOrder: JobOrder {
     /// The location has the parts of a backup that has succeeded.
     package func didEnd(in state: inout ClusterState) {
         let jobs = state.jobs
+        if let restore,
+            jobs.contains(where: { $0.status == .succeeded && $0.kind == .archive(self) })
+        {
+            state.archive.noteUndoneFlushes(by: restore)
+        }
         state.jobRecords.archiveJobs.updateAll {
             if jobs[$0.id]?.status != .running { $0.parts = [] }
         }
@@ -319,7 +342,7 @@ extension ArchiveJobStep: JobUpdate {
         case .beginWriting where job.order.restore != nil && !record.isWriting:
             guard record.pending.isEmpty else { return .unchanged }
             record.isWriting = true
-            record.pending = .all
+            record.pending = job.order.slots
             record.counts = ArchiveCounts()
             _ = state.set(\.phase, of: id, to: "writing", index)
         case .written(let slots, let counts, let history) where record.isWriting && leads(history):

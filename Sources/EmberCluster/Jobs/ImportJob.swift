@@ -83,6 +83,8 @@ public struct ImportUpload: Hashable, Sendable {
     public let keyCount: Int
     /// Only the keys of these slots are taken.
     public let slots: SlotSet
+    /// Whether a key that the cluster has already stays as it is. Otherwise it is overwritten.
+    public let keepsExisting: Bool
 
     /// Bytes in a name.
     public static let nameByteLimit = 128
@@ -90,11 +92,15 @@ public struct ImportUpload: Hashable, Sendable {
     public static let countLimit = 1 << 50
 
     /// Checks nothing. The job fails if the files do not match the counts.
-    public init(name: String, byteCount: Int, keyCount: Int, slots: SlotSet = .all) {
+    public init(
+        name: String, byteCount: Int, keyCount: Int, slots: SlotSet = .all,
+        keepsExisting: Bool = false
+    ) {
         self.name = name
         self.byteCount = byteCount
         self.keyCount = keyCount
         self.slots = slots
+        self.keepsExisting = keepsExisting
     }
 }
 

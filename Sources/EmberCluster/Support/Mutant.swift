@@ -267,6 +267,10 @@ public enum Mutant: String, CaseIterable, Sendable {
     case keyLogNotKept = "D28-key-log-not-kept"
     case windowPrunedEarly = "D28-window-pruned-early"
     case writesAwaitArchive = "D28-writes-await-archive"
+    case lostShardForgotten = "D28-lost-shard-forgotten"
+    case scrubberTrustsListing = "D33-scrubber-trusts-listing"
+    case damagedTimesStay = "D33-damaged-times-stay"
+    case mergedObjectRemoved = "D33-merged-object-removed"
 
     /// Whether this run is to have this bug.
     @inlinable

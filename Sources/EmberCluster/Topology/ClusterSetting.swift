@@ -26,6 +26,8 @@ package struct ClusterSetting: Sendable {
     package let tag: UInt8
     /// In JSON and in the audit.
     package let name: String
+    /// The lowest role that may change it. There is no default, so that each new row must decide.
+    package let role: AccessRole
     /// In `CONFIG GET`; nil if Redis has no such parameter.
     package let redisName: StaticString?
     /// The lowest level of a cluster that has the setting.
@@ -40,12 +42,14 @@ package struct ClusterSetting: Sendable {
     package static let byTag = all.sorted { $0.tag < $1.tag }
 
     init(
-        _ tag: UInt8, _ name: String, _ field: Field, redis redisName: StaticString? = nil,
+        _ tag: UInt8, _ name: String, _ field: Field, role: AccessRole,
+        redis redisName: StaticString? = nil,
         level: FeatureLevel = .oldest, isRestored: Bool = true, isResettable: Bool = true
     ) {
         self.tag = tag
         self.name = name
         self.field = field
+        self.role = role
         self.redisName = redisName
         self.level = level
         self.isRestored = isRestored
@@ -165,6 +169,13 @@ public struct SettingsChange: Hashable, Sendable {
 
     /// The lowest level of a cluster that has all settings that it names.
     var level: FeatureLevel { assignments.map(\.setting.level).max() ?? .oldest }
+
+    /// The lowest role that may change all settings and parameters that it names.
+    package var requiredRole: AccessRole {
+        // These two can make a cache evict all its keys.
+        let evicts = parameters.keys.contains { $0 == "maxmemory" || $0 == "maxmemory-policy" }
+        return evicts ? .admin : assignments.map(\.setting.role).max() ?? .operator
+    }
 
     /// The settings after the change. Their revision stays.
     public func changed(_ settings: ClusterSettings) -> ClusterSettings {

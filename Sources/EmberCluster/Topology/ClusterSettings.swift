@@ -50,6 +50,9 @@ public struct ClusterSettings: Hashable, Sendable {
     /// How far back any moment can be restored. Default 7 days. Higher: the location keeps as many
     /// more effects, and one backup for each day.
     public var archiveWindow = Duration.seconds(7 * 86_400)
+    /// Between two segments of a shard that takes writes. Default 1 s. Higher: fewer requests to
+    /// the location, and the loss of a whole shard loses the writes of as much more time.
+    public var archiveInterval = ClusterSettings.defaultArchiveInterval
     /// Parameters of Redis' `CONFIG SET` that hold for every node, by name. The log does not know
     /// their meaning: a node checks them before it proposes them.
     public var parameters: [String: String] = [:]
@@ -60,6 +63,8 @@ public struct ClusterSettings: Hashable, Sendable {
     public static let leaseLengthRange: ClosedRange<Int64> = 200...120_000
     /// It outlasts an election, so the loss of the leader alone refuses no write.
     public static let defaultLeaseLength = Duration.milliseconds(1_500)
+    /// The pace at which the archive also does its other work.
+    package static let defaultArchiveInterval = Duration.seconds(1)
     /// Redis has about 190 parameters, and only some of them can change here.
     public static let parameterLimit = 256
     /// For the name and for the value of a parameter, in bytes of UTF-8.
@@ -67,6 +72,11 @@ public struct ClusterSettings: Hashable, Sendable {
 
     /// The defaults of a new cluster.
     public init() {}
+
+    /// ``archiveInterval`` if it is above the default, so that primaries defer their segments.
+    package var longArchiveInterval: Duration? {
+        archiveInterval > Self.defaultArchiveInterval ? archiveInterval : nil
+    }
 
     /// Whether a primary must have a replica in sync before it takes a write.
     public var requiresReplicas: Bool { durability == .sync && withoutReplicas == .refuse }
@@ -76,34 +86,46 @@ extension ClusterSetting {
     /// In the order in which the API and the audit show them. A new row takes the next tag, and a
     /// level that no release has yet. Its default is the behaviour of older versions.
     package static let all = [
-        ClusterSetting(1, "durability", .choice(\.durability)),
-        ClusterSetting(2, "sync_without_replicas", .choice(\.withoutReplicas)),
-        ClusterSetting(3, "automatic_failover", .flag(\.failsOver)),
+        ClusterSetting(1, "durability", .choice(\.durability), role: .operator),
+        ClusterSetting(2, "sync_without_replicas", .choice(\.withoutReplicas), role: .operator),
+        ClusterSetting(3, "automatic_failover", .flag(\.failsOver), role: .operator),
         // Replicas report ten times a second, and lag by that much without any fault.
-        ClusterSetting(6, "max_lag_ms", .milliseconds(\.lagMax, 1_000...3_600_000)),
+        ClusterSetting(
+            6, "max_lag_ms", .milliseconds(\.lagMax, 1_000...3_600_000), role: .operator),
         // Its length belongs to the network of a cluster, not to its data.
         ClusterSetting(
             8, "lease_ms", .milliseconds(\.leaseLength, ClusterSettings.leaseLengthRange),
+            role: .operator,
             redis: "cluster-node-timeout", isRestored: false),
         ClusterSetting(
-            4, "replica_migration", .flag(\.migratesReplicas),
+            4, "replica_migration", .flag(\.migratesReplicas), role: .operator,
             redis: "cluster-allow-replica-migration"),
         // With 0, two shards would pass the only replica to and fro.
         ClusterSetting(
             5, "replica_migration_barrier", .number(\.replicaMigrationBarrier, 1...255),
+            role: .operator,
             redis: "cluster-migration-barrier"),
-        // These two belong to the location of a cluster, not to its data.
+        // The archive is the remedy for an operator's mistakes, so only an admin changes it, and
+        // never by omission. Its settings belong to the location of a cluster, not to its data.
         ClusterSetting(
-            9, "continuous_archive", .flag(\.archivesContinuously), isRestored: false),
-        ClusterSetting(
-            10, "archive_window_ms", .milliseconds(\.archiveWindow, 1_000...35 * 86_400_000),
-            isRestored: false),
-        // A restore goes into a cluster of either keyspace.
-        ClusterSetting(
-            11, "keyspace", .choice(\.keyspace), isRestored: false,
+            9, "continuous_archive", .flag(\.archivesContinuously), role: .admin, isRestored: false,
             isResettable: false),
         ClusterSetting(
-            12, "databases", .number(\.databaseCount, 1...1_024), isRestored: false,
+            10, "archive_window_ms", .milliseconds(\.archiveWindow, 1_000...35 * 86_400_000),
+            role: .admin,
+            isRestored: false, isResettable: false),
+        // A segment ends with a mark, and marks of every millisecond would outrun the clock. The
+        // upper end is half of the delay at which the alert `ArchiveBehind` fires.
+        ClusterSetting(
+            13, "archive_interval_ms", .milliseconds(\.archiveInterval, 2...300_000), role: .admin,
+            isRestored: false, isResettable: false),
+        // A restore goes into a cluster of either keyspace.
+        ClusterSetting(
+            11, "keyspace", .choice(\.keyspace), role: .operator, isRestored: false,
+            isResettable: false),
+        ClusterSetting(
+            12, "databases", .number(\.databaseCount, 1...1_024), role: .operator,
+            isRestored: false,
             isResettable: false),
     ]
 }

@@ -6,16 +6,20 @@ import Synchronization
 /// These are refusals, and changes that are no entry of the log. Like refusals are counted in one
 /// record, so a flood of them takes no more room than a few.
 package final class AuditBuffer: Sendable {
-    /// Lets ``reportLimit`` records a second through to the observer.
+    /// Lets ``reportLimit`` records through in each period.
     private struct ReportQuota {
-        /// The second of the latest record.
-        private var second: Int64 = 0
-        /// How many records came in that second.
+        /// In milliseconds.
+        private let length: Int64
+        /// The period of the latest record.
+        private var period: Int64 = 0
+        /// How many records came in that period.
         private var count = 0
 
+        init(per length: Duration = .seconds(1)) { self.length = length.wholeMilliseconds }
+
         mutating func admits(_ record: AuditRecord) -> Bool {
-            if record.time / 1_000 != second {
-                second = record.time / 1_000
+            if record.time / length != period {
+                period = record.time / length
                 count = 0
             }
             count += 1
@@ -68,14 +72,34 @@ package final class AuditBuffer: Sendable {
         var ofUsers = Refusals()
         var ofAnonymous = Refusals()
         var flushQuota = ReportQuota()
+        var eventQuota = ReportQuota(per: .seconds(60))
         var observer: (@Sendable (AuditRecord) -> Void)?
+
+        /// - Returns: Whether the observer gets the change.
+        mutating func add(change: AuditRecord) -> Bool {
+            var record = change
+            if change.flush != nil { record.flush?.isAnnounced = eventQuota.admits(change) }
+            changes.append(record)
+            if let position = changes.surplus(over: AuditRecord.batchLimit).first {
+                changes.remove(
+                    at: changes[position].flush == nil ? position : leastFlush ?? position)
+            }
+            return change.flush == nil || flushQuota.admits(change)
+        }
+
+        /// The position of the smallest flush that is no event. It goes in place of the oldest one,
+        /// because the first flush of a loop has removed the keys that matter.
+        private var leastFlush: Int? {
+            changes.indices.filter { changes[$0].flush?.isAnnounced == false }
+                .min { changes[$0].flush?.keyCount ?? 0 < changes[$1].flush?.keyCount ?? 0 }
+        }
     }
 
     /// Different refusals of users in one batch, and as many of anonymous clients. For each of the
     /// two, one more record counts all others.
     package static let refusalLimit = 32
     /// Refusals of users that the observer gets in a second, as many of anonymous clients, and as
-    /// many flushes of keys.
+    /// many flushes of keys. As many flushes in a minute are events.
     package static let reportLimit = 10
     /// Stands for a name that no user has.
     package static let unknownUser = "(unknown)"
@@ -95,15 +119,10 @@ package final class AuditBuffer: Sendable {
         }
     }
 
-    func add(_ record: AuditRecord, isFlush: Bool = false) {
+    func add(_ record: AuditRecord) {
         let observer = state.withLock { state -> (@Sendable (AuditRecord) -> Void)? in
             switch record.kind {
-            case .change:
-                state.changes.append(record)
-                if let position = state.changes.surplus(over: AuditRecord.batchLimit).first {
-                    state.changes.remove(at: position)
-                }
-                return !isFlush || state.flushQuota.admits(record) ? state.observer : nil
+            case .change: return state.add(change: record) ? state.observer : nil
             case .refusal:
                 let isAnonymous = record.user.isEmpty || record.user == Self.unknownUser
                 let isReported =

@@ -63,7 +63,7 @@ extension ClusterService {
     }
 
     /// Gives the defaults to the settings that are not named, and removes such parameters. The
-    /// length of leases, the keyspace and the number of databases stay.
+    /// length of leases, the keyspace, the number of databases and the archive's settings stay.
     package func replaceSettings(
         with given: SettingsChange
     ) async throws(ClusterError) -> PlannedChange<Void> {
@@ -74,7 +74,10 @@ extension ClusterService {
             guard setting.isResettable else { continue }
             wanted[setting] = wanted[setting] ?? defaults[setting]
         }
-        // Some parameters need an admin. An operator may send them back as they are.
+        // Some settings and parameters need an admin. An operator may send them back as they are.
+        for setting in ClusterSetting.all where setting.role > .operator {
+            if wanted[setting] == present[setting] { wanted[setting] = nil }
+        }
         let named = wanted.parameters
         wanted.parameters = named.filter { present.parameters[$0.key] != $0.value }
         for name in present.parameters.keys.sorted() where !named.keys.contains(name) {
@@ -128,6 +131,9 @@ extension ClusterService {
         _ change: SettingsChange, in view: ClusterView
     ) async throws(ClusterError) -> ChangePlan {
         let command = ClusterCommand.configure(change)
+        // A dry run must not show a change that the caller may not make.
+        let settings = view.state.settings
+        if change.changed(settings) != settings { try authorize(change.requiredRole) }
         var plan = try Self.plan(command, as: .configure(view.state.id), in: view)
         var memory: [NodeID: NodeMemory] = [:]
         let names = NodeMemory.Limit.parameters
@@ -136,12 +142,6 @@ extension ClusterService {
             memory = await self.memory(of: shards.compactMap(\.primary), in: view)
             let silent = shards.filter { $0.primary.flatMap { memory[$0] } == nil }.map(\.id)
             if !silent.isEmpty { plan.warnings.append(.memoryUnknown(silent)) }
-        }
-        let settings = view.state.settings
-        if view.state.archive.isOn, change.changed(settings).archiveWindow < settings.archiveWindow
-        {
-            plan.warnings.append(
-                .harm("times and restore points before the shorter window are dropped for good"))
         }
         plan.addHarm(of: .apply(command), in: view, memory: memory)
         return plan

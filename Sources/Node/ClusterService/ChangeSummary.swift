@@ -76,7 +76,8 @@ extension ChangeSummary {
         case .request(.addPoint(let point)):
             self.init(name, of: "point:\(point.id)", list(("at_ms", point.time)))
         case .request(.removePoint(let point)): self.init(name, of: "point:\(point)")
-        case .request(.removeBackup(let id)): self.init(name, of: "backup:\(id)")
+        case .request(.removeBackup(let id)), .request(.expire(let id, _)):
+            self.init(name, of: "backup:\(id)")
         case .putSchedule(let schedule):
             let fields = list(
                 ("keep_count", schedule.keepCount),
@@ -84,6 +85,7 @@ extension ChangeSummary {
                 ("cron", schedule.cron.debugDescription))
             self.init(name, of: "schedule:\(schedule.id)", fields)
         case .removeSchedule(let schedule): self.init(name, of: "schedule:\(schedule)")
+        case .dismiss(let subject): self.init(name, of: subject)
         case .request(.tenures), .request(.restart), .claim, .record, .report, .reset:
             self.init(name, of: cluster)
         }

@@ -36,7 +36,9 @@ extension ClusterService {
         var detail = "shard=\(shard.short) keys=\(keyCount)"
         if let database { detail += " database=\(database)" }
         let summary = ChangeSummary("flush_keys", of: "shard:\(shard)", detail)
-        audit.add(record(.change, of: caller, summary, at: markTime), isFlush: true)
+        var record = record(.change, of: caller, summary, at: markTime)
+        record.flush = KeyFlush(of: shard, at: record.time, keyCount: keyCount, in: database)
+        audit.add(record)
     }
 
     func record(

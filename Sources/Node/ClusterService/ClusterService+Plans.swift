@@ -87,8 +87,8 @@ package struct ChangePlan: Hashable, Sendable {
         case sourceHasModules
         /// This job runs already, and takes the rest of the upload.
         case continuesUpload(JobID)
-        /// This job has not finished the same upload, and so many keys are there.
-        case repeatsUpload(JobID, keyCount: UInt64)
+        /// This job has not finished the same restore, and so many keys are there.
+        case repeatsRestore(JobID, keyCount: UInt64)
         /// The slots of an upload have so many keys.
         case overwritesKeys(count: UInt64)
         case lacksMemory(MemoryShortage)

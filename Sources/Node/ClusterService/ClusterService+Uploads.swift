@@ -107,21 +107,23 @@ extension ChangePlan {
         _ count: UInt64, beside upload: ImportUpload, merges: Bool, _ state: ClusterState
     ) {
         guard count > 0 else { return }
-        if merges { return warnings.append(.overwritesKeys(count: count)) }
+        guard !merges else {
+            if !upload.keepsExisting { warnings.append(.overwritesKeys(count: count)) }
+            return
+        }
         if let job = state.unfinishedUpload, let order = job.importOrder, order.upload == upload,
             !order.merges, count <= upload.keyCount
         {
-            return warnings.append(.repeatsUpload(job.id, keyCount: count))
+            return warnings.append(.repeatsRestore(job.id, keyCount: count))
         }
-        let subject = upload.slots.count == HashSlot.count ? "the cluster has" : "these slots have"
-        var message =
-            "\(subject) \(count) keys already; remove them, or let keys of the same name be "
-            + "overwritten (merge)"
+        var note: String?
         // A job that has all bytes ends without its client.
         if let job = state.lastImport, job.status == .succeeded, job.importOrder?.upload == upload {
-            message = "operation \(job.id) has finished this upload, and " + message
+            note = "operation \(job.id) has finished this upload"
         }
-        blockers.append(.blocked(by: .holdsKeys, of: "cluster:\(state.id)", message: message))
+        let advice =
+            "set merge and upload.keep_existing, which says what becomes of keys of the same name"
+        blockers.append(state.refusal(ofKeys: count, in: upload.slots, advice: advice, note: note))
     }
 }
 

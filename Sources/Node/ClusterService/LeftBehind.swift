@@ -47,6 +47,15 @@ extension ClusterService {
             try Self.planAssignment(assignments, leaving: left, in: view)
         } commit: { () throws(ClusterError) in
             try await assign(assignments)
+            // The shard may have been removed already, and then no node is left with the keys.
+            let generations = view.state.generations
+            let orphans = assignments.flatMap(\.slots.slots).filter {
+                generations[$0] != 0 && generations.holder(of: $0) == nil
+            }
+            let emptied = SlotSet(left.flatMap(\.slots.ranges) + orphans.map { SlotRange($0) })
+            if !emptied.isEmpty, view.state.archive.isOn {
+                recordChange(ChangeSummary(emptying: emptied, of: view.state.id))
+            }
             return SlotReport(shards: assignments.map(\.shard), leftBehind: left)
         }
     }

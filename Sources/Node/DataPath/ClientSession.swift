@@ -324,6 +324,8 @@ package protocol CommandThread {
     var tracker: Tracker { get }
     /// See ``KeyspaceCall/flushReport``.
     var flushReport: Unmanaged<FlushReport>? { get }
+    /// Nil if this thread never has any.
+    var commitActions: CommitActions? { get }
     /// This thread, if its table has the commands that run scripts.
     var scriptThread: (any ScriptThread)? { get }
 
@@ -368,6 +370,8 @@ extension CommandThread {
     package var tracker: Tracker { Tracker() }
 
     package var flushReport: Unmanaged<FlushReport>? { nil }
+
+    package var commitActions: CommitActions? { nil }
 
     package var scriptThread: (any ScriptThread)? { nil }
 

@@ -85,6 +85,7 @@ struct TransactionRun {
             failure.dropFirst().withUnsafeBytes { reply.raw($0) }
         } else {
             savepoint?.commit(in: unit)
+            thread.commitActions?.run()
         }
         return true
     }
@@ -163,6 +164,7 @@ struct TransactionRun {
         selecting database: Database?, since start: Int, _ reply: inout ReplyWriter
     ) {
         savepoint?.undo(in: unit)
+        thread.commitActions?.discard()
         thread.scriptThread?.scriptRunner.discardMessages()
         if let database { thread.select(database) }
         gaps = []

@@ -174,7 +174,8 @@ package struct AssignmentDispatcher: Sendable {
         if state.archivesStreams, let shard = view.selfNode?.shard {
             let end = state.archive.summary.positions[shard]
             next = StreamAssignment(
-                archived: end.map { HistoryPosition(history: $0.history, offset: $0.offset) })
+                archived: end.map { HistoryPosition(history: $0.history, offset: $0.offset) },
+                segmentInterval: state.settings.archiveInterval)
         }
         guard stream.map({ $0 != next }) ?? (next != nil || ports.foundKeys?.keepsStream == true)
         else { return }

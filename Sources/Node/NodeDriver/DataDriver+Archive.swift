@@ -18,8 +18,8 @@ extension DataDriver {
         case .markPoint(let token, let reply): reply(markPoint(token, at: now))
 
         case .secure(let history, let reply): secure(history, at: now, reply: reply)
-        case .write(let keys, let replacing, let history, let reply):
-            write(.init(keys: keys, isReplacing: replacing, history: history, reply: reply))
+        case .write(let keys, let rules, let history, let reply):
+            write(.init(keys: keys, rules: rules, history: history, reply: reply))
         }
     }
 }

@@ -17,8 +17,7 @@ package enum ArchiveTask: Sendable {
     case pauseWrites(UInt64, Duration, Reply<Bool>)
     case markPoint(UInt64, Reply<StreamCut?>)
     case secure(History, Reply<Bool>)
-    case write(
-        [ImportedKey], replacing: Bool, History, Reply<Result<WrittenKeys, ArchiveError>>)
+    case write([ImportedKey], WriteRules, History, Reply<Result<WrittenKeys, ArchiveError>>)
 
     /// Answers as a node that is no primary.
     package func dismiss() {
@@ -72,9 +71,9 @@ package struct DriverStream: PrimaryStream {
     package func secure(_ history: History) async -> Bool { await ask { .secure(history, $0) } }
 
     package func write(
-        _ keys: [ImportedKey], replacing: Bool, in history: History
+        _ keys: [ImportedKey], by rules: WriteRules, in history: History
     ) async throws(ArchiveError) -> WrittenKeys {
-        try await ask { .write(keys, replacing: replacing, history, $0) }.get()
+        try await ask { .write(keys, rules, history, $0) }.get()
     }
 
     private func ask<Value: Sendable>(

@@ -3,6 +3,9 @@ public enum ArchiveStateName: String, Hashable, Sendable, CaseIterable {
     /// The cluster has no location.
     case off
     case ok
+    /// The location is usable, but an object is damaged, the window does not reach the present, or
+    /// objects cannot be checked, merged or deleted.
+    case degraded
     /// A node cannot use the location now.
     case unavailable
     /// The location has other manifests than the cluster knows.
@@ -62,6 +65,8 @@ public struct FlushDocument: Codable, Hashable, Sendable {
     public var at: String
     /// The shard that was flushed.
     public var shard_id: String
+    /// Whether a restore has undone it. A cluster knows that only of its own latest flushes.
+    public var is_undone = false
 
     package init(at: String, shard_id: String) {
         self.at = at

@@ -15,7 +15,8 @@ public struct KeyRestoreRequestDocument: Codable, Hashable, Sendable {
 
     /// The keys of this backup.
     public var backup_id: String?
-    /// The keys at this time, in RFC 3339; `latest` is the end of the window.
+    /// The keys at this time, in RFC 3339; `latest` is the end of the window, and
+    /// `latest-per-shard` takes each shard as far as its own data goes.
     public var at: String?
     /// The keys at the restore point of this name.
     public var point: String?
@@ -29,8 +30,15 @@ public struct KeyRestoreRequestDocument: Codable, Hashable, Sendable {
     public var database: Int?
     /// A ``Conflict``. By default `refuse`.
     public var on_conflict: String?
-    /// Each a ``Part``. By default none.
+    /// Lets an empty cache evict the keys that do not fit. By default that blocks the restore.
+    public var allow_eviction: Bool?
+    /// Only the keys of these slots. By default all.
+    public var slots: [SlotRangeInput]?
+    /// Each a ``Part`` that is restored. By default all are if the whole of another cluster is
+    /// restored into an empty one, and none otherwise.
     public var with: [String]?
+    /// Each a ``Part`` that is left out, whatever the default is.
+    public var skip: [String]?
 
     /// Nil stands for the default.
     public init(
@@ -45,6 +53,39 @@ public struct KeyRestoreRequestDocument: Codable, Hashable, Sendable {
         self.pattern = pattern
         self.on_conflict = on_conflict
         self.with = with
+    }
+}
+
+/// The body of `POST /v1/archive/verify`. It has exactly one of `at` and `point`.
+public struct VerificationRequestDocument: Codable, Hashable, Sendable {
+    /// As in ``KeyRestoreRequestDocument/at``.
+    public var at: String?
+    /// The name of a restore point.
+    public var point: String?
+    /// The cluster that has written the archive. By default this one.
+    public var cluster_id: String?
+
+    /// Nil stands for the default.
+    public init(at: String? = nil, point: String? = nil, cluster_id: String? = nil) {
+        self.at = at
+        self.point = point
+        self.cluster_id = cluster_id
+    }
+}
+
+/// The time of the keys that one shard of the archive brings to a restore.
+public struct RestoredShardDocument: Codable, Hashable, Sendable {
+    /// In the cluster that has written the archive.
+    public var shard_id: String
+    /// The slots that it had then.
+    public var slots: [SlotRangeDocument]
+    /// In RFC 3339.
+    public var at: String
+
+    package init(shard_id: String, slots: [SlotRangeDocument], at: String) {
+        self.shard_id = shard_id
+        self.slots = slots
+        self.at = at
     }
 }
 
@@ -70,6 +111,10 @@ public struct RestorePreviewDocument: Codable, Hashable, Sendable {
     public var keys_expired = 0
     /// Of the names and values of ``keys``.
     public var byte_count = 0
+    /// Each a ``KeyRestoreRequestDocument/Part`` that is restored. Missing if there is none.
+    public var with: [String]?
+    /// For `latest-per-shard`: the time of each shard, the oldest first.
+    public var shards: [RestoredShardDocument]?
 
     package init(at: String, backup_id: String, is_complete: Bool, slots_counted: Int) {
         self.at = at
@@ -85,7 +130,7 @@ public struct ArchiveOperationDocument: Codable, Hashable, Sendable {
     public var backup_id: String
     /// The cluster that has written it. Missing for a backup.
     public var source_cluster_id: String?
-    /// For a restore: its moment.
+    /// The moment that is restored or replayed.
     public var at: String?
     /// For a backup: a ``BackupDocument/Origin``.
     public var origin: String?
@@ -95,6 +140,8 @@ public struct ArchiveOperationDocument: Codable, Hashable, Sendable {
     public var on_conflict: String?
     /// Slots that the present phase has not finished. It can rise after a failover.
     public var slots_left: Int
+    /// For a restore of only some slots: their number.
+    public var slot_count: Int?
     /// Keys that were saved or verified. For a restore, those that match its pattern.
     public var keys = 0
     /// For a backup, as the location stores it. Otherwise of the names and values of the keys.
@@ -116,7 +163,10 @@ public struct ArchiveOperationDocument: Codable, Hashable, Sendable {
 
 extension ArchiveOperationDocument: OperationDetails {
     /// Of the slots, in the present phase.
-    package var percent: Double { Double((16_384 - slots_left) * 1_000 / 16_384) / 10 }
+    package var percent: Double {
+        let total = max(slot_count ?? 16_384, 1)
+        return Double((total - slots_left) * 1_000 / total) / 10
+    }
 
     package var picture: [String] {
         let changes =

@@ -19,6 +19,8 @@ public enum EventType: String, Hashable, Sendable, CaseIterable {
     case hostChanged = "host_changed"
     case leavingChanged = "leaving_changed"
     case specChanged = "spec_changed"
+    /// A `FLUSHALL` or `FLUSHDB` has removed keys of a shard.
+    case keysFlushed = "keys_flushed"
 }
 
 /// One change that the node which answers has seen.

@@ -79,6 +79,8 @@ public struct UploadDocument: Codable, Hashable, Sendable {
     /// For each of the 16,384 slots, the memory that its keys need. Left out: equal shares of
     /// `byte_count`.
     public var slot_byte_counts: [UInt64]?
+    /// A key that the cluster has already stays as it is. Left out: it is overwritten.
+    public var keep_existing: Bool?
 
     /// Bytes in the body of one request.
     public static let pieceByteLimit = 2 << 20

@@ -239,6 +239,7 @@ public struct PlanStepDocument: Codable, Hashable, Sendable {
         case cutOver = "cut_over"
         case closeSlot = "close_slot"
         case acknowledgeFailover = "acknowledge_failover"
+        case dismissProblem = "dismiss_problem"
         case transferLeadership = "transfer_leadership"
         case withdrawJoin = "withdraw_join"
         case removeSetAside = "remove_set_aside"

@@ -14,6 +14,8 @@ final class ArchiveWatch: Sendable {
     private struct State {
         var keyProblem: String?
         var trouble: ArchiveTrouble?
+        var damage: String?
+        var maintenanceError: String?
         /// The message of a lasting trouble may change often.
         var changes = Recurrence()
     }
@@ -36,6 +38,7 @@ final class ArchiveWatch: Sendable {
             try await Task.sleep(for: .seconds(1))
             reloadKeys(isRequested: false)
             report(service.view.state.archive.trouble, at: service.now())
+            report(service.view.state.archive.summary)
         }
     }
 
@@ -68,6 +71,19 @@ final class ArchiveWatch: Sendable {
             log.log(
                 level: trouble.kind == .diverged ? .error : .warning, "archive is \(trouble.kind)",
                 metadata: ["reason": "\(trouble.message)"])
+        }
+    }
+
+    private func report(_ summary: ArchiveSummary) {
+        logged.withLock { logged in
+            if let damage = summary.damage, damage != logged.damage {
+                log.error("archive is damaged", metadata: ["reason": "\(damage)"])
+            }
+            if let error = summary.maintenanceError, error != logged.maintenanceError {
+                log.warning("archive maintenance fails", metadata: ["reason": "\(error)"])
+            }
+            logged.damage = summary.damage
+            logged.maintenanceError = summary.maintenanceError
         }
     }
 

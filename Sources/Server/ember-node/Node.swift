@@ -112,7 +112,8 @@ struct Node {
             persistence: try recoverKeys(for: replication, of: runtime),
             imports: runtime.directory.imports(tls: tls, log: log),
             exports: KeyExports(YieldingSource(keyspace)), store: keyspace,
-            archive: settings.archive.open(stream: replication.primaryStream))
+            archive: settings.archive.open(
+                stream: replication.primaryStream, dataDirectory: settings.dataDirectory))
     }
 
     /// The service's own work, which ends before the node hands over.

@@ -337,8 +337,14 @@ package struct Scenario: Sendable {
         Scenario("archive", "backups and streams go to a bucket that fails, as nodes do") {
             .archiving(&$0)
         },
+        Scenario("damaged-archive", "the bucket loses, changes, hides and refuses objects") {
+            .damagingArchive(&$0)
+        },
         Scenario("restores", "a restore undoes a mistake while nodes and the bucket fail") {
             .restoring(&$0)
+        },
+        Scenario("lost-shards", "a shard is lost for good, often while the bucket is away") {
+            .losingShard(&$0)
         },
         Scenario("databases", "one shard serves several databases while its nodes fail") {
             .databases(&$0)

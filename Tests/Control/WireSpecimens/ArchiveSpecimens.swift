@@ -8,7 +8,7 @@ extension Draw {
                 .claim(writer: generator.next()),
                 .record(archiveSummary(), through: counter(), by: generator.next()),
                 .report(optional { $0.trouble() }), .putSchedule(schedule()),
-                .removeSchedule("daily"), .reset,
+                .removeSchedule("daily"), .reset, .dismiss(subject: "flush:1"),
             ] + archiveRequests().map { .request($0) }
         let steps: [ArchiveJobStep.Kind] = [
             .saved(part()), .verified(fewSlots(), counts()), .beginWriting,
@@ -26,7 +26,7 @@ extension Draw {
         state.archive.adoptsLocation = bool()
         state.archive.summary = archiveSummary()
         state.archive.trouble = optional { $0.trouble() }
-        state.archive.pending = [PendingRequest(archiveRequests()[int(0...4)], at: counter())]
+        state.archive.pending = [PendingRequest(archiveRequests()[int(0...5)], at: counter())]
         state.archive.schedules = OrderedTable(list(0...1) { $0.schedule() })
         var record = ArchiveJobRecord(of: jobID())
         record.manifest = counter()
@@ -41,7 +41,7 @@ extension Draw {
         [
             .tenures(list(0...2) { $0.tenure() }), .restart([tenure()]),
             .addPoint(RestorePoint("point", createdBy: text(), cuts: list(0...2) { $0.cut() })),
-            .removePoint("point"), .removeBackup(jobID()),
+            .removePoint("point"), .removeBackup(jobID()), .expire(jobID(), keepsBackup: bool()),
         ]
     }
 
@@ -71,6 +71,8 @@ extension Draw {
         summary.lastBackupAt = optional { $0.time() }
         summary.backupCount = count()
         summary.byteCount = count()
+        summary.damage = optional { $0.text() }
+        summary.maintenanceError = optional { $0.text() }
         return summary
     }
 

@@ -23,9 +23,9 @@ extension Draw {
         return [
             .usage, .memory, .boot, .hotKeys(window: window, database: filter.database),
             .keys(filter, from: scanCursor(), scanBudget()), .streamEnd(shardID()),
-            .importStatus(jobID()), .archive(.run), .archive(.probe("a/b")),
+            .importStatus(jobID()), .archive(.run), .archive(.catchUp), .archive(.probe("a/b")),
             .archive(.pause(counter())), .archive(.mark(counter())),
-            .archive(.preview(RestoreOrder(reading))),
+            .archive(.preview(RestoreOrder(reading))), .archive(.suspect("a/b")), .archive(.damage),
         ]
     }
 

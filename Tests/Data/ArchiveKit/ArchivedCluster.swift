@@ -96,12 +96,14 @@ package final class ArchivedCluster {
     }
 
     /// All primaries write their segments, and the leader writes the next manifest.
-    package func archive() async throws {
+    package func archive(with report: ScrubReport = ScrubReport()) async throws {
         for shard in primaries.indices { try await writeSegments(of: shard) }
+        catalog.apply(report)
         catalog.advance(to: log.state, with: primaries.compactMap(\.archiver.run))
         catalog.writer = TopologyLog.writer
         catalog.time = time
         catalog.prune(for: log.state, at: time)
+        if let violation = catalog.violation { throw ArchiveError.refused(violation) }
         try await location.write(catalog)
         log.apply(
             .archive(.record(catalog.summary, through: catalog.appliedIndex, by: catalog.writer)))

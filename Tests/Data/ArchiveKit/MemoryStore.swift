@@ -123,9 +123,12 @@ package final class MemoryStore: ObjectStore {
         for name in names { try perform(.remove, name) { $0.objects[name] = nil } }
     }
 
-    package func list(_ folder: String, after last: String?) throws(ArchiveError) -> [String] {
+    package func objects(
+        in folder: String, after last: String?
+    ) throws(ArchiveError) -> [StoredObject] {
         try perform(.list, folder) { _ in }
-        return Array(names.filter { $0.hasPrefix(folder) && $0 > last ?? "" }.prefix(pageSize))
+        let page = names.filter { $0.hasPrefix(folder) && $0 > last ?? "" }.prefix(pageSize)
+        return page.map { StoredObject($0, byteCount: self[$0]?.count ?? 0) }
     }
 
     package func folders() throws(ArchiveError) -> [String] {

@@ -10,6 +10,21 @@ import WireCodec
     private let cluster = ArchivedCluster()
     private var primary: ArchivedPrimary { cluster.primaries[0] }
 
+    @Test func `writes are deferred until the period ends, or a segment is full`() async throws {
+        func segmentCount(after step: Int64, writing byteCount: Int = 1) async throws -> Int? {
+            cluster.run("SET b " + String(repeating: "v", count: byteCount))
+            cluster.tick(by: step)
+            _ = try await primary.archiver.step(
+                of: cluster.log.shards[0], in: cluster.log.state, drawing: 99, oncePer: .seconds(10)
+            )
+            return primary.archiver.run?.segmentCount
+        }
+        try await cluster.archive()
+        #expect(try await segmentCount(after: 9_999) == 1)
+        #expect(try await segmentCount(after: 1) == 2)
+        #expect(try await segmentCount(after: 1, writing: 5_000) == 3)
+    }
+
     @Test func `a segment ends at a mark, and a long stream is divided`() async throws {
         for _ in 0..<20 {
             cluster.run("SET b " + String(repeating: "v", count: 500))

@@ -83,18 +83,18 @@ import Testing
         cluster.run(in: 3, "SETRANGE large 400000 x")
         var settings = ArchiveReader.Settings()
         settings.scratchByteLimit = 200_000
-        settings.freeByteCount = { 600_000 }
+        settings.freeByteCount = { 400_000 }
         let tight = try await reader(of: cluster, settings)
-        let memory = await #expect(throws: ArchiveError.self) { try await tight.verify(first) }
+        let memory = await #expect(throws: ArchiveError.self) { _ = try await tight.verify(first) }
         #expect(memory?.description.contains("database 3 needs more than") == true)
 
         settings.freeByteCount = { 10 << 20 }
         let roomy = try await reader(of: cluster, settings)
         let count = await #expect(throws: ArchiveError.self) {
-            try await roomy.verify(first, databaseCount: 3)
+            _ = try await roomy.verify(first, for: RestoreTarget(databaseCount: 3))
         }
         #expect(count?.description.contains("raise the setting databases to 4") == true)
-        try await roomy.verify(first, databaseCount: 4)
+        try await roomy.verify(first, for: RestoreTarget(databaseCount: 4))
         #expect(try await names(roomy.keys(of: first)) == ["0/a", "0/b", "3/a", "3/large"])
     }
 

@@ -68,16 +68,17 @@ import WireCodec
         #expect(leader.catalog.backup(made[0]) != nil)
     }
 
-    @Test mutating func `a missing segment brings one new base, and marks no backup`() {
-        let segment = leader.catalog.names.segment(0, of: leader.runs[0])
-        let reading = ArchiveReading(
-            leader.catalog.backups[0].id, of: leader.catalog.cluster, at: 0)
-        let job = leader.log.start(.archive(ArchiveOrder(.restore(RestoreOrder(reading)))))
-        leader.log.apply(.endJob(job, .failed(ArchiveError.missing(segment).clusterError), at: 0))
+    @Test mutating func `damage brings one new base, and is reported until somebody backs up`() {
+        var report = ScrubReport()
+        report.backups[leader.catalog.backups[0].id] = ArchiveDamage(
+            of: "part", "it is missing")
+        leader.catalog.apply(report)
         leader.step()
-        #expect(leader.wantsBase && !leader.catalog.backups[0].isDamaged)
+        #expect(leader.wantsBase)
         leader.backUp()
-        #expect(!leader.wantsBase)
+        #expect(!leader.wantsBase && leader.catalog.summary.damage == "it is missing")
+        leader.backUp(.request)
+        #expect(leader.catalog.summary.damage == nil)
     }
 
     @Test mutating func `a backup without some slots is no base, and not the last good one`() throws
@@ -109,5 +110,17 @@ import WireCodec
         await #expect(throws: refusal) { try await location.index(of: listed, in: catalog) }
         let own = BackupIndex(id, of: catalog.cluster, state: state)
         await #expect(throws: refusal) { try await location.write(own, to: folder) }
+    }
+
+    @Test mutating func `recurring damage brings fewer and fewer backups`() throws {
+        for _ in 0..<300 {
+            var report = ScrubReport()
+            let last = try #require(leader.catalog.backups.last)
+            report.backups[last.id] = ArchiveDamage(of: "part", "it needs another key")
+            leader.catalog.apply(report)
+            leader.step()
+            if leader.wantsBase { leader.backUp() }
+        }
+        #expect((5...10).contains(leader.catalog.backups.count))
     }
 }

@@ -1,6 +1,7 @@
 import ArchiveKit
 import EmberCluster
 import KeyArchive
+import Testing
 
 /// A leader's catalog, with primaries that report runs and have no keys.
 struct Leader {
@@ -62,6 +63,7 @@ struct Leader {
         catalog.writer = TopologyLog.writer
         catalog.time = time
         catalog.prune(for: log.state, at: time)
+        #expect(catalog.violation == nil)
         log.apply(
             .archive(.record(catalog.summary, through: catalog.appliedIndex, by: catalog.writer)))
     }

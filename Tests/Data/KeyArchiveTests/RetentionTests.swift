@@ -134,4 +134,38 @@ import WireCodec
         ]
         #expect(unknown.filter(leader.catalog.isGarbage) == [])
     }
+
+    @Test func `without a manifest, retention frees by the log what it would have freed`() {
+        var leader = Leader.withBase()
+        let kept = [leader.backUp(.request), leader.backUp()]
+        for _ in 0..<3 { leader.step() }
+        leader.log.apply(.configure(SettingsChange(\.archiveWindow, .seconds(1))))
+        var expected = leader.catalog
+        expected.prune(for: leader.log.state, at: leader.time)
+        for _ in 0..<3 {
+            guard let expiry = leader.catalog.expiry(for: leader.log.state, at: leader.time) else {
+                break
+            }
+            leader.log.apply(.archive(.request(expiry)))
+        }
+        #expect(leader.catalog.applyingRemovals(of: leader.log.state) == expected)
+
+        // The objects may be gone, so a longer window must not bring them back.
+        leader.log.apply(.configure(SettingsChange(\.archiveWindow, .seconds(3_600))))
+        leader.step()
+        #expect(leader.catalog.backups.map(\.id) == kept)
+        #expect(leader.catalog.window.first?.start == expected.window.first?.start)
+    }
+
+    @Test func `without a manifest, the parts of a failed backup are freed`() throws {
+        var leader = Leader.withBase()
+        let id = leader.beginBackup()
+        let part = leader.catalog.names.backup(id, after: leader.catalog.number).part(1)
+        for _ in 0..<2 { leader.step() }
+        #expect(leader.catalog.expiry(for: leader.log.state, at: leader.time) == nil)
+        leader.log.apply(.endJob(id, .cancelled, at: leader.time))
+        let expiry = try #require(leader.catalog.expiry(for: leader.log.state, at: leader.time))
+        leader.log.apply(.archive(.request(expiry)))
+        #expect(leader.catalog.applyingRemovals(of: leader.log.state).isGarbage(part))
+    }
 }

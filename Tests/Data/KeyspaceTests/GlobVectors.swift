@@ -1,3 +1,4 @@
+import EmberCluster
 import Keyspace
 
 // Which keys `KEYS pattern` finds on redis-server 7.0.15, as indices of `globKeys`.

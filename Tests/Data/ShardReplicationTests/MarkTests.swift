@@ -123,6 +123,18 @@ private final class Answers<Value: Sendable>: Sendable {
         #expect(node.lastMark == TimeMark(.periodic, at: 11_150, revision: 6))
     }
 
+    @Test(arguments: [(5, 5), (60_000, 100)])
+    func `marks follow a short interval of segments, and no long one`(interval: Int, delay: Int) {
+        let node = MarkedNode()
+        let assignment = StreamAssignment(archived: nil, segmentInterval: .milliseconds(interval))
+        node.driver.handle(.archiveStream(assignment), at: node.now)
+        node.send("SET", "a", "1")
+        let due = node.driver.marks.deadline(at: node.now)
+        #expect(due == node.now.advanced(by: .milliseconds(delay)))
+        node.driver.marks.advance(isLeading: true, at: due)
+        #expect(node.lastMark?.kind == .periodic)
+    }
+
     @Test(arguments: [(59_000, 1_000_001), (61_000, 939_000)] as [(Int64, Int64)])
     func `marks wait for a clock that goes back, unless that is far`(step: Int64, time: Int64) {
         let node = MarkedNode(clock: 1_000_000)

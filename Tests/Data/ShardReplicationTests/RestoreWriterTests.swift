@@ -106,9 +106,12 @@ private final class RestoredShard {
         }
     }
 
-    func begin(_ keys: [ImportedKey], replacing: Bool = true) -> Answers<Outcome> {
+    func begin(
+        _ keys: [ImportedKey], replacing: Bool = true, evicting: Bool = false
+    ) -> Answers<Outcome> {
+        let rules = WriteRules(replaces: replacing, evicts: evicting)
         let answers = Answers<Outcome>()
-        let task = ArchiveTask.write(keys, replacing: replacing, history) { answers.all.append($0) }
+        let task = ArchiveTask.write(keys, rules, history) { answers.all.append($0) }
         primary.driver.handle(.archive(task), at: now)
         return answers
     }
@@ -263,6 +266,16 @@ private final class RestoredShard {
         #expect(try shard.counts(answers) == [1, 0, 0, 0])
     }
 
+    @Test func `a cache that may evict takes all keys, and stays below its limit`() throws {
+        let limit = shard.keyspace.bytesUsed() + 200_000
+        set(.memory, true)
+        shard.keyspace.limitMemory(to: limit)
+        let keys = (0..<5_000).map { string("k\($0)") }
+        #expect(try shard.counts(shard.begin(keys, evicting: true)) == [5_000, 0, 0, 0])
+        #expect((1..<5_000).contains(shard.keyspace.totalKeyCount()))
+        #expect(shard.keyspace.bytesUsed() <= limit + limit / 32)
+    }
+
     @Test func `a held slot waits`() async throws {
         #expect(await shard.serving.hold(keySlot("a")))
         let answers = shard.begin([string("a")])
@@ -280,6 +293,33 @@ private final class RestoredShard {
     }
 
     // MARK: Large values
+
+    /// One of the three chunks of the list 0, 1, 2.
+    private func chunk(_ index: Int) -> ImportedKey {
+        var chunk = key(by: [["RPUSH", "k", "\(index)"]])
+        chunk.chunk = ImportedKey.Chunk(index: index, isLast: index == 2)
+        return chunk
+    }
+
+    @Test(arguments: [false, true])
+    func `the chunks of several calls make one value, which counts once`(replacing: Bool) throws {
+        shard.send("RPUSH", "k", "new")
+        let first = try shard.counts(shard.begin([chunk(0), chunk(1)], replacing: replacing))
+        #expect(first == [0, 0, replacing ? 0 : 1, 0] && shard.send("LLEN", "k") == ":1\r\n")
+        let last = try shard.counts(shard.begin([chunk(2)], replacing: replacing))
+        #expect(last == [0, replacing ? 1 : 0, 0, 0] && shard.send("DBSIZE") == ":1\r\n")
+        #expect(shard.send("LLEN", "k") == (replacing ? ":3\r\n" : ":1\r\n"))
+    }
+
+    @Test func `a value that has lost a chunk never gets its name, and can begin again`() throws {
+        _ = try shard.finish(shard.begin([chunk(0)]))
+        shard.send("DEL", staging)
+        #expect(reason(shard.begin([chunk(1), chunk(2)])).contains("were lost"))
+        #expect(reason(shard.begin([chunk(0), chunk(2)])).contains("were lost"))
+        #expect(shard.send("DBSIZE") == ":0\r\n")
+        #expect(try shard.counts(shard.begin([0, 1, 0, 1, 2].map(chunk))) == [1, 0, 0, 0])
+        #expect(shard.send("LLEN", "k") == ":3\r\n")
+    }
 
     @Test(arguments: ["SET", "RPUSH", "SADD", "ZADD", "HSET", "XADD"])
     func `a large value of any type arrives whole, also at the replica`(command: String) throws {

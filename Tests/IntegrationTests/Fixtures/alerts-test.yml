@@ -415,6 +415,25 @@ tests:
           - { labels: '{alertname="MaintenanceWaitsLong"}', value: 1 }
           - { labels: '{alertname="NodeDead"}', value: 1 }
 
+  - name: a flush is a day old at 10 minutes, and another comes at 20 and is undone at 30
+    interval: 1m
+    input_series:
+      - series: 'ember_raft_is_leader{job="b",instance="a"}'
+        values: '1x40'
+      - series: 'ember_unresolved_flush_timestamp_seconds{job="b",instance="a"}'
+        values: '-85800x19 1200x9 -85800x10'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="b"})
+        eval_time: 15m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="b"})
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{alertname="KeysFlushed"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="b"})
+        eval_time: 35m
+        exp_samples: []
+
   - name: the window stops at 20 minutes, the location fails at 40, and has diverged at 60
     interval: 1m
     input_series:
@@ -452,6 +471,25 @@ tests:
         eval_time: 65m
         exp_samples:
           - { labels: '{alertname="ArchiveDiverged"}', value: 1 }
+
+  - name: deletions are refused from the start, and an object is lost from 20 minutes on
+    interval: 1m
+    input_series:
+      - series: 'ember_raft_is_leader{job="b",instance="a"}'
+        values: '1x30'
+      - series: 'ember_archive_maintenance_failing{job="b",instance="a"}'
+        values: '1x30'
+      - series: 'ember_archive_damaged{job="b",instance="a"}'
+        values: '0x19 1x10'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="b"})
+        eval_time: 10m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="b"})
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{alertname="ArchiveDamaged"}', value: 1 }
+          - { labels: '{alertname="ArchiveMaintenanceFailing"}', value: 1 }
 
   - name: a backup is 25 hours old at the start, and the next is due at 10 minutes and made at 140
     interval: 1m

@@ -53,3 +53,71 @@ has_all_types() {
         (($(redis-cli -c -p "$1" ttl "$2:string") > 0)) &&
         (($(redis-cli -c -p "$1" httl "$2:hash" fields 1 f) > 0))
 }
+
+# The recipes for disasters begin with the functions below. Their keys have the tags {b}, {c} and
+# {a}, which belong to the first, second and third shard.
+
+# Forms a secured cluster on these ports, with a new secret and a new bootstrap token. From then on,
+# emberctl and redis-cli are its admin. Set EMBER_ARCHIVE_URL to use an empty prefix of a bucket.
+form_secured_cluster() {
+    local port folder
+    folder=$(mktemp -d)
+    mkdir -p "$TMPDIR/archive"
+    (umask 077 && openssl rand -hex 32 >"$folder/secret" && openssl rand -hex 32 >"$folder/token")
+    export EMBER_TOKEN_FILE=$folder/token EMBER_ENDPOINTS=localhost:$(($1 + 1000))
+    # shellcheck disable=SC2317
+    redis-cli() {
+        REDISCLI_AUTH=$(<"$EMBER_TOKEN_FILE") command redis-cli -e --user bootstrap "$@"
+    }
+    for port; do
+        ember-node --data-dir "$folder/$port" --port "$port" \
+            --archive-url "${EMBER_ARCHIVE_URL:-$TMPDIR/archive}" \
+            --cluster-secret-file "$folder/secret" --bootstrap-token-file "$folder/token" \
+            2>"$folder/$port.log" &
+    done
+    for port; do emberctl wait -e "localhost:$((port + 1000))"; done
+    emberctl cluster create "${@/#/127.0.0.1:}" --yes
+    emberctl wait
+}
+
+# Waits until the restorable window has all writes so far.
+wait_for_archive() {
+    local now
+    now=$(date -u +%FT%T.%3NZ)
+    eventually "emberctl archive status -o json | jq -e '.windows[-1].end_at > \"$now\"'"
+}
+
+# Forms a secured cluster with two users, a function, a setting, an earlier flush and newer keys.
+form_used_cluster() {
+    local name port
+    form_secured_cluster "$@"
+    eventually 'emberctl archive status -o json | jq -e ".windows[0]"'
+    (umask 077 && openssl rand -hex 32 >"$TMPDIR/password")
+    for name in app former; do
+        emberctl user create $name --password-file "$TMPDIR/password" --rules '~* +@all' --yes
+    done
+    redis-cli -p "$1" function load \
+        $'#!lua name=shop\nredis.register_function("hello", function() return 7 end)'
+    emberctl config set max_lag_ms=7000 --yes
+    for name in '{a}kept' '{a}stale'; do write_all_types "$1" "$name" stale; done
+    for port; do redis-cli -p "$port" flushall; done
+    for name in '{a}kept' '{a}changed' '{b}kept' '{b}changed' '{c}kept'; do
+        write_all_types "$1" "$name" old
+    done
+    wait_for_archive
+}
+
+# Succeeds if the cluster at port $1 is closed and has what `form_used_cluster` has left, but not
+# the user `former`, which each recipe deletes.
+is_recovered() {
+    has_all_types "$1" '{a}kept' old && has_all_types "$1" '{b}kept' old &&
+        has_all_types "$1" '{c}kept' old &&
+        [[ $(redis-cli -c -p "$1" exists '{a}stale:string') == 0 ]] &&
+        [[ $(command redis-cli -p "$1" get a 2>&1) == NOAUTH* ]] &&
+        [[ $(REDISCLI_AUTH=$(<"$TMPDIR/password") \
+            command redis-cli -p "$1" --user app fcall hello 0) == 7 ]] &&
+        [[ $(redis-cli -p "$1" acl users) != *former* ]] &&
+        emberctl config show -o json | jq -e '.max_lag_ms == 7000'
+}
+
+kill_node() { kill -9 "$(redis-cli -p "$1" info | grep -oP 'process_id:\K\d+')"; }

@@ -5,6 +5,7 @@ import ClusterService
 import EmberCluster
 import KeyArchive
 import RDBFormat
+import Synchronization
 import Testing
 
 /// The stream of a node that archives nothing.
@@ -18,7 +19,7 @@ private struct SilentStream: PrimaryStream {
     func pauseWrites(_ token: UInt64, for duration: Duration) -> Bool { false }
     func markPoint(_ token: UInt64) -> StreamCut? { nil }
 
-    func write(_ keys: [ImportedKey], replacing: Bool, in history: History) -> WrittenKeys {
+    func write(_ keys: [ImportedKey], by rules: WriteRules, in history: History) -> WrittenKeys {
         WrittenKeys()
     }
 }
@@ -46,6 +47,7 @@ private struct SilentStream: PrimaryStream {
     ) async throws {
         var settings = ArchiveSettings()
         settings.interval = .milliseconds(5)
+        settings.baseBackoff = .milliseconds(50)
         let archive = NodeArchive(
             at: store.location(), url: "test", stream: SilentStream(), settings: settings)
         let service = ClusterService(control: control, keys: StubKeys(), archive: archive)
@@ -171,5 +173,73 @@ private struct SilentStream: PrimaryStream {
             return archive.trouble?.kind == .diverged || archive.summary.manifest > 2
         }
         #expect(archive.summary.manifest == 2 && manifests == [])
+    }
+
+    /// Has the leader list a backup without parts, and returns its id and its only object.
+    private func addBackup() async throws -> (id: JobID, object: String) {
+        let id = JobID(high: 0x7001, low: 1 << 63)
+        let folder = names.backup(id, after: 0)
+        let cluster = control.published.view.state.id
+        let index = BackupIndex(id, of: cluster, state: SavedState(bytes: [], wasClosed: false))
+        try await store.location().write(index, to: folder)
+        control.publish { $0.apply(.archive(.reset)) }
+        try await lead(control) { $0.summary.backupCount == 1 }
+        return (id, folder.index)
+    }
+
+    @Test func `a lost object is reported, and its return too`() async throws {
+        let object = try await addBackup().object
+        let bytes = store[object]
+        store[object] = nil
+        try await lead(control) { $0.summary.damage != nil }
+        #expect(archive.summary.damage == "the object \(object) is missing")
+        store[object] = bytes
+        try await lead(control) { $0.summary.damage == nil }
+    }
+
+    @Test func `damage is reported also while no manifest can be written`() async throws {
+        let object = try await addBackup().object
+        store.fail { $0.kind == .create ? .refusal : nil }
+        store[object] = nil
+        try await lead(control) { $0.trouble?.message.hasSuffix("damaged, too") == true }
+        #expect(archive.isUnavailable && archive.summary.damage == nil)
+    }
+
+    @Test func `a full location is freed without a manifest`() async throws {
+        let (id, object) = try await addBackup()
+        store.fail { $0.kind == .create ? .refusal : nil }
+        control.publish { $0.apply(.archive(.request(.removeBackup(id)))) }
+        try await lead(control) { [store] _ in store[object] == nil }
+        store.heal()
+        try await lead(control) { $0.summary.backupCount == 0 && $0.trouble == nil }
+        #expect(archive.summary.damage == nil)
+    }
+
+    @Test func `refused deletions are reported until they work`() async throws {
+        let (id, object) = try await addBackup()
+        store.fail { $0.kind == .remove ? .refusal : nil }
+        control.publish { $0.apply(.archive(.request(.removeBackup(id)))) }
+        try await lead(control) { $0.summary.maintenanceError != nil }
+        #expect(archive.summary.maintenanceError?.hasPrefix("old objects cannot be") == true)
+        store.heal()
+        try await lead(control) { [store] in
+            $0.summary.maintenanceError == nil && store[object] == nil
+        }
+    }
+
+    @Test func `a sweep that is left over spares an older copy of the archive`() async throws {
+        let (id, object) = try await addBackup()
+        let copy = store.names
+        store.fail { $0.kind == .remove ? .refusal : nil }
+        control.publish { $0.apply(.archive(.request(.removeBackup(id)))) }
+        let rounds = Atomic(0)
+        try await lead(control) { [store] archive in
+            guard archive.summary.maintenanceError != nil else { return false }
+            for name in store.names where !copy.contains(name) { store[name] = nil }
+            store.heal()
+            // Each round is a millisecond, so the sweep is due many times.
+            return rounds.add(1, ordering: .relaxed).newValue > 2_000
+        }
+        #expect(store[object] != nil)
     }
 }

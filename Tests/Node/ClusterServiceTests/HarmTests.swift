@@ -74,6 +74,18 @@ import Testing
         { try await $0.submit(job, createdBy: "test", waiting: .zero).then { _ in } }
     }
 
+    @Test(arguments: [
+        SettingsChange(\.archiveWindow, .seconds(1)), SettingsChange(\.archivesContinuously, false),
+    ])
+    func `giving up the archive's history needs an override`(change: SettingsChange) async throws {
+        var draft = Self.six
+        try await expectWarning(nil, service(draft), perform(.configure(change)))
+        draft.apply(.archive(.claim(writer: 1)))
+        try await expectBlocked(by: .losesKeys, service(draft), perform(.configure(change)))
+        let longer = SettingsChange(\.archiveWindow, .seconds(30 * 86_400))
+        try await expectWarning(nil, service(draft), perform(.configure(longer)))
+    }
+
     // MARK: Members
 
     @Test(arguments: [ChangeRequest.removeNode(node(5)), .replicate(node(5), primary: node(1))])

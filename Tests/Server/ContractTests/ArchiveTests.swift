@@ -281,11 +281,13 @@ extension RunningAPI {
 
     @Test(arguments: [
         ("{}", "exactly one"), (#"{"at":"latest","point":"p"}"#, "exactly one"),
-        (#"{"at":"yesterday"}"#, "/at"), (#"{"at":"2001-01-01T00:00:00Z"}"#, "restorable window"),
+        (#"{"at":"yesterday"}"#, "/at"), (#"{"at":"2001-01-01T00:00:00Z"}"#, "nearest restorable"),
         (#"{"point":"none"}"#, "/point"), (#"{"backup_id":"\#(Exchanges.job)"}"#, "/backup_id"),
         (#"{"at":"latest","cluster_id":"\#(Exchanges.unknown)"}"#, "/cluster_id"),
         (#"{"at":"latest","with":["users","keys"]}"#, "/with/1"),
         (#"{"at":"latest","on_conflict":"merge"}"#, "/on_conflict"),
+        (#"{"at":"latest","slots":[]}"#, "/slots"),
+        (#"{"at":"latest","with":["users"],"skip":["users"]}"#, "skipped too"),
         (#"{"at":"latest","pattern":""}"#, "/pattern"),
     ])
     func `a wrong restore is refused with its fault`(body: String, hint: String) async throws {
@@ -313,12 +315,13 @@ extension RunningAPI {
         }
     }
 
-    /// Seven new keys of 52 bytes take 700, and the node uses 1,000.
+    /// Seven new keys of 52 bytes take about 616, or at least 492, and the node uses 1,000.
     @Test func `keys that do not fit refuse a restore, unless that is overridden`() async throws {
         try await withArchive { api in
-            api.cluster.archive.follow { $0.memory.limit.byteCount = 1_700 }
-            #expect(try await api.send(.post("/v1/restores?dry_run", keep)).blockers == [])
-            api.cluster.archive.follow { $0.memory.limit.byteCount = 1_699 }
+            api.cluster.archive.follow { $0.memory.limit.byteCount = 1_492 }
+            let plan = try await api.send(.post("/v1/restores?dry_run", keep))
+            #expect(plan.blockers == [] && plan.text.contains("the last keys may not fit"))
+            api.cluster.archive.follow { $0.memory.limit.byteCount = 1_491 }
             try await api.expectRefusal("no_memory", of: keep)
             #expect(
                 try await api.send(.post("/v1/restores?override=no_memory", keep)).status == 202)
@@ -428,5 +431,17 @@ extension RunningAPI {
                 #expect(found["problems"]?.array?.count == count, "\(status)")
             }
         }
+    }
+
+    @Test func `an archive whose window has stopped is not ok`() {
+        let cluster = StubCluster()
+        cluster.apply(.archive(.claim(writer: 1)))
+        var summary = ArchiveSummary()
+        summary.manifest = 1_000
+        summary.window = 0...StubCluster.created
+        cluster.apply(.archive(.record(summary, through: 0, by: 1)))
+        let state = cluster.published.view.state
+        #expect(state.archiveDefect(at: StubCluster.created + 60_000) == nil)
+        #expect(state.archiveDefect(at: StubCluster.created + 60_001) != nil)
     }
 }

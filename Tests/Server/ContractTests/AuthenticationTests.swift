@@ -60,6 +60,29 @@ extension RunningAPI {
         }
     }
 
+    @Test(arguments: ClusterSetting.all.map(\.name).filter { $0.contains("archive") })
+    func `an operator changes no setting of the archive, also not by omission`(name: String)
+        async throws
+    {
+        let setting = try #require(ClusterSetting.all.first { $0.name == name })
+        try await RunningAPI.run { api in
+            api.cluster.close()
+            let path = "/v1/cluster/config"
+            let value = setting.range.lowerBound
+            let body = #"{"\#(name)": \#(setting.text(of: value))}"#
+            for target in [path, path + "?dry_run", path + "?override=loses_keys"] {
+                #expect(try await api.status(.patch(target, body), as: "operator") == 403)
+                #expect(try await api.status(.put(target, body), as: "operator") == 403)
+            }
+            let status = try await api.status(.patch(path, body), as: "admin")
+            #expect(status == 200)
+            for harmless in [body, #"{"max_lag_ms": 5000}"#] {
+                #expect(try await api.status(.put(path, harmless), as: "operator") == 200)
+                #expect(api.cluster.published.view.state.settings[setting] == value)
+            }
+        }
+    }
+
     @Test func `only admins manage credentials, back up, import and reach keys`() throws {
         let contract = try Contract.load()
         for operation in contract.operations {
@@ -76,6 +99,7 @@ extension RunningAPI {
                     "getLibrary", "setLibrary", "deleteLibrary", "restoreFunctions",
                     "removeSetAside", "listNodeLogs", "getShardRDB",
                     "startKeyOperation", "updateKeyOperation", "getKeyOperationResult",
+                    "dismissProblem",
                 ]
                 .contains(operation.id)
             #expect((role == "admin") == isAdmin, "\(operation.id)")

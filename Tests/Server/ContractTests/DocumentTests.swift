@@ -67,6 +67,7 @@ private let documents: [String: any (Codable & Hashable & Sendable).Type] = [
     "RestorePoint": RestorePointDocument.self, "RestorePointList": RestorePointListDocument.self,
     "RestorePointRequest": RestorePointRequestDocument.self,
     "KeyRestoreRequest": KeyRestoreRequestDocument.self,
+    "VerificationRequest": VerificationRequestDocument.self,
     "Spec": SpecDocument.self, "SpecPlan": SpecPlanDocument.self,
 ]
 

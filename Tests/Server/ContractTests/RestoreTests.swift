@@ -68,7 +68,7 @@ import Testing
             try await expect(Self.upload("tuesday"), blockedBy: "holds_keys", at: api)
             try await expect(
                 Self.upload(), blockedBy: merged ? "holds_keys" : nil,
-                warnings: merged ? [] : ["written again"], at: api)
+                warnings: merged ? [] : ["it is repeated"], at: api)
         }
     }
 

@@ -46,6 +46,7 @@ import Testing
             for name in names.reversed() { try await store.create(name, [0]) }
             #expect(try await store.all() == names)
             #expect(try await store.list("a/", after: nil).count <= 3)
+            #expect(try await store.objects(in: "a/2/", after: nil).map(\.byteCount) == [1, 1])
             #expect(try await store.all("a/") == Array(names[..<7]))
             #expect(try await store.all("a/", after: "a/2/p/q") == Array(names[3..<7]))
             #expect(try await store.all("a/", after: "a/1/xx") == Array(names[1..<7]))

@@ -4,6 +4,7 @@ import EmberCluster
 import Keyspace
 import RESPAdapter
 import RaftConsensus
+import Synchronization
 import Testing
 
 extension ClusterFixture {
@@ -120,6 +121,24 @@ extension RESPClient {
             try await client.converse(["WATCH a b": "+OK", "SELECT 3": "+OK"])
             try await other.converse(["SELECT 2": "+OK", "INCR b": ":2"])
             #expect(try await client.transact("INCR a") == "*-1\r\n")
+        }
+    }
+
+    @Test func `a flush that is undone leaves no record in the audit`() async throws {
+        try await withNode(.databases()) { node, client in
+            let flushes = Mutex(0)
+            node.audit.observe { record in
+                if record.flush != nil { flushes.withLock { $0 += 1 } }
+            }
+            try await client.converse(["SET a 1": "+OK"])
+            let reply = try await client.transact("FLUSHDB", "SELECT 1", "SET b 1")
+            #expect(reply.hasPrefix("-EXECABORT"))
+            let script = "redis.call('FLUSHDB') redis.call('SELECT', 1) redis.call('SET', 'b', 1)"
+            try await client.expect("EVAL", script, "0", is: "-" + twoDatabases)
+            try await client.converse(["EXISTS a": ":1"])
+            #expect(flushes.withLock { $0 } == 0)
+            #expect(try await client.transact("FLUSHDB") == "*1\r\n+OK\r\n")
+            #expect(flushes.withLock { $0 } == 1)
         }
     }
 

@@ -267,7 +267,7 @@ import Testing
             let recorded = records.withLock { $0 }
             #expect(
                 recorded == [
-                    "u: FLUSHALL: \(keys)2", scripts, "u: FLUSHDB: \(keys)1", scripts,
+                    "u: FLUSHALL: \(keys)2", scripts, scripts, "u: FLUSHDB: \(keys)1",
                     "u: FLUSHALL: \(keys)1",
                 ])
         }

@@ -47,8 +47,20 @@ import Testing
         #expect(try PassedRun("maintenance", seed: 11).count(of: "maintainedNodes") > 0)
     }
 
+    @Test func `the window has only times that a damaged location can restore`() throws {
+        #expect(try PassedRun("damaged-archive", seed: 11).count(of: "damagedObjects") > 0)
+    }
+
     @Test func `the archive restores what the stores have held`() throws {
         #expect(try PassedRun("restores", seed: 11).count(of: "restoredMoments") > 10)
+    }
+
+    @Test func `the window stays true when a shard is lost while the bucket is away`() throws {
+        let folder = try TemporaryDirectory()
+        let text = "1.0 bucket dead for 3.0\n2.5 loseshard n2 for 2.0\n"
+        try folder.write(Array(text.utf8), to: "faults")
+        let run = try PassedRun("lost-shards", seed: 11, ["--schedule", folder("faults")])
+        #expect(try run.count(of: "lostShards") == 1)
     }
 
     @Test func `a replica gets the effects that have spilled during its copy`() throws {

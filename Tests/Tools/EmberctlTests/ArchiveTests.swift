@@ -39,6 +39,15 @@ struct ArchiveTests {
         #expect(lines.last == "  emberctl restore --at \(time("20:10:01")) --on-conflict keep")
     }
 
+    @Test func `the advice covers what one restore undoes, and ends with that restore`() {
+        var status = status
+        var last: String? { status.lines(width: 80).last?.rendered(inColor: false) }
+        status.archive.flushes.append(FlushDocument(at: time("20:10:07"), shard_id: "c"))
+        #expect(last?.contains("restore --at \(time("20:10:07"))") == true)
+        status.archive.flushes[3].is_undone = true
+        #expect(last?.contains("restore") == false)
+    }
+
     @Test func `a moment is a time with its zone, a time ago, or the latest`() throws {
         func text(_ argument: String) -> String? {
             try? ArchiveRestore.Moment(argument, now: 3_600_000).text
@@ -50,8 +59,8 @@ struct ArchiveTests {
     }
 
     @Test(arguments: [
-        "restore", "restore a --at latest", "restore --point a --backup b", "restore a --match b",
-        "restore --at latest --merge", "restore --point a --slots 1",
+        "restore", "restore a --at latest", "restore --point a --backup b", "restore a --no-wait",
+        "restore --at latest --archive-key-file a", "backup verify a --at latest",
         "backup create a --dry-run", "backup create --archive-key-file a",
     ])
     func `an option of the other kind of backup is refused, not ignored`(line: String) {

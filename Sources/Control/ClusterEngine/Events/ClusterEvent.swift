@@ -28,6 +28,7 @@ package struct ClusterEvent: Hashable, Sendable {
         /// Nil stands for a job that has just been created.
         case jobChanged(JobID, from: Job.Status?, to: Job.Status)
         case jobProgressed(JobID, from: String, to: String)
+        case keysFlushed(KeyFlush)
     }
 
     /// For an observation: the end of the last entry that was applied before it.
@@ -50,7 +51,8 @@ package struct ClusterEvent: Hashable, Sendable {
         switch change {
         case .clusterChanged, .leaderChanged, .healthChanged: false
         case .nodeAdded, .nodeRemoved, .addressChanged, .shardChanged, .primaryChanged,
-            .slotsChanged, .jobChanged, .jobProgressed, .hostChanged, .leavingChanged, .specChanged:
+            .slotsChanged, .jobChanged, .jobProgressed, .hostChanged, .leavingChanged, .specChanged,
+            .keysFlushed:
             true
         }
     }

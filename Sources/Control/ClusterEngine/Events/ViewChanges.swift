@@ -13,6 +13,7 @@ struct EventSubjects: Sendable {
     let skippedFailovers: OrderedTable<SkippedFailover>
     /// Nil without a spec.
     let specRevision: Revision?
+    let latestChanges: [AuditRecord]
 
     init(_ state: ClusterState) {
         revision = state.revision
@@ -23,6 +24,7 @@ struct EventSubjects: Sendable {
         failovers = state.failovers
         skippedFailovers = state.skippedFailovers
         specRevision = state.automation.spec == nil ? nil : state.automation.specRevision
+        latestChanges = state.audit.latestChanges
     }
 }
 
@@ -32,7 +34,7 @@ extension ClusterEvent.Change {
     /// Nodes come before the slots that they get, so that a reader knows every shard that is named.
     static func decided(from old: EventSubjects, to new: EventSubjects) -> [Self] {
         (old.revision == new.revision ? [] : topology(from: old, to: new))
-            + jobs(from: old, to: new) + failovers(from: old, to: new)
+            + jobs(from: old, to: new) + failovers(from: old, to: new) + flushes(from: old, to: new)
     }
 
     /// The observations between two views of one node.
@@ -131,6 +133,11 @@ extension ClusterEvent.Change {
         let skipped = new.skippedFailovers.filter { old.skippedFailovers[$0.id] == nil }
         let operations: [Job] = made.map(\.job) + skipped.map(\.job)
         return operations.map { .jobChanged($0.id, from: nil, to: $0.status) }
+    }
+
+    private static func flushes(from old: EventSubjects, to new: EventSubjects) -> [Self] {
+        guard old.latestChanges.last?.id != new.latestChanges.last?.id else { return [] }
+        return new.latestChanges.compactMap(\.flush).filter(\.isAnnounced).map { .keysFlushed($0) }
     }
 
     private static func jobs(from old: EventSubjects, to new: EventSubjects) -> [Self] {

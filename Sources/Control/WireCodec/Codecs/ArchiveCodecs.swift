@@ -122,6 +122,8 @@ extension ArchiveSummary: WireCodable {
         writer.optionalTime(lastBackupAt)
         writer.varint(UInt64(backupCount))
         writer.varint(UInt64(byteCount))
+        writer.optionalText(damage)
+        writer.optionalText(maintenanceError)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -138,6 +140,8 @@ extension ArchiveSummary: WireCodable {
         lastBackupAt = try reader.optionalTime("last backup")
         backupCount = try reader.number("backups", limit: ArchiveCounts.limit)
         byteCount = try reader.number("bytes", limit: ArchiveCounts.limit)
+        damage = try reader.optionalText("damage", limit: Self.textByteLimit)
+        maintenanceError = try reader.optionalText("maintenance error", limit: Self.textByteLimit)
     }
 }
 
@@ -187,6 +191,9 @@ extension ArchiveRequest: WireCodable {
             writer.uint8(3)
             writer.text(name)
         case .removeBackup(let id): writer.kind(4, id)
+        case .expire(let id, let keepsBackup):
+            writer.kind(5, id)
+            writer.bool(keepsBackup)
         }
     }
 
@@ -197,6 +204,7 @@ extension ArchiveRequest: WireCodable {
         case 2: self = .addPoint(try reader.value())
         case 3: self = .removePoint(try reader.text("name", limit: ArchiveState.nameByteLimit))
         case 4: self = .removeBackup(try reader.value())
+        case 5: self = .expire(try reader.value(), keepsBackup: try reader.bool("keeps backup"))
         case let kind: throw reader.error("request", .unknownKind(UInt64(kind)))
         }
     }
@@ -210,6 +218,41 @@ extension PendingRequest: WireCodable {
 
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(try reader.value(), at: try reader.counter("index"))
+    }
+}
+
+extension KeyFlush: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.optional(database?.slot)
+        writer.value(shard)
+        writer.signedVarint(time)
+        writer.varint(UInt64(keyCount))
+        writer.bool(isAnnounced)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        let slot: HashSlot? = try reader.optional("database")
+        self.init(
+            of: try reader.value(), at: try reader.signedVarint("time"),
+            keyCount: try reader.number("keys", limit: ArchiveCounts.limit),
+            in: slot.map { Database($0) })
+        isAnnounced = try reader.bool("is announced")
+    }
+}
+
+extension FlushRound: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.varint(id)
+        writer.bool(isArchived)
+        writer.list(flushes)
+        writer.bool(isUndone)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            try reader.counter("id"), isArchived: try reader.bool("is archived"),
+            try reader.list("flushes", limit: ClusterState.nodeLimit))
+        isUndone = try reader.bool("is undone")
     }
 }
 
@@ -233,6 +276,9 @@ extension ArchiveChange: WireCodable {
             writer.uint8(5)
             writer.text(name)
         case .reset: writer.uint8(6)
+        case .dismiss(let subject):
+            writer.uint8(7)
+            writer.text(subject)
         }
     }
 
@@ -250,6 +296,9 @@ extension ArchiveChange: WireCodable {
         case 5:
             self.init(.removeSchedule(try reader.text("name", limit: ArchiveState.nameByteLimit)))
         case 6: self.init(.reset)
+        case 7:
+            self.init(
+                .dismiss(subject: try reader.text("subject", limit: AuditRecord.textByteLimit)))
         case let kind: throw reader.error("archive change", .unknownKind(UInt64(kind)))
         }
     }
@@ -263,6 +312,9 @@ extension ArchiveState: WireCodable {
         writer.optional(trouble)
         writer.list(pending)
         writer.records(schedules)
+        guard !flushes.isEmpty || !dismissed.isEmpty else { return }
+        writer.list(flushes)
+        writer.list(dismissed) { $0.text($1) }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -275,6 +327,13 @@ extension ArchiveState: WireCodable {
         trouble = try reader.optional("trouble")
         pending = try reader.list("requests", limit: Self.pendingLimit)
         schedules = OrderedTable(try reader.table("schedules", limit: BackupSchedule.countLimit))
+        if reader.remaining > 0 {
+            flushes = try reader.list("flushes", limit: FlushRound.countLimit)
+            for _ in 0..<(try reader.count("dismissed", limit: Self.dismissedLimit)) {
+                dismissed.append(try reader.text("subject", limit: AuditRecord.textByteLimit))
+            }
+            try reader.refuseDefaults("flushes", flushes.isEmpty && dismissed.isEmpty)
+        }
         try reader.refuseDefaults("archive", self == ArchiveState())
     }
 }

@@ -55,9 +55,14 @@ extension ArchiveReading: WireCodable {
 extension RestoreOrder: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.value(reading)
-        writer.uint8((pattern == nil ? 0 : 1) | (database == nil ? 0 : 2))
+        var filters: UInt8 = (pattern == nil ? 0 : 1) | (database == nil ? 0 : 2)
+        if slots != .all { filters |= 4 }
+        if isPerShard { filters |= 8 }
+        if allowsEviction { filters |= 16 }
+        writer.uint8(filters)
         if let pattern { writer.counted(pattern) }
         if let database { writer.value(database.slot) }
+        if slots != .all { writer.value(slots) }
         writer.uint8(onConflict.rawValue)
         writer.bool(takesUsers)
         writer.bool(takesFunctions)
@@ -68,11 +73,17 @@ extension RestoreOrder: WireCodable {
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(try reader.value(as: ArchiveReading.self))
         let filters = try reader.uint8("filters")
-        guard filters <= 3 else { throw reader.error("filters", .unknownKind(UInt64(filters))) }
+        guard filters <= 31 else { throw reader.error("filters", .unknownKind(UInt64(filters))) }
         if filters & 1 != 0 {
             pattern = try reader.counted("pattern", limit: KeyJobOrder.patternByteLimit)
         }
         if filters & 2 != 0 { database = Database(try reader.value(as: HashSlot.self)) }
+        if filters & 4 != 0 {
+            slots = try reader.value()
+            guard slots != .all else { throw reader.error("filters", .unknownKind(4)) }
+        }
+        isPerShard = filters & 8 != 0
+        allowsEviction = filters & 16 != 0
         onConflict = try reader.choice("on conflict")
         takesUsers = try reader.bool("takes users")
         takesFunctions = try reader.bool("takes functions")

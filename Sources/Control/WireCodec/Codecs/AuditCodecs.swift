@@ -1,7 +1,8 @@
 package import EmberCluster
 
 // AuditRecord    := varint id, varint revision, kind u8, signed varint time, node, text user,
-//                   text address, text action, text reason, text subject, text detail, varint count
+//                   text address, text action, text reason, text subject, text detail,
+//                   varint count, and a key flush if the record has one
 // IdempotencyKey := text, u64 fingerprint
 // ChangeOrigin   := record of an audit record, optional key, optional precondition
 // Receipt        := varint index, key, outcome, text subject
@@ -15,6 +16,7 @@ extension AuditRecord: WireCodable {
         writer.value(node)
         for text in [user, address, action, reason, subject, detail] { writer.text(text) }
         writer.varint(count)
+        if let flush { writer.value(flush) }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -32,6 +34,7 @@ extension AuditRecord: WireCodable {
         self.id = id
         self.revision = revision
         count = try reader.counter("count")
+        if reader.remaining > 0 { flush = try reader.value(as: KeyFlush.self) }
     }
 }
 

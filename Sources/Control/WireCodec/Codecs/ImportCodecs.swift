@@ -2,6 +2,7 @@ import EmberCluster
 
 // An import stands in a record, so a later version can add fields at its end:
 //   source  uint8 kind, its host or name, uint16 port; an upload: varint bytes, varint keys, slots;
+//           an upload that keeps existing keys has a kind of its own;
 //           sentinels: uses TLS, list of host and uint16 port
 //   import  source, node, varint boot, merges, uint8 (1: is partial, 2: uses TLS)
 //   step    uint8 kind; 0: phase; 1: status, signed varint time; 2: node, varint boot
@@ -22,7 +23,7 @@ extension ImportOrder.Source: WireCodable {
             writer.text(name)
             writer.uint16(0)
         case .upload(let upload):
-            writer.uint8(2)
+            writer.uint8(upload.keepsExisting ? 4 : 2)
             writer.text(upload.name)
             writer.uint16(0)
             writer.varint(UInt64(upload.byteCount))
@@ -44,13 +45,13 @@ extension ImportOrder.Source: WireCodable {
         switch (kind, port) {
         case (0, _): self = .server(host: name, port: port)
         case (1, 0): self = .file(name)
-        case (2, 0):
+        case (2, 0), (4, 0):
             let limit = ImportUpload.countLimit
             self = .upload(
                 ImportUpload(
                     name: name, byteCount: try reader.number("upload bytes", limit: limit),
                     keyCount: try reader.number("upload keys", limit: limit),
-                    slots: try reader.value()))
+                    slots: try reader.value(), keepsExisting: kind == 4))
         case (3, 0):
             let usesTLS = try reader.bool("sentinel TLS")
             let addresses: [ImportSentinels.Address] = try reader.list(

@@ -90,22 +90,41 @@ package struct MappedFile {
     private var parser: RDBStream
     private var input = InputBytes()
     private var file = RDBFile(now: 0)
+    /// The database that the new file has selected last.
+    private var selected: Database?
+    private let pattern: [UInt8]?
+    private var matcher = GlobMatcher()
 
-    package init(by mapping: KeyMapping) {
+    /// - Parameter pattern: A glob, as in `SCAN MATCH`; nil for all keys.
+    package init(by mapping: KeyMapping, matching pattern: [UInt8]? = nil) {
         self.mapping = mapping
+        self.pattern = pattern
         parser = RDBStream(of: mapping.source)
-        if mapping.target == .databases, let database = mapping.database {
-            file.append(RDBFile.selection(of: database))
+    }
+
+    /// Whether the pattern has taken too long to match. The new file lacks keys then.
+    package var isExhausted: Bool { matcher.isExhausted }
+
+    /// The key as the new file has it; nil if it is left out.
+    package mutating func map(_ key: ImportedKey) -> ImportedKey? {
+        let matches = pattern?.withUnsafeBytes { pattern in
+            key.name.withUnsafeBytes { matcher.matches(pattern, $0) }
         }
+        return matches == false ? nil : mapping.map(key)
     }
 
     /// Takes the next bytes of a verified file, and returns the next bytes of the new one, if any.
     package mutating func convert(_ bytes: [UInt8]) throws(RDBError) -> [UInt8] {
-        guard mapping.database != nil else { return bytes }
+        guard mapping.database != nil || pattern != nil else { return bytes }
         input.append(bytes)
         while let item = try parser.next(from: &input) {
             if item == .end { return file.finish() }
-            if case .key(let found) = item, let key = mapping.map(found) { file.append(key) }
+            guard case .key(let found) = item, let key = map(found) else { continue }
+            if let database = key.database, database != selected {
+                file.append(RDBFile.selection(of: database))
+                selected = database
+            }
+            file.append(key)
         }
         return file.take()
     }

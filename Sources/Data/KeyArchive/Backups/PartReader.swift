@@ -44,17 +44,21 @@ package final class PartReader {
     }
 
     /// Calls `body` with the keys of the slot, some at a time. Expired ones are included.
+    ///
+    /// - Parameter wholeByteLimit: A larger collection comes in chunks.
     package func readKeys(
-        of slot: HashSlot, _ body: ([ImportedKey]) async throws(ArchiveError) -> Void
+        of slot: HashSlot, wholeByteLimit: Int = .max,
+        _ body: ([ImportedKey]) async throws(ArchiveError) -> Void
     ) async throws(ArchiveError) {
         guard entry(of: slot)?.byteCount ?? 0 > 0 else { return }
         var parser = RDBStream(of: part.keyspace)
+        parser.wholeByteLimit = wholeByteLimit
         var input = InputBytes(RDBFile.header(now: nil))
         var keyCount = 0
         let expected = try await readRecords(of: slot) { piece throws(ArchiveError) in
             input.append(Array(piece))
             let keys = try keys(of: slot, from: &input, with: &parser)
-            keyCount += keys.count
+            keyCount += keys.count { $0.chunk?.isLast != false }
             if !keys.isEmpty { try await body(keys) }
         }
         guard keyCount == expected, input.count == 0 else {
@@ -104,6 +108,8 @@ package final class PartReader {
 package struct OpenSlotFilter {
     private let slots: SlotSet
     private var seen: [HashSlot: Set<[UInt8]>] = [:]
+    /// Whether the last key has passed. Its further chunks follow it.
+    private var passes = false
 
     /// - Parameter slots: The slots that come in two halves.
     package init(open slots: SlotSet) { self.slots = slots }
@@ -111,6 +117,9 @@ package struct OpenSlotFilter {
     /// The keys that have not come before.
     package mutating func filter(_ keys: [ImportedKey], of slot: HashSlot) -> [ImportedKey] {
         guard slots.contains(slot) else { return keys }
-        return keys.filter { seen[slot, default: []].insert($0.name).inserted }
+        return keys.filter { key in
+            if !key.isContinuation { passes = seen[slot, default: []].insert(key.name).inserted }
+            return passes
+        }
     }
 }

@@ -49,7 +49,7 @@ extension Catalog {
     /// Ends the window where clocks that were far ahead have been set back. The leader and all
     /// primaries must agree on that, so that one wrong clock among several costs nothing.
     private mutating func dropFuture(at now: Int64) {
-        guard let last = window.last, TimeMark.isSetback(from: last.end, to: now),
+        guard let last = recordedWindow.last, TimeMark.isSetback(from: last.end, to: now),
             let end = setback(after: last)
         else { return }
         dropTimes(from: end)
@@ -88,7 +88,7 @@ extension Catalog {
     mutating func relist(_ id: JobID, after manifest: UInt64, _ index: BackupIndex?) {
         var backup = index.map(ListedBackup.init) ?? ListedBackup(id)
         backup.manifest = manifest
-        backup.isDamaged = index == nil
+        backup.hasFailedJob = index == nil
         backups.insert(backup, at: backups.firstIndex { $0.manifest > manifest } ?? backups.count)
     }
 
@@ -96,7 +96,7 @@ extension Catalog {
     package mutating func noteVerified(_ id: JobID, at time: Int64) {
         for index in backups.indices where backups[index].id == id {
             backups[index].verifiedAt = time
-            backups[index].isDamaged = false
+            backups[index].hasFailedJob = false
         }
     }
 
@@ -106,10 +106,10 @@ extension Catalog {
             guard let index = backups.firstIndex(where: { $0.id == order.reading?.backup }) else {
                 continue
             }
-            if case .verify = order.action, job.status == .succeeded {
-                backups[index].isDamaged = false
+            if order.verifiedBackup != nil, job.status == .succeeded {
+                backups[index].hasFailedJob = false
             } else if case .failed(let error) = job.status, isDamageOfBackup(error) {
-                backups[index].isDamaged = true
+                backups[index].hasFailedJob = true
             }
         }
     }
@@ -173,10 +173,7 @@ extension Catalog {
         case .addPoint(let point):
             points.removeAll { $0.id == point.id }
             points = points.suffix(Self.pointLimit - 1) + [point]
-        case .removePoint(let name): points.removeAll { $0.id == name }
-        case .removeBackup(let id):
-            backups.removeAll { $0.id == id }
-            fitWindowToBases()
+        case .removePoint, .removeBackup, .expire: remove(by: request)
         }
     }
 
@@ -235,31 +232,40 @@ extension Catalog {
         } else {
             // The primary begins another run when it sees that this one's basis is not the last.
             guard run.basis == stream.head?.id ?? 0, run.manifest >= closingManifest else { return }
-            var listed = ListedRun(run)
-            if run.origin == .continuation, run.fork < stream.floor { listed.origin = .gap }
-            if TimeMark.isSetback(from: stream.runs.last?.run.last.time ?? 0, to: run.startTime) {
-                listed.origin = .gap
-            }
-            if listed.origin != .continuation { stream.floor = run.start + TimeMark.byteCount }
-            // A shard that has never had a slot gets each one as a whole copy, from now on.
-            let isSpare = stream.awaited == 0 && !state.hasRunningMigration
-            var isGap = listed.origin == .gap && !isSpare
-            if Mutant.gapIgnored.isPlanted { isGap = false }
-            if isGap { noteGap() }
-            // The shard has lost its keys, and the archive may lack their last changes.
-            if listed.origin == .empty, stream.isOpen,
-                neededStreams(in: state).contains(where: { $0.id == stream.id })
-            {
-                isSpanOpen = false
-            }
-            listed.epoch = epoch
-            listed.manifest = number
-            stream.runs.append(listed)
-            stream.isOpen = true
+            begin(run, in: &stream, state)
         }
         streams[stream.id] = stream
     }
 
+    /// Lists a new run, and interrupts the window if the archive lacks writes before it.
+    ///
+    /// After a gap, later times need a new base. A spare shard is the exception: it has never had a
+    /// slot, and will get each one as a whole copy in the stream. After a start without keys the
+    /// old base will do, because the replay begins with an empty store there. But the last writes
+    /// before that start may be missing, so the span ends.
+    private mutating func begin(
+        _ run: StreamRun, in stream: inout ShardStream, _ state: ClusterState
+    ) {
+        var listed = ListedRun(run)
+        listed.origin = stream.origin(of: run)
+        if listed.origin != .continuation { stream.floor = run.start + TimeMark.byteCount }
+        switch listed.origin {
+        case .continuation: break
+        case .gap:
+            if Mutant.gapIgnored.isPlanted { break }
+            let isSpare = stream.awaited == 0 && !state.hasRunningMigration
+            if !isSpare { noteGap() }
+        case .empty:
+            let isNeeded = neededStreams(in: state).map(\.id).contains(stream.id)
+            if stream.isOpen, isNeeded { isSpanOpen = false }
+        }
+        listed.epoch = epoch
+        listed.manifest = number
+        stream.runs.append(listed)
+        stream.isOpen = true
+    }
+
+    /// Begins a new epoch. A backup that was waiting for its streams can no longer become a base.
     private mutating func noteGap() {
         epoch = number
         isSpanOpen = false
@@ -306,25 +312,42 @@ extension Catalog {
             var end = earliest
             if Mutant.windowAhead.isPlanted { end = latest + 1_000 }
             spans[spans.count - 1].end = max(spans[spans.count - 1].end, end)
-        } else if let start = base(at: .max - 1, in: epoch)?.base?.startTime,
-            needed.allSatisfy(\.isCaughtUp)
-        {
-            // The clocks have leapt over the present, and are back.
-            if let next = spans.dropFirst().first(where: {
-                TimeMark.isSetback(from: $0.start, to: latest)
-            }),
-                spans.last(where: { $0.start < next.start })?.end ?? .max < earliest
-            {
-                dropTimes(from: earliest)
-            }
-            let former = spans.last.map { $0.end + 1 } ?? .min
-            // Marks that are far behind say nothing about the times after the window.
-            if TimeMark.isSetback(from: former, to: earliest) { return }
-            spans.removeAll { $0.end < $0.start }
-            spans.append(
-                RestorableSpan(start: max(start, latest, former), end: earliest, epoch: epoch))
-            isSpanOpen = true
+        } else if needed.allSatisfy(\.isCaughtUp) {
+            openSpan(reached: earliest...latest)
         }
+    }
+
+    /// Begins a span, if the present epoch has a base.
+    ///
+    /// The span starts with the shard that is furthest ahead, because only then is each shard past
+    /// whatever has ended the last span. It ends with the shard that is furthest behind, so it may
+    /// have no times until the next manifest.
+    ///
+    /// - Parameter reached: The times up to which the archive has the streams of those two shards.
+    private mutating func openSpan(reached: ClosedRange<Int64>) {
+        guard let baseStart = base(at: .max - 1, in: epoch)?.base?.startTime else { return }
+        if hasLeapt(over: reached) { dropTimes(from: reached.lowerBound) }
+        let afterLastSpan = spans.last.map { $0.end + 1 } ?? .min
+        // Marks that are far behind say nothing about the times after the window.
+        if TimeMark.isSetback(from: afterLastSpan, to: reached.lowerBound) { return }
+        spans.removeAll { $0.end < $0.start }
+        let start = max(baseStart, reached.upperBound, afterLastSpan)
+        spans.append(RestorableSpan(start: start, end: reached.lowerBound, epoch: epoch))
+        isSpanOpen = true
+    }
+
+    /// Whether the clocks had leapt over these times, and have been corrected.
+    ///
+    /// The times then lie in a gap of the window, and the span after that gap is far in the future.
+    /// If that span stayed, no new one could begin until the real time had passed it.
+    private func hasLeapt(over times: ClosedRange<Int64>) -> Bool {
+        let future = spans.dropFirst().first {
+            TimeMark.isSetback(from: $0.start, to: times.upperBound)
+        }
+        guard let future, let past = spans.last(where: { $0.start < future.start }) else {
+            return false
+        }
+        return past.end < times.lowerBound
     }
 
     /// A shard without slots may never archive its last writes. The new owners have them, so a gap
@@ -349,12 +372,13 @@ extension Catalog {
 
     /// The shards from which a restore of the present moment would take keys.
     ///
-    /// That includes the last owner of an unassigned slot. Suppose that a shard dies while the
+    /// The last owner of an unassigned slot is among them. Suppose that a shard dies while the
     /// location is away, and an operator unassigns its slots. The other shards then catch up. If
     /// only they counted, the window would grow over the outage, and a restore to a time in it
     /// would silently bring the dead shard's keys as they were before the outage.
     private func holders(in state: ClusterState) -> Set<ShardID> {
         var shards = Set(state.slots.runs.map(\.shard) + state.openSlots.map(\.target))
+        if Mutant.lostShardForgotten.isPlanted { return shards }
         if !state.slots.isComplete { shards.formUnion(lastOwners(of: state.slots.unassigned)) }
         return shards
     }
@@ -374,19 +398,29 @@ extension Catalog {
             quietManifest >= epoch,
             neededStreams(in: state).allSatisfy({ $0.head != nil })
         else { return false }
-        let lastEvent = state.endedArchiveJobs.last { job, order in
-            order.backup != nil && job.status == .succeeded
-                || order.reading?.cluster == cluster && job.damagedObject != nil
-        }
-        guard lastEvent?.job.damagedObject == nil,
-            let last = backups.last(where: { $0.base?.epoch == epoch }), let base = last.base
+        guard let last = backups.last(where: { $0.base?.epoch == epoch }), let base = last.base
         else { return true }
+        let age = now - last.finishedAt
+        if hasDamage(unrepairedBy: last), max(age, 0) >= min(repairDelay, interval / 24) {
+            return true
+        }
         let replayed = streams.flatMap(\.runs).filter { $0.manifest > base.anchor }
             .reduce(0) { min($0 + $1.byteCount, ArchiveCounts.limit) }
-        let age = now - last.finishedAt
+        let isOutdated = age >= interval || TimeMark.isSetback(from: last.finishedAt, to: now)
+        let isReplayLong = replayed > max(4 * last.byteCount, 1 << 30)
         // A busy cluster gets a base up to 24 times as often.
-        return age >= interval || TimeMark.isSetback(from: last.finishedAt, to: now)
-            || age >= interval / 24 && replayed > max(4 * last.byteCount, 1 << 30)
+        return isOutdated || (isReplayLong && age >= interval / 24)
+    }
+}
+
+extension ShardStream {
+    /// How a new run follows this stream. The leader knows two causes of a gap that the run's
+    /// primary does not: a failover has lost writes that a base already has, or the new primary's
+    /// clock is far behind that of the last one.
+    fileprivate func origin(of run: StreamRun) -> StreamRun.Origin {
+        let forksTooEarly = run.origin == .continuation && run.fork < floor
+        let isSetBack = TimeMark.isSetback(from: runs.last?.run.last.time ?? 0, to: run.startTime)
+        return forksTooEarly || isSetBack ? .gap : run.origin
     }
 }
 

@@ -26,26 +26,83 @@ extension Catalog {
     package mutating func prune(for state: ClusterState, at now: Int64) {
         pruneWindow(before: now - state.settings.archiveWindow.wholeMilliseconds)
         if Mutant.windowPrunedEarly.isPlanted { pruneWindow(before: now) }
-        let newest = backups.last { $0.base != nil }?.id
-        let expired = state.archive.schedules.flatMap { schedule in
-            let own = backups.filter { $0.origin == .schedule(schedule.id) }
-            // A damaged backup takes the place of no good one.
-            let kept = own.indices.filter { !own[$0].isDamaged }.suffix(schedule.keepCount)
-            return own.prefix(kept.count < schedule.keepCount ? 0 : kept.first ?? 0)
-                .filter { $0.startedAt < now - schedule.keepTime.wholeMilliseconds }.map(\.id)
-        }.filter { $0 != newest && !needs($0) }
+        let newestBase = backups.last { $0.base != nil }?.id
+        let expired = state.archive.schedules.flatMap { backups(expiredBy: $0, at: now) }
+            .filter { $0 != newestBase && !needs($0) }
+        let formerBases = backups.dropLast().filter { $0.origin == .archive && $0.base == nil }
         // A running backup's job has not ended yet, and would be listed again.
-        let unneeded = backups.dropLast().filter { $0.origin == .archive && $0.base == nil }
-        let dropped = (expired + unneeded.map(\.id)).filter { id in
-            !running.contains { $0.id == id }
-        }
+        let dropped = Set(expired + formerBases.map(\.id)).subtracting(running.map(\.id))
         backups.removeAll { dropped.contains($0.id) }
+        pruneStreams()
+    }
+
+    /// The next backup or base that retention would drop, for the log; nil if there is none.
+    ///
+    /// - Parameter now: In Unix milliseconds.
+    package func expiry(for state: ClusterState, at now: Int64) -> ArchiveRequest? {
+        let before = applyingRemovals(of: state)
+        var after = before
+        after.prune(for: state, at: now)
+        guard before.violation == nil, after.violation == nil else { return nil }
+        // The parts of a backup that has failed may be what has filled the location.
+        for id in before.running.map(\.id) where backup(id) == nil && state.archiveJob(id) == nil {
+            guard state.jobs[id]?.status != .succeeded else { continue }
+            return .expire(id, keepsBackup: false)
+        }
+        for backup in before.backups {
+            guard let kept = after.backup(backup.id) else {
+                return .expire(backup.id, keepsBackup: false)
+            }
+            if backup.base != nil, kept.base == nil { return .expire(backup.id, keepsBackup: true) }
+        }
+        return nil
+    }
+
+    /// This manifest without what the log has removed since. No later manifest lists those things.
+    package func applyingRemovals(of state: ClusterState) -> Catalog {
+        var catalog = self
+        guard state.id == cluster else { return catalog }
+        for pending in state.archive.pending where pending.index > appliedIndex {
+            catalog.remove(by: pending.request)
+        }
+        return catalog
+    }
+
+    /// Carries out a request of the log, if it removes something.
+    mutating func remove(by request: ArchiveRequest) {
+        switch request {
+        case .tenures, .restart, .addPoint: return
+        case .removePoint(let name): return points.removeAll { $0.id == name }
+        case .removeBackup(let id): backups.removeAll { $0.id == id }
+        case .expire(let id, keepsBackup: false):
+            running.removeAll { $0.id == id }
+            backups.removeAll { $0.id == id }
+        case .expire(let id, keepsBackup: true):
+            for index in backups.indices where backups[index].id == id { backups[index].base = nil }
+        }
+        fitWindowToBases()
+        pruneStreams()
+    }
+
+    /// Drops the segments and tenures that are older than every base, present or future.
+    private mutating func pruneStreams() {
         let anchors = backups.compactMap(\.base?.anchor) + running.map(\.anchor) + [quietManifest]
         var anchor = anchors.min() ?? 0
         if Mutant.retentionBreaksWindow.isPlanted { anchor = backups.last?.base?.anchor ?? anchor }
         pruneStreams(through: anchor)
     }
 
+    /// The backups of a schedule that are too old, and are followed by enough undamaged ones.
+    private func backups(expiredBy schedule: BackupSchedule, at now: Int64) -> [JobID] {
+        let own = backups.filter { $0.origin == .schedule(schedule.id) }
+        let kept = own.indices.filter { !own[$0].isDamaged }.suffix(schedule.keepCount)
+        guard kept.count == schedule.keepCount, let firstKept = kept.first else { return [] }
+        let horizon = now - schedule.keepTime.wholeMilliseconds
+        return own[..<firstKept].filter { $0.startedAt < horizon }.map(\.id)
+    }
+
+    /// Moves the window's start to the last base before the horizon. Earlier backups stop being
+    /// bases, which frees their segments; whether they stay as backups depends on their origin.
     private mutating func pruneWindow(before horizon: Int64) {
         let closed = spans.dropLast(isSpanOpen ? 1 : 0)
         spans.removeFirst(closed.prefix { $0.end < horizon }.count)
@@ -69,10 +126,13 @@ extension Catalog {
     }
 
     private mutating func pruneStreams(through anchor: UInt64) {
+        var newestDropped = prunedManifest
         streams.updateAll { stream in
             let older = stream.runs.dropLast(stream.isOpen ? 1 : 0).prefix { $0.manifest <= anchor }
+            newestDropped = max(newestDropped, older.last?.manifest ?? 0)
             stream.runs.removeFirst(older.count)
         }
+        prunedManifest = newestDropped
         var superseded = SlotSet()
         for index in tenures.indices.reversed() where tenures[index].manifest <= anchor {
             let slots = tenures[index].tenure.slots
@@ -82,8 +142,8 @@ extension Catalog {
         tenures.removeAll(where: \.tenure.slots.isEmpty)
     }
 
-    /// Gives up the times whose base an operator has removed.
-    mutating func fitWindowToBases() {
+    /// Gives up the times whose base was removed.
+    private mutating func fitWindowToBases() {
         for index in spans.indices.reversed() {
             let span = spans[index]
             let starts = backups.compactMap(\.base).filter { $0.epoch == span.epoch }
@@ -121,17 +181,17 @@ extension Catalog {
             return isOld(manifest) && !states.contains { $0.id == id }
         case .backup(let manifest, let id):
             return isOld(manifest) && backup(id) == nil && !running.contains { $0.id == id }
-        case .segment(let shard, let manifest, let run, let number):
+        case .segments(let shard, let manifest, let run, let numbers):
             guard let stream = streams[shard] else { return isOld(manifest) }
-            let index = Int(clamping: number)
-            if stream.runs.contains(where: { $0.run.id == run && $0.segments.contains(index) }) {
+            if stream.runs.contains(where: { $0.run.id == run && $0.segments.overlaps(numbers) }) {
                 return false
             }
             if Mutant.unlistedSegmentsSwept.isPlanted { return true }
             guard stream.isLive else { return isOld(manifest) }
             guard let head = stream.head else { return manifest < closingManifest }
             // A run that can follow the head began after the head was listed.
-            return head.id == run ? index < head.segmentCount : manifest <= head.manifest
+            return head.id == run
+                ? numbers.upperBound <= head.segmentCount : manifest <= head.manifest
         }
     }
 }

@@ -64,7 +64,7 @@ extension Catalog {
 
     /// A client flushes the shards one after the other. Flushes within so many milliseconds of the
     /// first one count as one mistake.
-    package static let flushSpread: Int64 = 5_000
+    package static let flushSpread = FlushRound.spread
 
     /// If the time is that of a flush, the first flush of each shard from then on within
     /// ``flushSpread``. Otherwise empty.
@@ -97,7 +97,7 @@ extension Catalog {
         return sources
     }
 
-    private func owners(at cuts: [StreamCut], in epoch: UInt64) -> [RestoreSource] {
+    func owners(at cuts: [StreamCut], in epoch: UInt64) -> [RestoreSource] {
         var sources: [RestoreSource] = []
         var rest = SlotSet.all
         /// The tenures that have not begun at the cuts, newest first.

@@ -31,7 +31,9 @@ package struct ListedBackup: Identifiable, Hashable, Sendable {
     /// Whether it lacks slots that had no owner.
     package var isPartial = false
     /// Whether a job could not read it, and no verification has succeeded since.
-    package var isDamaged = false
+    var hasFailedJob = false
+    /// Nil unless the scrubber has found an object of it that cannot be read.
+    package var damage: ArchiveDamage?
     /// Nil if no effects can be replayed over it.
     package var base: Base?
 
@@ -45,6 +47,10 @@ package struct ListedBackup: Identifiable, Hashable, Sendable {
         byteCount = index.byteCount
         isPartial = index.slots != .all
     }
+
+    package var isDamaged: Bool { hasFailedJob || damage != nil }
+    /// Whether it can bring back all slots.
+    var isGood: Bool { !isDamaged && !isPartial }
 }
 
 /// Times without a gap, for which every slot is complete. Both ends are Unix milliseconds.
@@ -58,11 +64,13 @@ package struct RestorableSpan: Hashable, Sendable {
 
 /// An object with the users, functions and settings from some time on.
 package struct ListedState: Hashable, Sendable {
-    let id: UInt64
+    package let id: UInt64
     let manifest: UInt64
     /// The last entry that changed one of them.
     package let revision: Revision
     package let time: Int64
+    /// Nil unless the scrubber could not read the object.
+    package var damage: ArchiveDamage?
 
     package init(_ id: UInt64, after manifest: UInt64, revision: Revision, at time: Int64) {
         self.id = id
@@ -89,8 +97,7 @@ struct RunningBackup: Hashable, Sendable {
 
 /// Everything that one cluster's archive has (DESIGN D28). Only what it lists counts.
 ///
-/// Invariant: each time of each span has a base of the same epoch that starts no later, and the
-/// runs of all manifests after that base's anchor are listed.
+/// Its invariants are in ``violation``.
 package struct Catalog: Hashable, Sendable {
     package let cluster: ClusterID
     package internal(set) var keyspace = KeyspaceKind.slots
@@ -110,6 +117,10 @@ package struct Catalog: Hashable, Sendable {
     var closingManifest: UInt64 = 0
     /// The last manifest at which no slot was moving. Later copies are in later runs as a whole.
     var quietManifest: UInt64 = 0
+    /// The last manifest whose segments retention has dropped.
+    var prunedManifest: UInt64 = 0
+    /// See ``ArchiveSummary/maintenanceError``.
+    package var maintenanceError: String?
     package internal(set) var streams: OrderedTable<ShardStream> = OrderedTable()
     /// In the order of the log.
     var tenures: [ListedTenure] = []
@@ -130,8 +141,8 @@ package struct Catalog: Hashable, Sendable {
 
     package var names: ArchiveNames { ArchiveNames(of: cluster) }
 
-    /// The times that can be restored, oldest first. Between two spans there is a gap.
-    package var window: [RestorableSpan] { spans.filter { $0.start <= $0.end } }
+    /// The ``window`` as it would be if no object were damaged.
+    package var recordedWindow: [RestorableSpan] { spans.filter { $0.start <= $0.end } }
 
     /// The marks before flushes within the window, ascending. A restore to one undoes that flush.
     package var flushes: [(shard: ShardID, time: Int64)] {
@@ -152,13 +163,16 @@ package struct Catalog: Hashable, Sendable {
 
     /// The users, functions and settings at a time.
     package func state(at time: Int64) -> ListedState? {
-        states.last { $0.time <= time } ?? states.first
+        let listed = states.last { $0.time <= time } ?? states.first
+        guard let listed, listed.damage != nil else { return listed }
+        // Each backup stores the same state again.
+        return states.last { $0.revision == listed.revision && $0.damage == nil } ?? listed
     }
 
     /// Whether the users, functions and settings of this revision need a new object. Each backup
     /// gets one, so that no lost object costs all later moments.
     package func needsState(of revision: Revision) -> Bool {
-        guard let last = states.last else { return true }
+        guard let last = states.last, last.damage == nil else { return true }
         return last.revision != revision || last.manifest <= backups.last?.manifest ?? 0
     }
 
@@ -188,8 +202,8 @@ package struct Catalog: Hashable, Sendable {
         spans.last { $0.start <= time && time <= $0.end }
     }
 
-    /// The latest backup over which the time can be replayed; nil outside the window. A damaged
-    /// one is taken only if there is no other.
+    /// The latest backup over which the time can be replayed; nil outside the recorded window. A
+    /// damaged one is taken only if there is no other.
     package func base(at time: Int64) -> ListedBackup? {
         span(at: time).flatMap { base(at: time, in: $0.epoch) }
     }
@@ -201,16 +215,24 @@ package struct Catalog: Hashable, Sendable {
 
     /// Whether some time of the window can be restored only with this backup.
     package func needs(_ backup: JobID) -> Bool {
-        spans.contains { span in
-            let first = base(at: span.start, in: span.epoch)
-            guard first?.isDamaged == true else { return first?.id == backup }
-            let good = backups.first { $0.base?.epoch == span.epoch && !$0.isDamaged }
-            return first?.id == backup || good?.id == backup
+        if spans.contains(where: { base(at: $0.start, in: $0.epoch)?.id == backup }) { return true }
+        // After a damaged object, the window begins again with the next backup.
+        var without = self
+        without.backups.removeAll { $0.id == backup }
+        return without.window != window
+    }
+
+    /// Whether the point can be restored.
+    package func has(_ point: RestorePoint) -> Bool {
+        guard hasRecorded(point), isRestorable(point.time), let base = base(at: point.time)?.base
+        else { return false }
+        return !point.cuts.contains {
+            streams[$0.shard]?.meetsDamage(at: $0.mark.time, over: base) == true
         }
     }
 
-    /// Whether the archive has all marks of the point, and a base for it.
-    package func has(_ point: RestorePoint) -> Bool {
+    /// Whether the manifest lists all marks of the point, and a base for it.
+    package func hasRecorded(_ point: RestorePoint) -> Bool {
         guard let epoch = base(at: point.time)?.base?.epoch else { return false }
         // After a clock was set back, a mark behind a gap may have a time before it.
         return point.cuts.allSatisfy { cut in
@@ -232,7 +254,9 @@ package struct Catalog: Hashable, Sendable {
                 ArchiveSummary.Position(in: $0.history, offset: $0.end, run: $0.id)
             })
         summary.window = window.last.map { $0.start...$0.end }
-        summary.lastBackupAt = backups.last { !$0.isDamaged && !$0.isPartial }?.startedAt
+        summary.lastBackupAt = backups.last(where: \.isGood)?.startedAt
+        summary.damage = unansweredDamage?.message
+        summary.maintenanceError = maintenanceError
         summary.backupCount = backups.count
         let sizes = backups.map(\.byteCount) + streams.flatMap(\.runs).map(\.byteCount)
         summary.byteCount = sizes.reduce(0) { min($0 + $1, ArchiveCounts.limit) }
@@ -275,11 +299,22 @@ extension ArchiveLocation {
         }
     }
 
+    /// Whether the location has the manifest of this catalog, and not another one of its number.
+    package func has(_ catalog: Catalog) async throws(ArchiveError) -> Bool {
+        do throws(ArchiveError) {
+            let stored = try await self.catalog(of: catalog.cluster, number: catalog.number)
+            return stored.writer == catalog.writer
+        } catch {
+            guard error.damagedObject != nil else { throw error }
+            return false
+        }
+    }
+
     /// Adds the whole backups that the location has and the catalog lacks. They would be garbage.
     package func relistBackups(in catalog: inout Catalog) async throws(ArchiveError) {
         let names = catalog.names
         var cursor: String?
-        while case let page = try await store.list(names.folder + "backups/", after: cursor),
+        while case let page = try await store.list(names.backups, after: cursor),
             !page.isEmpty
         {
             cursor = page.last

@@ -53,7 +53,14 @@ package struct StreamRun: Hashable, Sendable {
 
 /// A run in a manifest, or a part of one. Each backup begins a new part, so that older effects can
 /// be removed.
-package struct ListedRun: Hashable, Sendable {
+package struct ListedRun: Identifiable, Hashable, Sendable {
+    /// Names a part in all manifests that list it.
+    package struct ID: Hashable, Sendable {
+        let shard: ShardID
+        let run: UInt64
+        let firstSegment: Int
+    }
+
     /// Up to the end of this part.
     package var run: StreamRun
     package var origin: StreamRun.Origin
@@ -68,6 +75,8 @@ package struct ListedRun: Hashable, Sendable {
     package var epoch: UInt64 = 0
     /// The last manifest that has begun it, or added segments.
     var manifest: UInt64 = 0
+    /// Nil unless the scrubber has found a segment of this part that cannot be read.
+    package var damage: SegmentDamage?
 
     init(_ run: StreamRun) {
         self.run = run
@@ -78,8 +87,13 @@ package struct ListedRun: Hashable, Sendable {
 
     package var segments: Range<Int> { firstSegment..<max(firstSegment, run.segmentCount) }
 
+    package var id: ID { ID(shard: run.history.shard, run: run.id, firstSegment: firstSegment) }
+
+    /// The segments before the first damaged one.
+    package var intactSegments: Range<Int> { (0..<(damage?.segment ?? .max)).clamped(to: segments) }
+
     /// Of its own segments.
-    var byteCount: Int { max(0, run.byteCount - formerByteCount) }
+    package var byteCount: Int { max(0, run.byteCount - formerByteCount) }
 
     /// The part that follows this one, without segments yet.
     var next: ListedRun {
@@ -89,6 +103,7 @@ package struct ListedRun: Hashable, Sendable {
         next.start = run.end
         next.startTime = run.last.time
         next.formerByteCount = run.byteCount
+        next.damage = nil
         return next
     }
 }

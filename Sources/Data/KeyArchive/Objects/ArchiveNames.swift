@@ -5,6 +5,7 @@
 //     CLUSTER/backups/MANIFEST-ID/backup                  lists the parts; it is written last
 //     CLUSTER/backups/MANIFEST-ID/part-RANDOM
 //     CLUSTER/segments/SHARD/MANIFEST-RUN/GROUP/RUN-NUMBER
+//     CLUSTER/segments/SHARD/MANIFEST-RUN/GROUP/RUN-NUMBER-COUNT    merged, up to that number
 //     CLUSTER/probes/MANIFEST-RANDOM                      shows that all nodes share the location
 //
 // MANIFEST is the last manifest that the writer knew of. So a later manifest can judge whether an
@@ -19,7 +20,7 @@ package struct ArchiveNames: Sendable {
         case manifest(UInt64)
         case state(after: UInt64, id: UInt64)
         case backup(after: UInt64, JobID)
-        case segment(ShardID, after: UInt64, run: UInt64, number: UInt64)
+        case segments(ShardID, after: UInt64, run: UInt64, Range<Int>)
         case probe(after: UInt64)
     }
 
@@ -32,21 +33,51 @@ package struct ArchiveNames: Sendable {
     package init(of cluster: ClusterID) { folder = "\(cluster)/" }
 
     package var manifests: String { folder + "manifests/" }
+    package var states: String { folder + "states/" }
+    package var backups: String { folder + "backups/" }
 
     package func manifest(_ number: UInt64) -> String { manifests + number.hexadecimal }
 
     package func state(_ state: ListedState) -> String {
-        "\(folder)states/\(state.manifest.hexadecimal)-\(state.id.hexadecimal)"
+        "\(states)\(state.manifest.hexadecimal)-\(state.id.hexadecimal)"
     }
 
     package func backup(_ id: JobID, after manifest: UInt64) -> BackupFolder {
-        BackupFolder("\(folder)backups/\(manifest.hexadecimal)-\(id)/")
+        BackupFolder("\(backups)\(manifest.hexadecimal)-\(id)/")
+    }
+
+    package func folder(of run: StreamRun) -> String {
+        "\(folder)segments/\(run.history.shard)/\(run.manifest.hexadecimal)-\(run.id.hexadecimal)/"
     }
 
     package func segment(_ number: Int, of run: StreamRun) -> String {
-        "\(folder)segments/\(run.history.shard)/\(run.manifest.hexadecimal)-\(run.id.hexadecimal)/"
-            + "\(UInt64(number / Self.groupSize).hexadecimal)/"
-            + "\(run.id.hexadecimal)-\(UInt64(number).hexadecimal)"
+        let group = UInt64(number / Self.groupSize).hexadecimal
+        return "\(folder(of: run))\(group)/\(Self.word(number, of: run))"
+    }
+
+    /// The object with exactly these segments.
+    package func segments(_ numbers: Range<Int>, of run: StreamRun) -> String {
+        let last = segment(numbers.upperBound - 1, of: run)
+        return numbers.count > 1 ? "\(last)-\(UInt64(numbers.count).hexadecimal)" : last
+    }
+
+    /// Names a segment inside a merged object. Its frames are tied to the last word.
+    package func segment(_ number: Int, of run: StreamRun, within merged: SegmentObject) -> String {
+        "\(merged.name)/\(Self.word(number, of: run))"
+    }
+
+    private static func word(_ segment: Int, of run: StreamRun) -> String {
+        "\(run.id.hexadecimal)-\(UInt64(segment).hexadecimal)"
+    }
+
+    /// Reads `NUMBER` or `NUMBER-COUNT`.
+    private static func segments(in text: Substring) -> Range<Int>? {
+        let words = text.split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false)
+        guard let last = UInt64(hexadecimal: words[0]), last < 1 << 48,
+            let count = words.count == 2 ? UInt64(hexadecimal: words[1]) : 1,
+            (1...last + 1).contains(count)
+        else { return nil }
+        return Int(last + 1 - count)..<Int(last + 1)
     }
 
     package func probe(_ id: UInt64, after manifest: UInt64) -> String {
@@ -63,7 +94,7 @@ package struct ArchiveNames: Sendable {
         guard let cluster = ClusterID(hex: name.prefix { $0 != "/" }) else { return nil }
         let names = ArchiveNames(of: cluster)
         switch names.kind(of: name) {
-        case .segment: return names.manifests
+        case .segments: return names.manifests
         case .backup(let manifest, let id):
             return name == names.backup(id, after: manifest).index ? nil : names.manifests
         case .manifest, .state, .probe, nil: return nil
@@ -92,15 +123,15 @@ package struct ArchiveNames: Sendable {
             return JobID(String(rest)).map { .backup(after: manifest, $0) }
         case ("segments", 5):
             guard let shard = ShardID(hex: words[1]), let (manifest, _) = pair(2),
-                let (run, rest) = pair(4), let number = UInt64(hexadecimal: rest)
+                let (run, rest) = pair(4), let numbers = Self.segments(in: rest)
             else { return nil }
-            return .segment(shard, after: manifest, run: run, number: number)
+            return .segments(shard, after: manifest, run: run, numbers)
         default: return nil
         }
     }
 }
 
-/// The objects of one backup. The directory of `emberctl backup` is such a folder too.
+/// The objects of one backup. The directory of `emberctl backup create` is such a folder too.
 package struct BackupFolder: Hashable, Sendable {
     /// Below the location.
     package let path: String

@@ -21,7 +21,7 @@ import RDBFormat
 struct Frame {
     static let headByteCount = 22
     private static let magic = Array("EMBA".utf8)
-    private static let version: UInt8 = 1
+    private static let version: UInt8 = 2
     /// No writer makes larger frames, so a damaged length allocates little.
     private static let byteLimit = 4 << 20
 
@@ -43,7 +43,7 @@ struct Frame {
             throw .damaged(name, "has changed since it was written")
         }
         guard number(at: 4, count: 1) == UInt64(Self.version) else {
-            throw .damaged(name, "has changed, or needs a newer release")
+            throw .damaged(name, "has changed, or was written by another release")
         }
         isLast = number(at: 5, count: 1) == 1
         key = number(at: 6, count: 8)

@@ -17,12 +17,25 @@ package final class ObjectReader {
     /// The frame that was decoded last.
     private var current: (start: Int, frame: Frame, plain: [UInt8])?
 
-    /// - Parameter beginning: What a read of ``ObjectSizes/readByteCount`` has returned at 0.
-    package init(_ name: String, in location: ArchiveLocation, beginning: [UInt8]? = nil) {
+    /// - Parameters:
+    ///   - beginning: The first bytes of the object, if they have been read already.
+    ///   - isWhole: Whether the object ends with those.
+    package init(
+        _ name: String, in location: ArchiveLocation, beginning: [UInt8] = [], isWhole: Bool = false
+    ) {
         self.name = name
         self.location = location
-        window = beginning ?? []
-        isWindowLast = beginning.map { $0.count < location.sizes.readByteCount } ?? false
+        window = beginning
+        isWindowLast = isWhole
+    }
+
+    /// Reads and checks the remaining frames.
+    package func verify() async throws(ArchiveError) { while try await !read().isEmpty {} }
+
+    /// The object as it is stored, unchecked; nil if it has more bytes than the limit.
+    package func storedBytes(limit: Int) async throws(ArchiveError) -> ArraySlice<UInt8>? {
+        let bytes = try await fetch(from: 0, count: limit + 1)
+        return bytes.count <= limit ? bytes : nil
     }
 
     func seek(to position: ObjectPosition) { self.position = position }
@@ -84,7 +97,10 @@ package final class ObjectReader {
     private func fetch(from start: Int, count: Int) async throws(ArchiveError) -> ArraySlice<UInt8>
     {
         if start < windowStart || start + count > windowStart + window.count && !isWindowLast {
-            let size = max(count, location.sizes.readByteCount)
+            // Reads grow while they follow each other, because each one waits for the location.
+            let usual = location.sizes.readByteCount
+            let isSequential = windowStart...windowStart + window.count ~= start
+            let size = max(count, usual, isSequential ? 2 * min(window.count, 2 * usual) : 0)
             window = try await location.store.read(name, from: start, count: size)
             windowStart = start
             isWindowLast = window.count < size

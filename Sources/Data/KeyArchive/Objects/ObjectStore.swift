@@ -24,13 +24,35 @@ package protocol ObjectStore: Sendable {
     /// Removes the objects. One that is missing is no error.
     func remove(_ names: [String]) async throws(ArchiveError)
 
-    /// The next names below a folder, at any depth, ascending. Empty after the last one.
+    /// The next objects below a folder, at any depth, sorted by name. Empty after the last one.
     ///
     /// - Parameter folder: Ends with `/`. The names begin with it.
-    func list(_ folder: String, after last: String?) async throws(ArchiveError) -> [String]
+    func objects(
+        in folder: String, after last: String?
+    ) async throws(ArchiveError) -> [StoredObject]
 
     /// The folders at the top of the location, ascending and without `/`.
     func folders() async throws(ArchiveError) -> [String]
+}
+
+extension ObjectStore {
+    /// The names of ``objects(in:after:)``.
+    package func list(_ folder: String, after last: String?) async throws(ArchiveError) -> [String]
+    {
+        try await objects(in: folder, after: last).map(\.name)
+    }
+}
+
+/// An object in a listing.
+package struct StoredObject: Hashable, Sendable {
+    package let name: String
+    package let byteCount: Int
+
+    /// A listing is bad input, so the size is limited to what no sum overflows with.
+    package init(_ name: String, byteCount: Int) {
+        self.name = name
+        self.byteCount = min(max(byteCount, 0), 1 << 40)
+    }
 }
 
 /// An object on its way into a store. One task uses it.
@@ -65,6 +87,10 @@ package struct ObjectSizes: Sendable {
     package var partByteCount = 8 << 20
     /// Of one read. Lower: more requests.
     package var readByteCount = 2 << 20
+    /// Segments are merged in blocks of so many. Each number is a multiple of the one before it.
+    package var mergeCounts = [32, 256, 2_048]
+    /// Blocks with more bytes are not merged. A merged object is written and read in one request.
+    package var mergedByteCount = 16 << 20
 
     package init() {}
 }
@@ -120,6 +146,9 @@ package enum ArchiveError: Error, Hashable, Sendable, CustomStringConvertible {
         case .missing, .damaged, .wrongKey, .refused: false
         }
     }
+
+    /// The name of the object that is missing or cannot be read, if that is the error.
+    package var damagedObject: String? { clusterError.damagedObject }
 
     /// The error for a client, or for the record of a job.
     package var clusterError: ClusterError {

@@ -43,10 +43,8 @@ extension ImportSession {
                 return position
             }
             let link = LinkState(.target(targets.count))
-            targets.append(
-                Target(
-                    node: node.id, address: node.address, writer: KeyWriter(to: node.id),
-                    link: link))
+            let writer = KeyWriter(to: node.id, keepsExisting: upload?.order.keepsExisting == true)
+            targets.append(Target(node: node.id, address: node.address, writer: writer, link: link))
             return targets.count - 1
         }
         let former = exchange(&owners, with: routes.owners.map { $0.map { positions[$0] } })

@@ -73,7 +73,7 @@ package struct SourceReport: Sendable {
         guard fields["ember_version"] == nil else {
             throw .refused(
                 "\(address) is an ember-node, which sends no changes to other clusters; move its "
-                    + "keys with 'emberctl backup' and 'emberctl restore'")
+                    + "keys with 'emberctl backup create' and 'emberctl restore'")
         }
         guard (fields["redis_mode"] ?? fields["server_mode"]) != "sentinel" else {
             throw .refused(

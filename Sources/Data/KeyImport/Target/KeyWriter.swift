@@ -7,6 +7,7 @@ import RESPCodec
 ///
 /// A write sets the key to a value or removes it, whatever it was before, so it may be repeated. A
 /// large value is written in pieces, and the key changes only with the last step.
+/// With ``keepsExisting``, a write only creates its key, and counts as taken if the key exists.
 ///
 /// Nothing follows a `SELECT` until it is answered, because after a refusal it would go into the
 /// wrong database. So the order holds only within a database: those of one are sent together.
@@ -34,7 +35,7 @@ struct KeyWriter {
         case write(ImportedKey)
         /// One command of a large value.
         case piece(byteCount: Int)
-        /// The commands that end a large value; see ``LargeWrites/end(_:)``.
+        /// The commands that end a large value; see ``LargeWrites/end(_:keepsExisting:)``.
         case end(ImportedKey, replyCount: Int, failure: String?)
         case forward(ForwardedCommand)
         /// Removes a key that may have a part of its value. The key is written again later.
@@ -67,6 +68,7 @@ struct KeyWriter {
     }
 
     let node: NodeID
+    private let keepsExisting: Bool
     private var unsent = Deque<Request>()
     private var asked = Deque<Request>()
     private var large = LargeWrites()
@@ -91,7 +93,10 @@ struct KeyWriter {
     /// The error of `RESTORE` for a value that cannot be decoded.
     private static let formatError = "ERR Bad data format"
 
-    init(to node: NodeID) { self.node = node }
+    init(to node: NodeID, keepsExisting: Bool = false) {
+        self.node = node
+        self.keepsExisting = keepsExisting
+    }
 
     var isIdle: Bool { asked.isEmpty && unsent.isEmpty }
     /// Keys that are not answered.
@@ -151,7 +156,7 @@ struct KeyWriter {
             case .write(let key) where large.takes(key):
                 guard let end = try writePieces(of: key, to: &bytes) else { return bytes }
                 next = end
-            case .write(let key): Self.writeWhole(key, to: &bytes)
+            case .write(let key): writeWhole(key, to: &bytes)
             case .forward(let command): command.write(to: &bytes)
             case .discard(let name): appendRequest([Array("DEL".utf8), name.bytes], to: &bytes)
             case .scan(let step): bytes += step.request
@@ -174,18 +179,19 @@ struct KeyWriter {
         return bytes
     }
 
-    private static func writeWhole(_ key: ImportedKey, to bytes: inout [UInt8]) {
+    private func writeWhole(_ key: ImportedKey, to bytes: inout [UInt8]) {
         guard let payload = key.payload else {
             bytes += "*2\r\n$3\r\nDEL\r\n".utf8
             return appendWord(key.name, to: &bytes)
         }
         var expiry: [UInt8] = []
         appendDigits(key.expiry, to: &expiry)
-        bytes += "*6\r\n$7\r\nRESTORE\r\n".utf8
+        bytes += (keepsExisting ? "*5\r\n$7\r\nRESTORE\r\n" : "*6\r\n$7\r\nRESTORE\r\n").utf8
         appendWord(key.name, to: &bytes)
         appendWord(expiry, to: &bytes)
         appendWord(payload, to: &bytes)
-        bytes += "$7\r\nREPLACE\r\n$6\r\nABSTTL\r\n".utf8
+        if !keepsExisting { bytes += "$7\r\nREPLACE\r\n".utf8 }
+        bytes += "$6\r\nABSTTL\r\n".utf8
     }
 
     /// - Returns: The request that ends the value; nil if more replies must come first.
@@ -198,7 +204,7 @@ struct KeyWriter {
             for size in commands.sizes { asked.append(.piece(byteCount: size)) }
         }
         guard large.isSent, large.pendingCommandCount == 0 else { return nil }
-        let end = large.end(key)
+        let end = large.end(key, keepsExisting: keepsExisting)
         for words in end.commands { appendRequest(words, to: &bytes) }
         return .end(key, replyCount: end.commands.count, failure: end.failure)
     }
@@ -256,6 +262,7 @@ struct KeyWriter {
     ) throws(ImportError) -> Answer {
         pendingByteCount -= key.byteCount
         guard let refusal else { return .taken }
+        if keepsExisting, refusal.hasPrefix("BUSYKEY") { return .taken }
         try Self.requireTemporary(refusal)
         return .returned(key, reason: redactingKeys(inError: refusal))
     }
@@ -264,6 +271,8 @@ struct KeyWriter {
     private mutating func answer(forRenaming key: ImportedKey) throws(ImportError) -> Answer {
         var results: [Reply] = []
         if case .list(let replies)? = parts.last { results = replies }
+        // The `DEL` of the staging key follows the reply that counts.
+        if keepsExisting { _ = results.popLast() }
         let refusal = (parts + results.suffix(1)).lazy.compactMap(\.errorText).first
         guard refusal == "ERR no such key" else {
             if refusal != nil {
@@ -274,6 +283,7 @@ struct KeyWriter {
         guard results.first == .integer(1) else {
             return try answer(for: key, refusal: LargeWrites.evicted)
         }
+        if keepsExisting { return try answer(for: key, refusal: nil) }
         // The value has expired, so it removes the former one, as `RESTORE` does.
         pendingByteCount -= key.byteCount
         return .returned(key.fullName.removed, reason: "a large value has expired")
@@ -311,7 +321,7 @@ struct KeyWriter {
             case .confirmation: answers.append(.unconfirmed(reason: reason))
             }
         }
-        self = KeyWriter(to: node)
+        self = KeyWriter(to: node, keepsExisting: keepsExisting)
         abandoned = staging
         return answers
     }

@@ -131,7 +131,9 @@ struct LargeWrites {
     ///
     /// - Returns: The commands that give it its name and its expiry time, or that remove it; and
     ///   why a piece was refused, if one was.
-    mutating func end(_ key: ImportedKey) -> (commands: [[[UInt8]]], failure: String?) {
+    mutating func end(
+        _ key: ImportedKey, keepsExisting: Bool
+    ) -> (commands: [[[UInt8]]], failure: String?) {
         guard let name = staging else { preconditionFailure("no large value has begun") }
         defer { self = LargeWrites(failedCount: failure == nil ? 0 : max(failedCount, takenCount)) }
         guard failure == nil else { return ([[Array("DEL".utf8), name]], failure) }
@@ -140,6 +142,8 @@ struct LargeWrites {
         if key.expiry != 0 {
             commands.append([Array("PEXPIREAT".utf8), name, Array("\(key.expiry)".utf8)])
         }
-        return (commands + [[Array("RENAME".utf8), name, key.name], [Array("EXEC".utf8)]], nil)
+        commands.append([Array((keepsExisting ? "RENAMENX" : "RENAME").utf8), name, key.name])
+        if keepsExisting { commands.append([Array("DEL".utf8), name]) }
+        return (commands + [[Array("EXEC".utf8)]], nil)
     }
 }

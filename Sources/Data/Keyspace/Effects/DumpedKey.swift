@@ -103,10 +103,16 @@ extension EmbeddedKeyspace {
         keys.isEmpty ? nil : execute([Array("DEL".utf8)] + keys, in: slot, now: now)
     }
 
-    private func execute(_ words: [[UInt8]], in slot: HashSlot, now: Int64) -> String? {
+    /// - Returns: The error line of the command, if it has failed.
+    func execute(_ words: [[UInt8]], in slot: HashSlot, now: Int64) -> String? {
+        var refusal: String?
+        withCommandFrame(words) { refusal = execute($0, in: slot, now: now) }
+        return refusal
+    }
+
+    func execute(_ frame: CommandFrame, in slot: HashSlot, now: Int64) -> String? {
         var reply = ReplyWriter(capacity: 64)
-        withCommandFrame(words) { frame in
-            guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return }
+        if let id = CommandTable.standard.resolve(frame, into: &reply) {
             execute(KeyspaceCall(id, frame, slot: slot, now: now), into: &reply)
         }
         guard reply.bytes.first == UInt8(ascii: "-") else { return nil }

@@ -6,10 +6,12 @@ extension KeyspaceUnit {
 
     /// From here on, all effects are of one unit. A unit of all slots has one output, so that its
     /// effects keep their order.
-    func begin(original: UnsafeRawBufferPointer?) {
+    func begin(original: UnsafeRawBufferPointer?, mayFlush: Bool = true) {
         if scope == .allSlots {
-            // The unit may flush, and no generation can change once it has begun.
-            for index in held.indices { held[index].partition!.pointee.dropMovedSlots() }
+            // No generation can change once the unit has begun.
+            for index in held.indices where mayFlush {
+                held[index].partition!.pointee.dropMovedSlots()
+            }
             let shared = held[0].partition!.pointee.effects
             for index in held.indices {
                 held[index].effects = held[index].partition!.pointee.effects

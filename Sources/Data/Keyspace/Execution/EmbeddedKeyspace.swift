@@ -145,7 +145,9 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
 
     /// Gives all partitions the role. A new primary judges the slots of the last topology at once.
     package func take(_ role: StoreRole) {
-        guard role == .primary else { return withUnit(.allSlots) { $0.take(role) } }
+        guard role == .primary else {
+            return withUnit(.allSlots, original: nil, mayFlush: false) { $0.take(role) }
+        }
         resetMemoryShares()
         // A primary propagates the generation of each slot that has changed hands, in a unit of its
         // own.
@@ -183,7 +185,7 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
     /// refused until the copy is whole, which the caller says by ``take(_:)``.
     package func beginLoading() {
         // The keys are freed here, when the partitions serve others again.
-        _ = withUnit(.allSlots) { $0.beginLoading() }
+        _ = withUnit(.allSlots, original: nil, mayFlush: false) { $0.beginLoading() }
     }
 
     /// Memory of keys, values and tables, in bytes.

@@ -25,10 +25,12 @@ extension EmbeddedKeyspace {
         withUnit(scope, watching: keys, original: nil, body)
     }
 
-    /// - Parameter original: The effects that the unit executes, if they came from another store.
+    /// - Parameters:
+    ///   - original: The effects that the unit executes, if they came from another store.
+    ///   - mayFlush: False for a change of role, which must add nothing to the stream.
     func withUnit<Result>(
         _ scope: UnitScope, watching keys: [WatchedKey] = [], original: UnsafeRawBufferPointer?,
-        _ body: (borrowing KeyspaceUnit) -> Result
+        mayFlush: Bool = true, _ body: (borrowing KeyspaceUnit) -> Result
     ) -> Result {
         var result: Result?
         withUnsafeTemporaryAllocation(
@@ -40,7 +42,7 @@ extension EmbeddedKeyspace {
             defer { held.deinitialize() }
             hold(held, from: 0) {
                 let unit = KeyspaceUnit(scope, HeldPartitions(layout: layout, held: held))
-                unit.begin(original: original)
+                unit.begin(original: original, mayFlush: mayFlush)
                 result = body(unit)
                 unit.end()
             }

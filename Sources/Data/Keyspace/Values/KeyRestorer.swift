@@ -11,6 +11,9 @@ import RESPCodec
 /// ``StagingKey``, and renamed when it is whole. That key is watched between the steps, so the
 /// value begins again if somebody else changes it. It also expires soon after the last step, so it
 /// goes away wherever a failover or a move leaves it.
+///
+/// The chunks of a very large collection are added to the same staging key. Earlier chunks are not
+/// kept, so the caller has to begin such a value again.
 package final class KeyRestorer {
     /// The result of one step on a key.
     package enum Step: Hashable, Sendable {
@@ -21,6 +24,8 @@ package final class KeyRestorer {
         case expired
         /// A large value needs more steps.
         case unfinished
+        /// The chunk is done. Another chunk of its value has the result for the key.
+        case chunkDone
         /// The store takes no write now. The text is a clause with the reason.
         case blocked(String)
         /// A large value was lost too often while it was assembled. The text is a clause.
@@ -38,6 +43,8 @@ package final class KeyRestorer {
         var commands: [UInt8]
         /// The staging key after the last piece; nil before the first one.
         var last: (watch: WatchedKey, expiry: Int64, expiredFields: UInt64)?
+        /// The index of the next chunk, between two chunks.
+        var awaitedChunk: Int?
     }
 
     /// Milliseconds that a staging key lives after a step. A slow script may delay the next one.
@@ -54,16 +61,22 @@ package final class KeyRestorer {
     private var parser = RequestParser(limits: EffectReader.limits)
     private var assembly: Assembly?
     private var restartCount = 0
+    /// The key that was kept or had expired, and whose further chunks are not needed.
+    private var skippedName: [UInt8]?
     /// The arguments of the present step.
-    private var present = (time: Int64(0), diskByteLimit: 0)
+    private var present = (time: Int64(0), diskByteLimit: 0, eviction: EvictionScope?.none)
     private var now: Int64 { present.time }
 
     package init() {}
 
     /// The bytes that the disk must have room for before the next step on the key.
     package func neededByteCount(for key: ImportedKey) -> Int {
-        assembly?.commands.count ?? key.name.count + Self.valueByteCount(of: key)
+        if let assembly, !awaitsChunk { return assembly.commands.count }
+        return key.name.count + Self.valueByteCount(of: key)
     }
+
+    /// Whether a value is between two of its chunks. A step on any other key gives it up.
+    package var awaitsChunk: Bool { assembly?.awaitedChunk != nil }
 
     /// Takes the next step on the key. The caller has checked that this node serves the slot alone.
     /// After ``Step/unfinished`` and ``Step/blocked(_:)`` it goes on with the same key, or calls
@@ -72,18 +85,24 @@ package final class KeyRestorer {
     /// - Parameters:
     ///   - now: Unix milliseconds.
     ///   - diskByteLimit: See ``KeyspaceCall/diskByteLimit``.
+    ///   - eviction: Nil if no key may be evicted to make room.
     package func step(
         _ key: ImportedKey, in slot: HashSlot, of keyspace: EmbeddedKeyspace<some PartitionAccess>,
-        replacing: Bool, now: Int64, diskByteLimit: Int
+        replacing: Bool, now: Int64, diskByteLimit: Int, eviction: EvictionScope?
     ) -> Step {
-        present = (now, diskByteLimit)
+        present = (now, diskByteLimit, eviction)
         guard let payload = key.payload, !payload.isEmpty else {
-            return .refused("ERR the value has more than 512 MiB; leave its key out by a pattern")
+            return .refused("ERR Bad data format")
+        }
+        if key.isContinuation, key.name == skippedName { return .chunkDone }
+        skippedName = nil
+        if let awaited = assembly?.awaitedChunk, awaited != key.chunk?.index {
+            abandon(in: keyspace, removing: stagingSlot == slot, now: now)
         }
         let step: Step
         if key.expiry != 0, key.expiry <= now {
             step = .expired
-        } else if assembly == nil, !ValuePieces.areNeeded(for: key) {
+        } else if assembly == nil, key.chunk == nil, !ValuePieces.areNeeded(for: key) {
             return writeWhole(key, payload, in: slot, of: keyspace, replacing: replacing)
         } else {
             do {
@@ -92,8 +111,9 @@ package final class KeyRestorer {
                 step = .refused("ERR Bad data format")
             }
         }
+        if step == .kept || step == .expired { skippedName = key.name }
         switch step {
-        case .unfinished, .blocked: break
+        case .unfinished, .chunkDone, .blocked: break
         default: abandon(in: keyspace, removing: true, now: now)
         }
         return step
@@ -123,6 +143,14 @@ package final class KeyRestorer {
 
     private static func valueByteCount(of key: ImportedKey) -> Int {
         key.valueByteCount(ifAbove: ValuePieces.wholeByteLimit) ?? key.payload?.count ?? 0
+    }
+
+    /// Whether so many bytes fit below `maxmemory`, perhaps after an eviction.
+    private func makeRoom(
+        for byteCount: Int, in keyspace: EmbeddedKeyspace<some PartitionAccess>
+    ) -> Bool {
+        guard let scope = present.eviction else { return keyspace.hasRoom(for: byteCount) }
+        return keyspace.makeRoom(for: byteCount, in: scope) == .enough
     }
 
     // MARK: Small values
@@ -157,7 +185,7 @@ package final class KeyRestorer {
         }
         if let step = write(hasRoom: false) { return step }
         let stored = payload.withUnsafeBytes { try? ValuePayload.storedByteCount(of: $0) } ?? 0
-        let fits = keyspace.hasRoom(for: stored + key.name.count + ImportedKey.storeOverhead)
+        let fits = makeRoom(for: stored + key.name.count + ImportedKey.storeOverhead, in: keyspace)
         return (fits ? write(hasRoom: true) : nil) ?? .blocked(Self.fullMemory)
     }
 
@@ -181,10 +209,16 @@ package final class KeyRestorer {
         replacing: Bool
     ) throws(ValuePayloadError) -> Step {
         if assembly == nil {
+            guard !key.isContinuation else { return .disturbed("its first elements were lost") }
             return try begin(key, in: slot, of: keyspace, replacing: replacing)
         }
+        if awaitsChunk { try resume(with: key) }
         let byteCount = assembly!.commands.count
-        guard byteCount == 0 || keyspace.hasRoom(for: byteCount + Self.pieceOverhead) else {
+        if byteCount == 0, let chunk = key.chunk, !chunk.isLast {
+            assembly!.awaitedChunk = chunk.index + 1
+            return .chunkDone
+        }
+        guard byteCount == 0 || makeRoom(for: byteCount + Self.pieceOverhead, in: keyspace) else {
             return .blocked(Self.fullMemory)
         }
         // A piece and its expiry time are one unit, so no replica has the one without the other.
@@ -222,13 +256,21 @@ package final class KeyRestorer {
             return !replacing && partition.contains(key.name, in: slot, now: now) ? .kept : nil
         }
         if let early { return early }
-        guard keyspace.hasRoom(for: Self.valueByteCount(of: key)) else {
+        guard makeRoom(for: Self.valueByteCount(of: key), in: keyspace) else {
             return .blocked(Self.fullMemory)
         }
         var pieces = try ValuePieces(of: name, payload: key.payload ?? [])
         guard let commands = try pieces.next() else { throw .badFormat }
         assembly = Assembly(name: name, slot: slot, pieces: pieces, commands: commands)
         return .unfinished
+    }
+
+    private func resume(with chunk: ImportedKey) throws(ValuePayloadError) {
+        var pieces = try ValuePieces(of: assembly!.name, payload: chunk.payload ?? [])
+        guard let commands = try pieces.next() else { throw .badFormat }
+        assembly!.pieces = pieces
+        assembly!.commands = commands
+        assembly!.awaitedChunk = nil
     }
 
     /// Whether the staging key is as the last piece has left it. Ends its watch.

@@ -2,6 +2,17 @@ package import EmberCluster
 
 /// A key of the source as it was at some moment.
 package struct ImportedKey: Hashable, Sendable {
+    /// The position of a payload that has only some elements of a large collection.
+    package struct Chunk: Hashable, Sendable {
+        package let index: Int
+        package let isLast: Bool
+
+        package init(index: Int, isLast: Bool) {
+            self.index = index
+            self.isLast = isLast
+        }
+    }
+
     package let name: [UInt8]
     /// The value as `RESTORE` takes it; nil for a key that is not there any more.
     package let payload: [UInt8]?
@@ -9,6 +20,14 @@ package struct ImportedKey: Hashable, Sendable {
     package let expiry: Int64
     /// The database that it goes to; nil in the keyspace `slots`.
     package var database: Database?
+    /// Nil for a whole value. The chunks of a value follow each other; only a reader that has set
+    /// ``RDBStream/wholeByteLimit`` gets any.
+    package var chunk: Chunk?
+
+    /// Whether this adds elements to the key before it.
+    package var isContinuation: Bool { chunk?.index ?? 0 > 0 }
+    /// Of the name and the payload.
+    package var byteCount: Int { name.count + (payload?.count ?? 0) }
 
     /// The slot that it goes to.
     package var slot: HashSlot { keySlot(name, in: database) }

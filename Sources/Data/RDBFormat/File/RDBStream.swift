@@ -60,6 +60,8 @@ package struct RDBStream: Sendable {
         case record
         /// A value that is stored here.
         case value(RDBType, name: [UInt8], RDBWalk, scanned: Int)
+        /// A collection that is handed on in chunks.
+        case chunks(ValueSplitter, name: [UInt8])
         /// Something that is not needed.
         case skipped(RDBWalk)
         case checksum
@@ -74,6 +76,8 @@ package struct RDBStream: Sendable {
     private var checksum = CRC64()
     /// Bytes of the file that were read.
     package private(set) var offset = 0
+    /// A collection that is not complete after so many bytes comes in chunks, except a stream.
+    package var wholeByteLimit = Int.max
 
     /// No server holds more keys. Sums of such counts cannot overflow.
     package static let keyCountLimit = 1 << 40
@@ -130,6 +134,7 @@ package struct RDBStream: Sendable {
         case .record: return try takeRecord(&reader)
         case .value(let type, let name, var walk, let scanned):
             return try takeValue(type, name, &walk, scanned, &reader)
+        case .chunks(var splitter, let name): return try takeChunk(&splitter, name, &reader)
         case .skipped(var walk):
             let isComplete = try walk.advance(&reader)
             step = isComplete ? .record : .skipped(walk)
@@ -243,9 +248,27 @@ package struct RDBStream: Sendable {
         if type == .string { return finishKey(type, name, try reader.rawString()) }
         _ = try reader.take(scanned)
         if try walk.advance(&reader) { return finishKey(type, name, reader.consumed) }
-        step = .value(type, name: name, walk, scanned: reader.position)
+        let scanned = reader.position
         reader.rewind(to: 0)
+        if scanned > wholeByteLimit,
+            let splitter = try ValueSplitter(type, version: version, &reader)
+        {
+            step = .chunks(splitter, name: name)
+            return .nothing
+        }
+        step = .value(type, name: name, walk, scanned: scanned)
         return .incomplete
+    }
+
+    private mutating func takeChunk(
+        _ splitter: inout ValueSplitter, _ name: [UInt8], _ reader: inout RDBReader
+    ) throws(ValuePayloadError) -> Result {
+        guard let (value, chunk) = try splitter.next(&reader) else { return .incomplete }
+        var key = value.withUnsafeBytes { makeKey(splitter.type, name, $0) }
+        key.chunk = chunk
+        step = chunk.isLast ? .record : .chunks(splitter, name: name)
+        if chunk.isLast { expiry = 0 }
+        return .item(.key(key))
     }
 
     private mutating func finishKey(
@@ -253,9 +276,15 @@ package struct RDBStream: Sendable {
     ) -> Result {
         defer { expiry = 0 }
         step = .record
+        return .item(.key(makeKey(type, name, value)))
+    }
+
+    private func makeKey(
+        _ type: RDBType, _ name: [UInt8], _ value: UnsafeRawBufferPointer
+    ) -> ImportedKey {
         let payload = ValuePayload.payload(of: type, value, version: version)
         let own = databaseCount == nil ? nil : Database(database)
-        return .item(.key(ImportedKey(name, in: own, payload: payload, expiry: expiry)))
+        return ImportedKey(name, in: own, payload: payload, expiry: expiry)
     }
 
     private var storesDatabase: Bool { database < databaseCount ?? 1 }

@@ -94,12 +94,7 @@ extension ClusterCommand {
         case .changeAccess, .changeFunctions, .changeArchive: return .admin
         case .createJob(let job): return job.kind.order.requiredRole
         case .updateJob(_, let update): return update.content.requiredRole
-        // These two can make a cache evict all its keys.
-        case .configure(let change):
-            let evicts = change.parameters.keys.contains {
-                $0 == "maxmemory" || $0 == "maxmemory-policy"
-            }
-            return evicts ? .admin : .operator
+        case .configure(let change): return change.requiredRole
         default: return .operator
         }
     }

@@ -50,7 +50,9 @@ extension ClusterService {
             plan.blockers.append(.blocked(by: .nameTaken, of: "point:\(name)", message: message))
         }
         if let refusal = view.state.refusalOfPoints { plan.blockers.append(refusal) }
-        if let move = view.state.runningMigration, try await catalog(of: nil)?.isSpanOpen != true {
+        if let move = view.state.runningMigration,
+            try await catalog(of: nil)?.isWindowGrowing != true
+        {
             let message =
                 "the present moment is in no restorable window, and none can begin while operation "
                 + "\(move.id) moves slots; wait for it, or cancel it"
@@ -62,7 +64,7 @@ extension ClusterService {
         return PlannedChange(plan: { [plan] _ in plan }) { [plan] () throws(ClusterError) in
             if let refusal = plan.blockers.first { throw refusal }
             // A new archive, or one with a gap, first needs a backup.
-            guard try await catalog(satisfying: \.isSpanOpen) != nil else {
+            guard try await catalog(satisfying: \.isWindowGrowing) != nil else {
                 throw .archiveUnavailable(
                     "the present moment is in no restorable window; repeat when the next backup "
                         + "has ended, or see GET /v1/cluster/problems")
@@ -106,7 +108,7 @@ extension ClusterService {
             switch pending.request {
             case .addPoint(let point): points = points.filter { $0.id != point.id } + [point]
             case .removePoint(let name): points.removeAll { $0.id == name }
-            case .tenures, .restart, .removeBackup: continue
+            case .tenures, .restart, .removeBackup, .expire: continue
             }
         }
         return points
@@ -144,9 +146,10 @@ extension ClusterService {
     }
 
     /// The commit throws ``ClusterError/outcomeUnknown`` if no manifest takes the request in time.
+    /// While the location takes no manifests, the log is enough, and the leader deletes by that.
     private func removal(_ request: ArchiveRequest, harm: Harm? = nil) -> PlannedChange<Bool> {
         let command = ClusterCommand.archive(.request(request))
-        if let refusal = view.state.archive.refusalOfWrites {
+        if let refusal = view.state.archive.refusalOfRemovals {
             return .refused(refusal, in: view.state)
         }
         return reviewed { view throws(ClusterError) in
@@ -155,9 +158,10 @@ extension ClusterService {
             return plan
         } commit: { () throws(ClusterError) in
             try await commit(command)
+            if view.state.archive.isUnavailable { return true }
             let pending = view.state.archive.pending.last { $0.request == request }
             let found = try? await catalog { $0.appliedIndex >= pending?.index ?? 0 }
-            guard found != nil else { throw .outcomeUnknown }
+            guard found != nil || view.state.archive.isUnavailable else { throw .outcomeUnknown }
             return true
         }
     }
@@ -191,6 +195,11 @@ extension ClusterService {
         try authorize(.admin)
         guard receipt == nil, try await viewToPlanOn().state.archive.isOn else {
             return .unchanged(())
+        }
+        // Until a reset has written its manifest, nothing could be deleted from a full location.
+        if archive != nil, let trouble = view.state.archive.trouble, trouble.kind == .unavailable {
+            let message = "\(trouble.message); repair that, because a reset would not help"
+            return .refused(.archiveUnavailable(message), in: view.state)
         }
         return PlannedChange { view throws(ClusterError) in
             var plan = try Self.plan(entry: .archive(.reset), in: view)
@@ -231,6 +240,13 @@ extension ArchiveState {
     var refusalOfWrites: ClusterError? {
         guard let trouble, trouble.kind == .diverged else { return nil }
         return .archiveUnavailable("\(trouble.message); see POST /v1/archive/reset")
+    }
+
+    fileprivate var refusalOfRemovals: ClusterError? {
+        guard adoptsLocation, isUnavailable else { return refusalOfWrites }
+        return .archiveUnavailable(
+            "nothing can be deleted until the reset has written a manifest; if the location is "
+                + "full, make room for one small object")
     }
 }
 

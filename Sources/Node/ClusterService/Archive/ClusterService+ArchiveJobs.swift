@@ -2,21 +2,13 @@
 
 import ClusterEngine
 package import EmberCluster
-import KeyArchive
-import RDBFormat
+package import KeyArchive
 
 /// A restore as a client asks for it. Its moment is not resolved yet.
 package struct KeyRestoreRequest: Sendable {
-    let moment: RestoreMoment
-    let cluster: ClusterID?
-    /// A glob, as in `SCAN MATCH`; nil for all keys.
-    package var pattern: [UInt8]?
-    /// As ``KeyMapping`` takes it.
-    package var database: Database?
-    package var onConflict = RestoreOrder.Conflict.refuse
-    package var takesUsers = false
-    package var takesFunctions = false
-    package var takesSettings = false
+    package let moment: RestoreMoment
+    package let cluster: ClusterID?
+    package var policy = RestorePolicy()
 
     /// - Parameter cluster: The one that wrote the archive; nil for this one.
     package init(of moment: RestoreMoment, in cluster: ClusterID? = nil) {
@@ -26,11 +18,11 @@ package struct KeyRestoreRequest: Sendable {
 
     fileprivate func order(_ reading: ArchiveReading) -> RestoreOrder {
         var order = RestoreOrder(reading)
-        order.pattern = pattern
-        order.onConflict = onConflict
-        order.takesUsers = takesUsers
-        order.takesFunctions = takesFunctions
-        order.takesSettings = takesSettings
+        order.pattern = policy.pattern
+        order.slots = policy.slots
+        order.isPerShard = moment == .latestPerShard
+        order.onConflict = policy.onConflict
+        order.allowsEviction = policy.allowsEviction
         return order
     }
 }
@@ -38,26 +30,18 @@ package struct KeyRestoreRequest: Sendable {
 extension ChangePlan {
     /// The keys that a restore would write.
     package struct RestorePreview: Hashable, Sendable {
-        package let reading: ArchiveReading
+        package let order: RestoreOrder
+        /// Empty unless the shards are restored to different times.
+        package var shards: [ShardMoment] = []
         /// All keys of these slots are counted.
         package var slots = SlotSet()
         package var counts = ArchiveCounts()
 
-        /// A clause with advice; nil if the restore writes keys, or not all slots were counted.
-        fileprivate var causeOfNoWrites: String? {
-            guard slots == .all, counts.createdCount + counts.replacedCount == 0 else { return nil }
-            if counts.keptCount > 0 {
-                return "the cluster has them all; if keys are missing, choose an earlier moment"
-            }
-            if counts.expiredCount > 0 { return "all of them have expired" }
-            return "it finds none; check the moment, the source cluster and any filter"
-        }
+        package var isComplete: Bool { order.slots.subtracting(slots).isEmpty }
     }
 }
 
 extension ClusterService {
-    private typealias ShardCounts = (shard: ShardID, slots: SlotSet, counts: ArchiveCounts)
-
     /// Resolves the moment of a restore. A job that has the same key keeps its moment.
     func order(
         for request: KeyRestoreRequest, idempotencyKey key: String?
@@ -67,13 +51,25 @@ extension ClusterService {
             var order = request.order(earlier.reading)
             order.database = try await mapping(of: request, order.reading, in: state).database
             order.keptToken = earlier.keptToken
+            // The first request may have taken parts by default, when the cluster was empty.
+            let policy = request.policy
+            order.parts = policy.added + earlier.parts.filter { !policy.skipped.contains($0) }
             return ArchiveOrder(.restore(order))
         }
         var order = request.order(try await reading(of: request.moment, in: request.cluster))
-        order.database = try await mapping(of: request, order.reading, in: state).database
+        let mapping = try await mapping(of: request, order.reading, in: state)
+        let isForeign = order.reading.cluster != state.id
+        let isEmpty = isForeign ? try await keyCount(in: .all, state) == 0 : false
+        order.database = mapping.database
+        order.parts = request.policy.parts(by: mapping, isForeign: isForeign, isEmpty: isEmpty)
         if order.takesUsers {
             let saved = try await savedState(of: order.reading).state
             order.keptToken = tokenOfCaller(replacedBy: saved, in: state)
+        } else if !request.policy.skipped.contains(.users),
+            // If the users cannot be read, the keys can still be restored, and the plan warns.
+            (try? await exposesKeys(of: order.reading, in: state)) == true
+        {
+            throw .unsupported(RestorePolicy.leftOpenRefusal)
         }
         return ArchiveOrder(.restore(order))
     }
@@ -86,13 +82,24 @@ extension ClusterService {
         if reading.cluster != state.id {
             source = try await catalog(of: reading.cluster)?.keyspace ?? target
         }
-        let mapping = KeyMapping(from: source, to: target, database: request.database)
-        guard !mapping.lacks(request.database) else {
-            throw .invalidArgument(
-                pointer: "/database",
-                message: "must be 0, because the backup and the cluster have the keyspace slots")
+        return try request.policy.mapping(from: source, to: target)
+    }
+
+    /// The order to replay a moment without writing its keys. A job that has the same idempotency
+    /// key keeps its moment.
+    package func verification(
+        at moment: RestoreMoment, in cluster: ClusterID?
+    ) async throws(ClusterError) -> ArchiveOrder {
+        let state = try await archiveView().state
+        if let earlier = state.archiveOrder(withKey: context?.key?.text),
+            case .verify = earlier.action, earlier.verifiedBackup == nil
+        {
+            return earlier
         }
-        return mapping
+        let reading = try await reading(of: moment, in: cluster)
+        // The primaries replay only the keys.
+        _ = try await savedState(of: reading)
+        return ArchiveOrder(.verify(reading))
     }
 
     /// The order to verify a backup; nil if the archive has none with this id.
@@ -103,7 +110,7 @@ extension ClusterService {
     ) async throws(ClusterError) -> ArchiveOrder? {
         let state = try await archiveView().state
         if let earlier = state.archiveOrder(withKey: context?.key?.text),
-            case .verify(let reading) = earlier.action, reading.backup == id
+            earlier.verifiedBackup == id
         {
             return earlier
         }
@@ -144,7 +151,7 @@ extension ClusterService {
         if order.backup != nil, let refusal = state.archive.refusalOfWrites {
             plan.blockers.append(refusal)
         }
-        plan.warnings += view.obstacles(in: .all, waitsForOpenSlots: order.restore != nil)
+        plan.warnings += view.obstacles(in: order.slots, waitsForOpenSlots: order.restore != nil)
             .map { .waits("\($0.reason)") }
         switch order.action {
         case .backup:
@@ -175,225 +182,6 @@ extension ClusterService {
                 + "the same directory or bucket, and the same key"
             return .archiveUnavailable(message, at: "address:\($0.address)")
         }
-    }
-
-    // MARK: Restores
-
-    private func check(
-        _ order: RestoreOrder, in view: ClusterView, into plan: inout ChangePlan
-    ) async throws(ClusterError) {
-        let state = view.state
-        let shards = state.shards.filter { !state.slots.slots(of: $0.id).isEmpty }
-        var memory = await self.memory(of: shards.map(\.primary), in: view)
-        let settings = try await planTakeover(for: order, in: view, memory: memory, into: &plan)
-        for shard in shards {
-            plan.addReceiver(shard, of: state.slots.slots(of: shard.id), under: settings)
-            memory[shard.primary]?.follow(settings.parameters, after: state.settings.parameters)
-        }
-        let catalog = try await catalog(of: order.reading.cluster)
-        plan.warnings += catalog?.doubts(about: order.reading).map { .harm($0) } ?? []
-        let mapping = KeyMapping(
-            from: catalog?.keyspace ?? .slots, to: state.settings.keyspace, database: order.database
-        )
-        try await checkDatabases(of: order.reading, by: mapping, in: state, into: &plan)
-        if order.onConflict == .refuse,
-            let refusal = try await refusalOfKeys(in: mapping.targetSlots, state)
-        {
-            plan.blockers.append(refusal)
-        }
-        // Counting takes seconds, so a real request does it only for a limit of memory.
-        let isLimited = shards.contains { memory[$0.primary]?.limit.byteCount ?? 0 > 0 }
-        let isAccepted = context?.overrides.contains(.noMemory) == true
-        guard isDryRun || isLimited && !isAccepted && plan.blockers.isEmpty else { return }
-        let found: [ShardCounts]
-        do { found = try await preview(order, in: view) } catch {
-            guard case .blocked = error else { throw error }
-            if !order.reading.cuts.isEmpty, error.damagedObject != nil {
-                let advice =
-                    catalog?.isDamageOfBackup(error) == true
-                    ? "verify backup \(order.reading.backup); if that fails, this moment is "
-                        + "replayed over an earlier one, as far as the archive has one"
-                    : "later moments need that object too, up to the next backup; make one now"
-                plan.warnings.append(.harm(advice))
-            }
-            return plan.blockers.append(error)
-        }
-        var whole = ChangePlan.RestorePreview(reading: order.reading)
-        for shard in shards {
-            let share = found.first { $0.shard == shard.id }
-            whole.slots = whole.slots.union(share?.slots ?? SlotSet())
-            whole.counts.add(share?.counts ?? ArchiveCounts())
-            // Only hashed slots are samples of each other.
-            let owned = state.slots.slots(of: shard.id)
-            let isKnown = mapping == .slots ? share?.slots.isEmpty == false : share?.slots == owned
-            if let share, let memory = memory[shard.primary], isKnown || mapping != .slots {
-                let scale = mapping == .slots ? Double(owned.count) / Double(share.slots.count) : 1
-                if let harm = Self.shortage(of: memory, for: share, times: scale, in: state) {
-                    plan.add(harm)
-                }
-            }
-            if memory[shard.primary].map({ !isKnown && $0.limit.byteCount != 0 }) ?? true {
-                plan.warnings.append(.roomUnknown(shard.id))
-            }
-        }
-        if let cause = whole.causeOfNoWrites {
-            plan.warnings.append(.harm("this restore writes no keys, because \(cause)"))
-        }
-        plan.restore = whole
-    }
-
-    /// Refuses a database that the cluster lacks, and names those that are left out. What the plan
-    /// does not find in time, the job's verification refuses.
-    private func checkDatabases(
-        of reading: ArchiveReading, by mapping: KeyMapping, in state: ClusterState,
-        into plan: inout ChangePlan
-    ) async throws(ClusterError) {
-        var used = SlotSet()
-        let isForeign = mapping.database == nil && reading.cluster != state.id
-        if mapping.source == .databases, isForeign || isDryRun && mapping.database != nil {
-            do throws(ClusterError) {
-                let found = try await usedDatabases(of: reading)
-                used = found.slots
-                if let database = mapping.database, !found.isComplete {
-                    used.insert(database.slot)
-                }
-                plan.warnings += mapping.warnings(about: used).map { .harm($0) }
-                if !found.isComplete, mapping.target == .slots {
-                    plan.warnings.append(.harm("further databases may be left out, too"))
-                }
-            } catch {
-                // The count of the keys, or the verification, names a damaged object.
-                guard case .blocked = error else { throw error }
-            }
-        }
-        if let message = mapping.refusal(of: used, byDatabaseCount: state.settings.databaseCount) {
-            plan.blockers.append(
-                .blocked(by: .limitReached, of: "cluster:\(state.id)", message: message))
-        }
-    }
-
-    /// Adds what ``takeOver(for:of:)`` will do, as if the caller did it now.
-    ///
-    /// - Returns: The settings under which the keys are written.
-    private func planTakeover(
-        for order: RestoreOrder, in view: ClusterView, memory: [NodeID: NodeMemory],
-        into plan: inout ChangePlan
-    ) async throws(ClusterError) -> ClusterSettings {
-        var settings = view.state.settings
-        if isDryRun, !order.takesUsers {
-            plan.warnings += await warningsAboutAccess(to: order.reading, in: view.state)
-        }
-        guard order.takesUsers || order.takesFunctions || order.takesSettings else {
-            return settings
-        }
-        let (saved, wasClosed) = try await savedState(of: order.reading)
-        if order.takesSettings {
-            let change = SettingsChange(restoring: saved.settings)
-            plan.add(try Self.plan(.configure(change), as: .configure(view.state.id), in: view))
-            plan.addHarm(of: .apply(.configure(change)), in: view, memory: memory)
-            settings = change.changed(settings)
-        }
-        if order.takesFunctions,
-            let show = try await unconditional.restoreFunctions(of: saved).plan
-        {
-            plan.add(try await show(view))
-        }
-        if order.takesUsers,
-            let show = try await unconditional.restoreUsers(of: saved, wasClosed: wasClosed).plan
-        {
-            plan.add(try await show(view))
-        }
-        return settings
-    }
-
-    /// Warns if keys that another cluster has protected would be open to anybody in this one.
-    private func warningsAboutAccess(
-        to reading: ArchiveReading, in state: ClusterState
-    ) async -> [ChangePlan.Warning] {
-        guard reading.cluster != state.id, user(named: User.defaultName, in: state)?.isOpen == true
-        else { return [] }
-        do throws(ClusterError) {
-            guard try await savedState(of: reading).wasClosed else { return [] }
-            let message =
-                "the old cluster required credentials, and this one stays open to anybody; to "
-                + "protect the keys, restore the users too (emberctl: --with users)"
-            return [.harm(message)]
-        } catch {
-            // The keys can be restored without the saved users, so this is no blocker.
-            let message =
-                "this cluster stays open to anybody, and it is not known whether the old one "
-                + "required credentials: \(error.clause)"
-            return [.harm(message)]
-        }
-    }
-
-    private func refusalOfKeys(
-        in slots: SlotSet, _ state: ClusterState
-    ) async throws(ClusterError) -> ClusterError? {
-        let keys = try await weighSlots(.keys)
-        let count = keys.sum(of: slots)
-        guard count == 0 else {
-            let holder = slots == .all ? "the cluster" : "database \(slots)"
-            let message =
-                "\(holder) has \(count) keys already; set on_conflict to keep or replace, which "
-                + "says what becomes of keys of the same name"
-            return .blocked(by: .holdsKeys, of: "cluster:\(state.id)", message: message)
-        }
-        let silent = state.shards.first {
-            !state.slots.slots(of: $0.id).subtracting(keys.slots).isEmpty
-        }
-        guard let silent else { return nil }
-        throw .notReady("the primary of shard \(silent.id.short) does not answer")
-    }
-
-    /// A restore evicts no key. A key that replaces another one counts as needing no more memory.
-    private static func shortage(
-        of memory: NodeMemory, for share: ShardCounts, times scale: Double, in state: ClusterState
-    ) -> Harm? {
-        let counts = share.counts
-        let limit = memory.limit.byteCount
-        guard limit > 0, counts.createdCount > 0 else { return nil }
-        let size = Double(counts.byteCount / max(1, counts.keyCount) + ImportedKey.storeOverhead)
-        let need = Int(min(Double(counts.createdCount) * size * scale, 1e18))
-        guard need > limit - memory.byteCount else { return nil }
-        let message =
-            "shard \(share.shard.short) uses \(memory.byteCount) bytes and would get about \(need) "
-            + "more, but its maxmemory is \(limit); raise that limit, "
-            + (state.hasDatabases ? "" : "add shards, ") + "or use a pattern"
-        return Harm(code: .noMemory, subject: "shard:\(share.shard)", message: message)
-    }
-}
-
-extension ChangePlan {
-    fileprivate mutating func add(_ other: ChangePlan) {
-        steps += other.steps
-        blockers += other.blockers
-        warnings += other.warnings
-    }
-}
-
-extension Catalog {
-    /// Clauses that say why the restore may not bring the keys that its client wants.
-    fileprivate func doubts(about reading: ArchiveReading) -> [String] {
-        var doubts: [String] = []
-        if backup(reading.backup)?.isPartial == true {
-            doubts.append("the backup lacks the slots that had no owner when it was made")
-        }
-        if backup(reading.backup)?.isDamaged == true {
-            doubts.append("backup \(reading.backup) was found damaged")
-        }
-        if !reading.cuts.isEmpty, isAmbiguous(reading.time) {
-            doubts.append(
-                "clocks were set back across this moment; if they had been ahead, its keys are "
-                    + "older, and only a backup has the later ones")
-        }
-        let before = (reading.time - Self.flushSpread)..<reading.time
-        if !reading.cuts.isEmpty, let flush = flushes.first(where: { before.contains($0.time) }) {
-            doubts.append(
-                "shard \(flush.shard.short) was flushed \(reading.time - flush.time) ms before "
-                    + "this moment; to get its keys too, restore the time of that flush")
-        }
-        return doubts
     }
 }
 

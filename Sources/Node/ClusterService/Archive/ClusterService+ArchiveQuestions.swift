@@ -19,10 +19,17 @@ extension ClusterService {
             let archive = try requireArchive()
             switch question {
             case .run: return reportRun()
+            case .catchUp:
+                archive.state.withLock { $0.isAskedToCatchUp = true }
+                return .done
             case .probe(let name):
                 guard name.hasPrefix(ArchiveNames(of: view.state.id).folder), !name.contains(".")
                 else { throw .refused("that is no object of this cluster") }
                 try await archive.location.readProbe(name)
+                return .done
+            case .damage: return reportUnrecordedDamage(in: archive)
+            case .suspect(let name):
+                archive.state.withLock { $0.maintenance.suspect(name) }
                 return .done
             case .pause(let token):
                 guard await archive.stream.pauseWrites(token, for: Self.pauseLimit) else {
@@ -110,7 +117,7 @@ extension ClusterService {
     func preview(
         _ order: RestoreOrder, in view: ClusterView
     ) async throws(ClusterError) -> [(shard: ShardID, slots: SlotSet, counts: ArchiveCounts)] {
-        let shards = view.state.shards.filter { !view.state.slots.slots(of: $0.id).isEmpty }
+        let shards = view.state.owners(of: order.slots)
         let answers = await survey(
             .archive(.preview(order)), of: shards.map(\.primary), in: view, width: .max)
         var found: [(shard: ShardID, slots: SlotSet, counts: ArchiveCounts)] = []
@@ -161,13 +168,14 @@ extension ClusterService {
             reader.checkpoint = { () throws(ArchiveError) in
                 if end <= now() { throw .interrupted("the time is over") }
             }
-            let slots = view.state.slots(servedBy: view.selfID)
+            let slots = view.state.slots(servedBy: view.selfID).intersection(order.slots)
             try await reader.read(slots, matching: order.pattern) { batch in
                 counts.add(await count(batch, replacing: order.onConflict == .replace))
                 counted = counted.union(batch.finished)
                 return true
             }
         } catch {
+            await reportDamage(error)
             guard case .interrupted = error else { return .failed(error.clusterError) }
         }
         return .counts(counted, counts)
@@ -175,14 +183,16 @@ extension ClusterService {
 
     private func count(_ batch: KeyBatch, replacing: Bool) async -> ArchiveCounts {
         let time = wallMilliseconds()
-        let alive = batch.keys.filter { $0.expiry == 0 || $0.expiry >= time }
+        let alive = batch.keys.filter {
+            !$0.isContinuation && ($0.expiry == 0 || $0.expiry >= time)
+        }
         let existing = await keys.perform { [keys] in
             alive.count { keys.describe($0.name, in: $0.database) != nil }
         }
         var counts = ArchiveCounts()
-        counts.keyCount = batch.keys.count
+        counts.keyCount = batch.keyCount
         counts.byteCount = batch.byteCount
-        counts.expiredCount = batch.keys.count - alive.count
+        counts.expiredCount = batch.keyCount - alive.count
         counts.createdCount = alive.count - existing
         if replacing { counts.replacedCount = existing } else { counts.keptCount = existing }
         return counts

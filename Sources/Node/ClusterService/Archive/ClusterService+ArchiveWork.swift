@@ -6,18 +6,27 @@ import BackupExport
 import ClusterEngine
 @_spi(Mutants) import EmberCluster
 import KeyArchive
+import RDBFormat
 
 extension ClusterService {
     /// An interruption that lasts for so many intervals is an obstacle, and slows the attempts.
     private static let interruptionLimit = 5
+    /// A job gets so many attempts, however long they take. One attempt at a large database can
+    /// outlast ``ArchiveSettings/stallLimit`` while it makes steady progress.
+    private static let attemptCountMin = 4
 
     func workOnArchiveJobs() async {
-        /// Since when the work on each job has failed.
-        var failures: [JobID: Instant] = [:]
+        /// Since when the work on each job has failed, and how often.
+        var failures: [JobID: (since: Instant, count: Int)] = [:]
+        /// What this node's verification has left for each restore, until the job ends.
+        var verified: [JobID: VerifiedKeys] = [:]
         while isRunning {
+            let restores = Array(verified.keys)
             let view = await published.view(by: deadline(.seconds(60))) { view in
                 view.state.archiveJobs.contains { view.share(of: $0) != nil }
+                    || restores.contains { view.state.archiveJob($0) == nil }
             }
+            verified = verified.filter { view.state.archiveJob($0.key) != nil }
             failures = failures.filter { view.state.archiveJob($0.key) != nil }
             var pause = archiveSettings.interval / 20
             for job in view.state.archiveJobs where isRunning {
@@ -26,13 +35,19 @@ extension ClusterService {
                     continue
                 }
                 do throws(ArchiveError) {
-                    try await work(on: share, of: job, in: view.state)
+                    try await work(on: share, of: job, in: view.state, &verified[job.id])
                     failures[job.id] = nil
                 } catch {
-                    let isAhead = self.view.share(of: self.view.state.archiveJob(job.id)) != share
-                    let since = isAhead ? now() : failures[job.id] ?? now()
-                    failures[job.id] = since
-                    if await report(error, of: job, failingFor: since.duration(to: now())) {
+                    // A database is one share, so only its keys show that the work goes on.
+                    let later = self.view.state.archiveJob(job.id)
+                    let isAhead =
+                        self.view.share(of: later) != share
+                        || later?.record.counts.createdCount ?? 0 > job.record.counts.createdCount
+                    let (since, count) = (isAhead ? nil : failures[job.id]) ?? (now(), 0)
+                    failures[job.id] = (since, count + 1)
+                    let duration = since.duration(to: now())
+                    let mayGiveUp = count + 1 >= Self.attemptCountMin
+                    if await report(error, of: job, failingFor: duration, mayGiveUp: mayGiveUp) {
                         pause = archiveSettings.interval
                     }
                 }
@@ -43,14 +58,16 @@ extension ClusterService {
 
     /// - Returns: False for a short interruption, after which the work goes on at once.
     private func report(
-        _ error: ArchiveError, of job: ArchiveJob, failingFor duration: Duration
+        _ error: ArchiveError, of job: ArchiveJob, failingFor duration: Duration,
+        mayGiveUp: Bool = true
     ) async -> Bool {
         if case .interrupted = error {
             // It never ends the job: this node may be cut off, while its successor does the work.
             guard duration >= archiveSettings.interval * Self.interruptionLimit else {
                 return false
             }
-        } else if !error.isRetryable || duration >= archiveSettings.stallLimit {
+        } else if !error.isRetryable || (mayGiveUp && duration >= archiveSettings.stallLimit) {
+            await reportDamage(error)
             try? await end(job, .failed(error.clusterError))
             return true
         }
@@ -62,7 +79,8 @@ extension ClusterService {
     }
 
     private func work(
-        on share: ArchiveShare, of job: ArchiveJob, in state: ClusterState
+        on share: ArchiveShare, of job: ArchiveJob, in state: ClusterState,
+        _ verified: inout VerifiedKeys?
     ) async throws(ArchiveError) {
         let archive = try requireArchive()
         guard let history = await archive.stream.history(), history.shard == share.shard else {
@@ -74,14 +92,21 @@ extension ClusterService {
         let reader = try await reader(of: reading, for: job.order.restore, in: archive)
         reader.checkpoint = { () throws(ArchiveError) in try requireWork(on: job, in: history) }
         reader.isVerified = job.record.isWriting
+        let memory = await ownMemory()
+        // The disk has twice `diskRoom` to spare, so the two spools leave at least half of that.
+        reader.spoolByteLimit = (memory?.diskRoom ?? .max) / 2
         var counts = ArchiveCounts()
         if let order = job.order.restore, job.record.isWriting {
+            if memory?.isDiskTight == true { verified?.discardSpool() }
+            reader.verified = verified
             return try await restore(share.slots, by: order, of: job, from: reader, in: history)
-        } else if job.order.restore != nil {
-            try await reader.verify(share.slots, databaseCount: state.settings.databaseCount)
+        } else if let order = job.order.restore {
+            verified = nil
+            let target = try await target(of: order, by: reader.mapping, with: memory, in: state)
+            verified = try await reader.verify(share.slots, matching: order.pattern, for: target)
         } else {
             try await reader.read(share.slots, matching: nil) { batch in
-                counts.keyCount += batch.keys.count
+                counts.keyCount += batch.keyCount
                 counts.byteCount += batch.byteCount
                 return true
             }
@@ -106,7 +131,8 @@ extension ClusterService {
                     + "directory or bucket")
         }
         return try await ArchiveReader(
-            reading, in: catalog, at: archive.location, archive.settings.reader,
+            reading, in: catalog.applyingRemovals(of: view.state), at: archive.location,
+            archive.settings.reader,
             seed: control.randomNumber(), into: order == nil ? nil : view.state.settings.keyspace,
             database: order?.database)
     }
@@ -178,9 +204,89 @@ extension ClusterService {
 
     // MARK: Restores
 
+    private func ownMemory() async -> NodeMemory? {
+        let view = view
+        return await memory(of: [view.selfID], in: view)[view.selfID]
+    }
+
+    private func target(
+        of order: RestoreOrder, by mapping: KeyMapping, with memory: NodeMemory?,
+        in state: ClusterState
+    ) async throws(ArchiveError) -> RestoreTarget {
+        var target = RestoreTarget(databaseCount: state.settings.databaseCount)
+        target.isReplacing = order.onConflict == .replace
+        target.time = wallMilliseconds()
+        target.diskRoom = memory?.diskRoom ?? .max
+        target.logByteCount = persistence?.status.byteCount ?? 0
+        var memory = memory
+        // The keys are written under the `maxmemory` that the restore brings.
+        if order.takesSettings, memory != nil {
+            do throws(ClusterError) {
+                let saved = try await savedState(of: order.reading).state.settings
+                let settings = SettingsChange(restoring: saved).changed(state.settings)
+                memory?.follow(settings.parameters, after: state.settings.parameters)
+            } catch {
+                // The leader ends the job for any other error, when it reads the same object.
+                if error.isRetryable { throw .unavailable("\(error)") }
+            }
+        }
+        if let memory, memory.limit.byteCount > 0, !order.acceptsEviction(in: memory, by: mapping) {
+            target.memoryRoom = max(0, memory.limit.byteCount - memory.byteCount)
+        }
+        guard await keys.read({ [keys] in keys.totalKeyCount }) > 0 else { return target }
+        target.existingByteCounts = { [keys] batch in
+            await keys.perform {
+                batch.map { keys.describe($0.name, in: $0.database)?.memoryBytes }
+            }
+        }
+        return target
+    }
+
+    /// Reads the next batch while the data thread writes the one before it.
     private func restore(
         _ slots: SlotSet, by order: RestoreOrder, of job: ArchiveJob, from reader: ArchiveReader,
         in history: History
+    ) async throws(ArchiveError) {
+        let (batches, sink) = AsyncStream.makeStream(of: KeyBatch.self)
+        let (receipts, receiptSink) = AsyncStream.makeStream(of: Void.self)
+        let isRetrying = reader.mapping != .slots
+        let rules = WriteRules(
+            replaces: order.onConflict == .replace, evicts: order.mayEvict(by: reader.mapping))
+        @Sendable func writeAll() async -> ArchiveError? {
+            defer { receiptSink.finish() }
+            do throws(ArchiveError) {
+                try await write(batches, by: rules, of: job, in: history, retrying: isRetrying) {
+                    receiptSink.yield()
+                }
+                return nil
+            } catch {
+                return error
+            }
+        }
+        async let writeFailure = writeAll()
+        var readFailure: ArchiveError?
+        var receipt = receipts.makeAsyncIterator()
+        do throws(ArchiveError) {
+            try await reader.read(slots, matching: order.pattern) { batch throws(ArchiveError) in
+                sink.yield(batch)
+                guard await receipt.next() != nil else {
+                    throw .interrupted("the writer has ended")
+                }
+                return true
+            }
+        } catch {
+            readFailure = error
+        }
+        sink.finish()
+        if let failure = await writeFailure ?? readFailure { throw failure }
+    }
+
+    /// Writes the batches, and reports the slots that they finish.
+    ///
+    /// - Parameter acknowledge: Called when the work on a batch begins.
+    private func write(
+        _ batches: AsyncStream<KeyBatch>, by rules: WriteRules, of job: ArchiveJob,
+        in history: History, retrying: Bool, acknowledge: () -> Void
     ) async throws(ArchiveError) {
         let stream = try requireArchive().stream
         var written = SlotSet()
@@ -200,24 +306,26 @@ extension ClusterService {
             counts = ArchiveCounts()
             reportDue = deadline(archiveSettings.interval)
         }
-        try await reader.read(slots, matching: order.pattern) { batch throws(ArchiveError) in
+        for await batch in batches {
+            try requireWork(on: job, in: history)
+            acknowledge()
             let result = try await write(
-                batch, by: order, of: job, in: history, retrying: reader.mapping != .slots)
+                batch, by: rules, of: job, in: history, retrying: retrying && !batch.hasContinuation
+            )
             counts.add(result.counts)
-            counts.keyCount += batch.keys.count
+            counts.keyCount += batch.keyCount
             counts.byteCount += batch.byteCount
             unserved = unserved.union(result.unserved)
             written = written.union(batch.finished)
             if reportDue <= now() { try await report() }
-            return true
         }
-        try await report()
+        if !written.isEmpty { try await report() }
     }
 
     /// - Parameter retrying: Whether a batch that the node does not take is sent again. Otherwise
     ///   its slots begin anew, which is too much work for a whole database.
     private func write(
-        _ batch: KeyBatch, by order: RestoreOrder, of job: ArchiveJob, in history: History,
+        _ batch: KeyBatch, by rules: WriteRules, of job: ArchiveJob, in history: History,
         retrying: Bool
     ) async throws(ArchiveError) -> WrittenKeys {
         let stream = try requireArchive().stream
@@ -225,15 +333,22 @@ extension ClusterService {
         while true {
             do throws(ArchiveError) {
                 return try await stream.write(
-                    batch.keys, replacing: order.onConflict == .replace, in: history)
+                    batch.keys, by: rules, in: history)
             } catch {
                 guard retrying, case .unavailable = error else { throw error }
+                // The next attempt frees the disk, which may be all that the key log needs.
+                if await ownMemory()?.isDiskTight == true { throw error }
                 _ = await report(error, of: job, failingFor: start.duration(to: now()))
             }
             await control.sleep(for: archiveSettings.interval)
             try requireWork(on: job, in: history)
         }
     }
+}
+
+extension NodeMemory {
+    /// Whether the key log may refuse the next batches of a restore.
+    fileprivate var isDiskTight: Bool { diskRoom ?? .max < 64 << 20 }
 }
 
 /// The next slots of a job that one primary can work on.

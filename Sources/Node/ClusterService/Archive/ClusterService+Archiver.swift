@@ -15,9 +15,11 @@ extension ClusterService {
         let archiver = StreamArchiver(
             of: archive.stream, to: archive.location, archive.settings.archiver)
         var confirmedUntil = Instant.zero
+        var pace = SegmentPace()
         while isRunning {
             let view = view
-            let next = deadline(archive.settings.interval)
+            let start = now()
+            var pause = archive.settings.interval
             var hasMore = false
             var trouble: String?
             if let shard = view.ledShard, view.state.archivesStreams {
@@ -27,8 +29,14 @@ extension ClusterService {
                         confirmedUntil = deadline(
                             archive.settings.interval * Self.confirmationDistance)
                     }
+                    let isAsked = archive.state.withLock {
+                        exchange(&$0.isAskedToCatchUp, with: false)
+                    }
+                    let period = pace.period(of: shard, in: view.state, isAsked: isAsked, at: start)
                     hasMore = try await archiver.step(
-                        of: shard, in: view.state, drawing: control.randomNumber())
+                        of: shard, in: view.state, drawing: control.randomNumber(), oncePer: period)
+                    // A short interval does not make the retries after an error any faster.
+                    pause = min(pause, view.state.settings.archiveInterval)
                 } catch {
                     if case .interrupted = error {} else { trouble = "\(error)" }
                 }
@@ -39,6 +47,7 @@ extension ClusterService {
                 $0.run = run
                 $0.trouble = trouble
             }
+            let next = start.advanced(by: pause)
             if !hasMore, now() < next { await control.sleep(for: now().duration(to: next)) }
         }
     }

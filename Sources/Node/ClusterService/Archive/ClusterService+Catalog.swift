@@ -13,6 +13,8 @@ package enum RestoreMoment: Hashable, Sendable {
     case time(Int64)
     /// The end of the window.
     case latest
+    /// Each shard as far as its own data goes, which can be beyond the window.
+    case latestPerShard
     case point(String)
 }
 
@@ -27,7 +29,10 @@ extension ClusterService {
         _ work: (NodeArchive) async throws(ArchiveError) -> Value
     ) async throws(ClusterError) -> Value {
         guard let archive else { throw .archiveIsOff }
-        do { return try await work(archive) } catch { throw error.clusterError }
+        do { return try await work(archive) } catch {
+            await reportDamage(error)
+            throw error.clusterError
+        }
     }
 
     /// The clusters that have written to the location.
@@ -58,8 +63,15 @@ extension ClusterService {
             archive.state.withLock { $0.catalog = catalog }
             return catalog
         }
+        // Damage must shrink the window also while the location takes no manifest that says so.
+        if state.archive.isUnavailable, catalog?.cluster == state.id,
+            let checked = await catalogWithUnrecordedDamage(), checked.cluster == state.id,
+            checked.number >= number
+        {
+            catalog = checked
+        }
         catalog?.noteDamage(foundBy: state)
-        return catalog
+        return catalog?.applyingRemovals(of: state)
     }
 
     /// This cluster's first manifest that satisfies the claim; nil if none does in some seconds.
@@ -69,6 +81,7 @@ extension ClusterService {
             let number = view.state.archive.summary.manifest
             if let catalog = try await catalog(of: nil), claim(catalog) { return catalog }
             guard now() < end, isRunning else { return nil }
+            await askPrimariesToCatchUp()
             _ = await published.view(by: end) { $0.state.archive.summary.manifest != number }
         }
     }
@@ -96,7 +109,10 @@ extension ClusterService {
                 let reading = catalog.reading(of: point)
             else { throw .invalidArgument(pointer: "/point", message: "names no restore point") }
             return reading
-        case .latest: return try await reading(at: catalog.window.last?.end ?? 0, in: catalog)
+        case .latest: return try await reading(at: catalog.endOfWindow(), in: catalog)
+        case .latestPerShard:
+            let common = try await reading(at: catalog.endOfWindow(), in: catalog)
+            return catalog.latestPerShard(after: common)
         case .time(let time):
             catalog = try await self.catalog(catalog, reaching: time)
             guard !catalog.flushes(following: time).isEmpty else {
@@ -162,6 +178,15 @@ extension ClusterService {
             )
             .commit()
         }
+    }
+}
+
+extension Catalog {
+    /// In Unix milliseconds; 0 if there has never been a window.
+    fileprivate func endOfWindow() throws(ClusterError) -> Int64 {
+        guard window.isEmpty, !recordedWindow.isEmpty else { return window.last?.end ?? 0 }
+        throw .invalidArgument(
+            pointer: "/at", message: "has no restorable window, because \(causeOfHiddenTimes)")
     }
 }
 

@@ -21,10 +21,16 @@ private struct ManifestWriter {
     var isAdopted = false
     /// The manifest that shows the objects of a failed or interrupted one to be garbage.
     var sweepNumber: UInt64 = 0
+    /// The catalog at the last opening. A location that takes no writes is opened in each round,
+    /// and is swept only if something has changed.
+    var swept: Catalog?
     /// When the present trouble began.
     var troubleSince: Instant?
     /// When the catalog's time was last advanced.
     var passedAt: Instant?
+    /// ``passedAt`` of the last manifest that was written. After a failure the catalog is read
+    /// again, and its time goes on from here. So things also age while the location is full.
+    var writtenAt: Instant?
 }
 
 extension ClusterService {
@@ -51,7 +57,17 @@ extension ClusterService {
                     await control.sleep(for: interval / 10)
                     continue
                 }
-                trouble = ArchiveTrouble(.unavailable, "node \(view.selfAddress.resp): \(error)")
+                var message = "node \(view.selfAddress.resp): \(error)"
+                if let archive, case .catalog(let checked) = reportUnrecordedDamage(in: archive),
+                    !checked.damage.isEmpty
+                {
+                    message += "; some objects are damaged, too"
+                }
+                trouble = ArchiveTrouble(.unavailable, message)
+                archive?.state.withLock { $0.maintenance.excuseFailures() }
+            }
+            if trouble != nil {
+                archive?.state.withLock { [time = now()] in $0.maintenance.outageAt = time }
             }
             await report(trouble, &writer)
             repeat {
@@ -83,7 +99,9 @@ extension ClusterService {
             try await commitForArchive(.archive(.claim(writer: number)))
             writer.number = number
             writer.catalog = nil
-            writer.passedAt = nil
+            writer.swept = nil
+            writer.writtenAt = now()
+            archive.state.withLock { $0.maintenance = ArchiveMaintenance(writer: number) }
         }
         if writer.catalog == nil, let divergence = try await open(archive, as: &writer) {
             for job in view.state.archiveJobs where job.order.restore == nil {
@@ -95,6 +113,13 @@ extension ClusterService {
             }
             return divergence
         }
+        // A verification must not wait for a manifest that a full location does not take, because
+        // no backup can be deleted while it runs.
+        for job in view.state.archiveJobs where view.state.archive.isUnavailable {
+            if case .verify = job.order.action, job.remaining.isEmpty {
+                try await end(job, .succeeded)
+            }
+        }
         let (runs, trouble) = await surveyRuns()
         // A verification that finishes during the write must wait for the next manifest to list it.
         let finished = Set(view.state.archiveJobs.filter { $0.remaining.isEmpty }.map { $0.id })
@@ -104,6 +129,10 @@ extension ClusterService {
             let isListed =
                 job.order.backup == nil ? finished.contains(job.id) : catalog.backup(job.id) != nil
             if isListed { try await end(job, .succeeded) }
+            // An operator who has put objects back verifies them, and should not have to wait.
+            if job.order.reading != nil, let damage = catalog.damage.first {
+                archive.state.withLock { $0.maintenance.suspect(damage.object) }
+            }
         }
         try await startDueBackup(after: catalog)
         return trouble
@@ -126,6 +155,7 @@ extension ClusterService {
         } else if catalog.number == known.manifest + 1,
             state.archive.writers.contains(catalog.writer)
         {
+            writer.writtenAt = now()
             try await record(catalog, in: archive, as: writer)
         } else if catalog.number != known.manifest || catalog.writer != known.writer {
             // A later writer may have gone on while this one has read.
@@ -142,8 +172,12 @@ extension ClusterService {
                     + cause)
         }
         writer.catalog = catalog
+        writer.passedAt = writer.writtenAt
         writer.sweepNumber = catalog.number + 3
-        if !writer.isAdopted { publish(catalog, in: archive, sweeping: catalog.names.folder) }
+        guard !writer.isAdopted else { return nil }
+        let remaining = state.archive.isUnavailable ? catalog.applyingRemovals(of: state) : catalog
+        let isNew = exchange(&writer.swept, with: remaining) != remaining
+        publish(catalog, in: archive, sweeping: isNew ? catalog.names.folder : nil)
         return nil
     }
 
@@ -179,18 +213,22 @@ extension ClusterService {
         guard let last = writer.catalog, let number = writer.number,
             state.archive.writers.last == number, state.id == last.cluster
         else { throw .interrupted("another leader writes the manifests now") }
+        if state.archive.isUnavailable, !writer.isAdopted, !state.hasArchiveReader,
+            let expiry = last.expiry(for: state, at: retentionTime)
+        {
+            // If the log refuses it, the next round tries again, or the manifest does the same.
+            try? await commitForArchive(.archive(.request(expiry)))
+        }
         var next = last
+        next.apply(archive.state.withLock { $0.maintenance.report })
         next.advance(to: state, with: runs)
         next.writer = number
         next.time = time
         try await addFinishedJobs(of: state, to: &next, at: archive.location)
         try await addState(state, to: &next, at: archive.location)
-        // A restore or a verification may be reading what retention would drop.
-        if !state.archiveJobs.contains(where: { $0.order.reading?.cluster == state.id }) {
-            next.prune(for: state, at: retentionTime)
-        }
+        applyRetention(to: &next, for: state, at: retentionTime, in: archive)
         let age = Duration.milliseconds((time - last.time).magnitude)
-        let isDue = state.archivesStreams && age >= archive.settings.idleInterval
+        let isDue = state.archivesStreams && age >= idleInterval(from: last, to: next, in: state)
         guard isDue || writer.isAdopted || next.hasNews(since: last) else { return last }
         // A location that was emptied or unmounted would take a manifest without its objects.
         if last.number > 0, !writer.isAdopted {
@@ -198,6 +236,7 @@ extension ClusterService {
                 last.names.manifest(last.number), from: 0, count: 1)
         }
         try await archive.location.write(next)
+        writer.writtenAt = writer.passedAt
         try await record(next, in: archive, as: writer)
         writer.catalog = next
         writer.isAdopted = false
@@ -207,6 +246,20 @@ extension ClusterService {
             publish(next, in: archive, sweeping: next.names.manifests)
         }
         return next
+    }
+
+    /// Prunes the catalog, unless it breaks an invariant before or afterwards.
+    private func applyRetention(
+        to catalog: inout Catalog, for state: ClusterState, at time: Int64, in archive: NodeArchive
+    ) {
+        var pruned = catalog
+        if !state.hasArchiveReader { pruned.prune(for: state, at: time) }
+        let violation = catalog.violation ?? pruned.violation
+        if violation == nil { catalog = pruned }
+        catalog.maintenanceError = archive.state.withLock { shared in
+            shared.maintenance.violation = violation
+            return shared.maintenance.error
+        }
     }
 
     private func record(
@@ -221,7 +274,7 @@ extension ClusterService {
     private func publish(_ catalog: Catalog, in archive: NodeArchive, sweeping folder: String?) {
         archive.state.withLock { state in
             state.catalog = catalog
-            if state.sweep != catalog.names.folder { state.sweep = folder ?? state.sweep }
+            if let folder { state.requestSweep(of: folder) }
         }
     }
 
@@ -229,8 +282,8 @@ extension ClusterService {
         of state: ClusterState, to catalog: inout Catalog, at location: ArchiveLocation
     ) async throws(ArchiveError) {
         for job in state.archiveJobs where job.remaining.isEmpty {
-            if case .verify(let reading) = job.order.action {
-                catalog.noteVerified(reading.backup, at: catalog.time)
+            if let backup = job.order.verifiedBackup {
+                catalog.noteVerified(backup, at: catalog.time)
             }
             guard job.order.backup != nil, catalog.backup(job.id) == nil else { continue }
             var index = BackupIndex(job.id, of: state.id, state: saved(state))
@@ -251,7 +304,7 @@ extension ClusterService {
         let revision = max(state.access.revision, state.functions.revision, state.settings.revision)
         guard state.archivesStreams, catalog.needsState(of: revision) else { return }
         // The leader's clock may be behind the primaries'. The window keeps the states that it has.
-        var time = max(catalog.time, catalog.window.last?.end ?? .min)
+        var time = max(catalog.time, catalog.recordedWindow.last?.end ?? .min)
         // A change that came just before a restore point belongs to that point.
         for pending in state.archive.pending where pending.index > revision {
             if case .addPoint(let point) = pending.request { time = min(time, point.time) }
@@ -270,29 +323,6 @@ extension ClusterService {
         state.jobRecords.archiveJobs = OrderedTable()
         let isOpen = user(named: User.defaultName, in: state)?.isOpen == true
         return SavedState(bytes: ClusterBackup(state).bytes, wasClosed: !isOpen)
-    }
-
-    /// Removes the objects that no manifest lists any more, beside the leader's loop.
-    func sweepArchive() async {
-        guard let archive else { return }
-        while isRunning {
-            await control.sleep(for: archive.settings.interval)
-            guard let folder = archive.state.withLock({ $0.sweep.take() }) else { continue }
-            do throws(ArchiveError) {
-                var cursor: String?
-                while isRunning,
-                    case let page = try await archive.location.store.list(folder, after: cursor),
-                    !page.isEmpty, let catalog = archive.state.withLock({ $0.catalog })
-                {
-                    let garbage = page.filter(catalog.isGarbage)
-                    if !garbage.isEmpty { try await archive.location.store.remove(garbage) }
-                    cursor = page.last
-                }
-            } catch {
-                archive.state.withLock { $0.sweep = $0.sweep ?? folder }
-                await control.sleep(for: archive.settings.baseBackoff)
-            }
-        }
     }
 
     // MARK: Jobs
@@ -356,6 +386,11 @@ extension ClusterView {
 }
 
 extension ClusterState {
+    /// Whether a restore or a verification may be reading what retention would drop.
+    fileprivate var hasArchiveReader: Bool {
+        archiveJobs.contains { $0.order.reading?.cluster == id }
+    }
+
     /// Whether a client waits for the leader's next step.
     fileprivate var awaitsArchiveLeader: Bool {
         archive.pending.contains { if case .tenures = $0.request { false } else { true } }

@@ -26,7 +26,7 @@ package protocol PrimaryStream: StreamSource {
     ///   ``ArchiveError/unavailable(_:)`` if it has taken no key for some seconds, as with a full
     ///   memory; ``ArchiveError/refused(_:)`` for a value that no store takes.
     func write(
-        _ keys: [ImportedKey], replacing: Bool, in history: History
+        _ keys: [ImportedKey], by rules: WriteRules, in history: History
     ) async throws(ArchiveError) -> WrittenKeys
 
     /// Holds all writes back until ``markPoint(_:)`` with the same token, or for this long.
@@ -50,16 +50,35 @@ package struct WrittenKeys: Hashable, Sendable {
     package init() {}
 }
 
+/// What the keys of a restore may do to those that a store has.
+package struct WriteRules: Hashable, Sendable {
+    /// Whether a key of the same name is overwritten.
+    package var replaces: Bool
+    /// Whether a cache evicts keys to make room, as it does for the writes of clients.
+    package var evicts: Bool
+
+    package init(replaces: Bool, evicts: Bool = false) {
+        self.replaces = replaces
+        self.evicts = evicts
+    }
+}
+
 /// The pace of the archive. The simulator makes it faster.
 package struct ArchiveSettings: Sendable {
-    /// Between two segments of a shard, and between two manifests. A disaster loses the writes of
-    /// up to twice this time. Lower: as many more objects.
+    /// Between two rounds of the archive's work: manifests, retries, jobs and reports of trouble.
+    /// Segments follow ``ClusterSettings/archiveInterval``; see ``SegmentPace``.
     package var interval = Duration.seconds(1)
     /// Between two manifests while no client writes. The window's end is so far behind then.
     package var idleInterval = Duration.seconds(5)
     /// Between two bases, at most. Higher: a restore replays more.
     package var baseInterval = Duration.seconds(86_400)
-    /// A base that has failed is begun again after this time.
+    /// Between two listings of all objects by the scrubber, at most.
+    package var scrubInterval = Duration.seconds(600)
+    /// The interval while a listing takes less than a twentieth of it. Lower: more requests.
+    package var scrubIntervalMin = Duration.seconds(600)
+    /// The scrubber reads each object once within this time.
+    package var readInterval = Duration.seconds(7 * 86_400)
+    /// A base, or a chore on the location, that has failed is begun again after this time.
     package var baseBackoff = Duration.seconds(30)
     /// A job fails when a node has got nowhere with it for so long.
     package var stallLimit = Duration.seconds(300)
@@ -79,12 +98,20 @@ package final class NodeArchive: Sendable {
         var run: StreamRun?
         /// Why it has none, or no newer ones.
         var trouble: String?
+        /// Set by ``ArchiveQuestion/catchUp``, until the archiver has seen it.
+        var isAskedToCatchUp = false
         /// The last manifest of this cluster that was read or recorded here.
         var catalog: Catalog?
         /// The folder in which the leader wants garbage removed.
         var sweep: String?
         /// One dry run at a time has a scratch store.
         var isPreviewing = false
+        var maintenance = ArchiveMaintenance()
+
+        /// A sweep of a folder includes those below it.
+        mutating func requestSweep(of folder: String) {
+            if sweep.map(folder.hasPrefix) != true { sweep = folder }
+        }
     }
 
     package let location: ArchiveLocation
@@ -114,9 +141,9 @@ extension ClusterService {
         await withTaskExecutorPreference(archive?.executor) {
             async let streams: Void = archiveStream()
             async let jobs: Void = workOnArchiveJobs()
-            async let sweeps: Void = sweepArchive()
+            async let maintenance: Void = maintainArchive()
             await leadArchive()
-            _ = await (streams, jobs, sweeps)
+            _ = await (streams, jobs, maintenance)
         }
     }
 

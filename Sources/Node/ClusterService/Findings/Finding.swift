@@ -61,22 +61,34 @@ package struct Finding: Hashable, Sendable {
         case stepsAdvised = "steps_advised"
         /// The keys of a slot are split between two shards. Only `info` for the first ten minutes.
         case openSlot = "open_slot"
-        /// The last import was an upload, as of a restore, and has failed or was cancelled within
-        /// the last day. Keys may be missing.
-        case uploadUnfinished = "upload_unfinished"
+        /// A restore has failed or was cancelled within the last day, and has not been repeated.
+        /// Keys may be missing.
+        case restoreUnfinished = "restore_unfinished"
         /// The location of the archive has other manifests than the cluster knows, so nothing is
         /// archived. A copy of the cluster writes there, or the location was changed.
         case archiveDiverged = "archive_diverged"
         /// A node cannot use the location of the archive. Clients can still write.
         case archiveUnavailable = "archive_unavailable"
         /// The end of the restorable window is more than a minute old, or there has been no window
-        /// for ten minutes.
+        /// for ten minutes. An `archive_interval_ms` above the default is added to the minute.
         case archiveBehind = "archive_behind"
+        /// An object of the archive is missing or cannot be read. The times that need it have left
+        /// the restorable window. It ends when the object is back or has expired, or with the next
+        /// backup on request or by a schedule.
+        case archiveDamaged = "archive_damaged"
+        /// The leader keeps failing to check, merge or delete objects of the archive.
+        case archiveMaintenanceFailed = "archive_maintenance_failed"
         /// A backup or a verification has failed, or a restore has met a damaged object. A later
         /// backup ends it; after damage, only one on request or by a schedule.
         case backupFailed = "backup_failed"
         /// The backup of a schedule has been due for 15 minutes, and cannot start or go on.
         case backupOverdue = "backup_overdue"
+        /// A `FLUSHALL` or `FLUSHDB` has removed keys in a cluster with an archive. It ends when a
+        /// restore has undone the flush, when an admin dismisses it, or after a day.
+        case keysFlushed = "keys_flushed"
+        /// In a cluster with an archive, slots were given to another shard without their keys. It
+        /// ends when a later restore has brought keys, when an admin dismisses it, or after a day.
+        case slotsEmptied = "slots_emptied"
         /// Automatic failovers are turned off in the cluster's settings.
         case failoverDisabled = "failover_disabled"
         /// An operator has paused automatic failovers.
@@ -120,18 +132,25 @@ package struct Finding: Hashable, Sendable {
             ].contains(self)
         }
 
+        /// Whether it is about a past loss of keys, which an admin may accept. Each such loss needs
+        /// a subject of its own, because the log remembers the dismissed subjects.
+        var isDismissible: Bool {
+            [.keysFlushed, .slotsEmptied, .restoreUnfinished].contains(self)
+        }
+
         /// The severity of most findings with this code.
         package var severity: Severity {
             switch self {
             case .noLeader, .secondLeader, .slotsUnassigned, .slotsUnserved, .writesRefused,
                 .failoverBlocked, .notFormed, .archiveDiverged:
                 .critical
-            case .nodeDown, .uploadUnfinished, .lowFailureTolerance, .noPromotableReplica,
+            case .nodeDown, .restoreUnfinished, .lowFailureTolerance, .noPromotableReplica,
                 .replicaBehind, .replicasMissing, .mixedTLS, .specBlocked, .stepsAdvised,
                 .replicaInPrimaryZone, .openSlot, .failoverDisabled, .diskNearlyFull,
                 .memoryNearlyFull, .certificateExpiring, .noCredentials, .nodeCheckFailed,
                 .clockSkew, .leaseTooShort, .leaseAtRisk, .domainDown, .maintenanceExpired,
-                .archiveUnavailable, .archiveBehind, .backupFailed, .backupOverdue:
+                .archiveUnavailable, .archiveBehind, .archiveDamaged, .archiveMaintenanceFailed,
+                .backupFailed, .backupOverdue, .keysFlushed, .slotsEmptied:
                 .warning
             case .failoverPaused, .joining, .mixedVersions, .reportsMissing, .underMaintenance:
                 .info
@@ -145,11 +164,15 @@ package struct Finding: Hashable, Sendable {
         case request(method: String, path: String, body: String? = nil, to: NodeID? = nil)
         /// A command line for the machine of the subject.
         case shell(String)
+        /// The request that restores the keys of this moment, in Unix milliseconds, and keeps newer
+        /// ones.
+        case restore(at: Int64, Database?)
     }
 
     package let code: Code
     package var severity: Severity
-    /// `cluster:`, `node:`, `shard:`, `slot:`, `schedule:` or `operation:`, and the id.
+    /// Its kind and its id, as in `shard:ID`. The other kinds are `cluster`, `node`, `slot`,
+    /// `schedule`, `operation`, `flush` and `loss`.
     package let subject: String
     /// The same for as long as the finding lasts, and on every node.
     package var id: String
@@ -161,7 +184,7 @@ package struct Finding: Hashable, Sendable {
     /// What to do, as a clause.
     package let remedy: String
     /// Carry out the remedy, in this order. Where no command can, they show more of the cause.
-    package let commands: [Command]
+    package internal(set) var commands: [Command]
     /// See ``part(of:adding:)``.
     var wholeIDs: [String] = []
     var clause: String?

@@ -4,20 +4,20 @@
 package import ClusterEngine
 package import EmberCluster
 import GossipProtocol
+import KeyArchive
 
 extension FindingRules {
     /// A scheduled backup may wait for so many milliseconds, as for another backup or a failover.
     private static let scheduleGrace: Int64 = 900_000
-    /// The window's end may be so many milliseconds old. It is seconds old in an idle cluster.
-    private static let windowGrace: Int64 = 60_000
     /// The first backup of a window may take so many milliseconds.
-    private static let firstWindowGrace: Int64 = 600_000
+    fileprivate static let firstWindowGrace: Int64 = 600_000
 
     private static let showArchive = Finding.Command.request(method: "GET", path: "/v1/archive")
 
     func archiveFindings(_ code: Finding.Code) -> [Finding] {
         guard state.archive.isOn else { return [] }
-        let all = [archiveTrouble, archiveBehind, backupFailed].compactMap(\.self)
+        let all = [archiveTrouble, archiveBehind, archiveDamaged, maintenanceFailed, backupFailed]
+            .compactMap(\.self)
         let overdue =
             code == .backupOverdue ? state.archive.schedules.compactMap(backupOverdue) : []
         return all.filter { $0.code == code } + overdue
@@ -29,13 +29,14 @@ extension FindingRules {
     }
 
     private var archiveTrouble: Finding? {
-        guard let trouble = state.archive.trouble else { return nil }
+        guard let trouble = state.archive.trouble else { return stalledBackup }
         switch trouble.kind {
         case .unavailable:
             return Finding(
                 .archiveUnavailable, of: cluster, "the archive does not go on: \(trouble.message)",
                 remedy:
-                    "give all nodes access to the location; the dry run of a backup tries each; "
+                    "give all nodes access to the location, or delete backups if it is full; the "
+                    + "dry run of a backup tries each node; "
                     + "if --archive-url was removed on purpose, reset the archive",
                 [.request(method: "POST", path: "/v1/backups?dry_run=true")])
         case .diverged:
@@ -48,6 +49,36 @@ extension FindingRules {
         }
     }
 
+    /// A location may have room for segments and manifests, but not for a backup.
+    private var stalledBackup: Finding? {
+        guard let clause = state.stalledBackup(at: wallTime) else { return nil }
+        return Finding(
+            .archiveUnavailable, of: cluster, clause,
+            remedy: "remove that cause; if the location is full, raise its quota or delete backups",
+            [Self.showArchive])
+    }
+
+    private var archiveDamaged: Finding? {
+        guard let damage = state.archive.summary.damage else { return nil }
+        return Finding(
+            .archiveDamaged, of: cluster, "a part of the archive cannot be read: \(damage)",
+            remedy: "find out what has removed or changed the object, such as a lifecycle rule of "
+                + "the bucket; then put it back, or accept the loss by making a backup",
+            [Self.showArchive, .request(method: "POST", path: "/v1/backups")])
+    }
+
+    private var maintenanceFailed: Finding? {
+        guard let error = state.archive.summary.maintenanceError else { return nil }
+        let remedy =
+            error.hasPrefix(Catalog.inconsistency)
+            ? "this is a bug, so please report it; meanwhile verify a backup, and watch the size "
+                + "of the location"
+            : "allow all nodes to list, read, write and delete objects in the location"
+        return Finding(
+            .archiveMaintenanceFailed, of: cluster, error, remedy: remedy, [Self.showArchive]
+        ).part(of: archiveCauses, adding: error)
+    }
+
     private var archiveBehind: Finding? {
         let end = state.archive.summary.window?.upperBound
         if let end, state.archivesStreams, TimeMark.isSetback(from: end, to: wallTime) {
@@ -57,7 +88,7 @@ extension FindingRules {
                 remedy: "correct the clocks of all nodes; if they were ahead, reset the archive",
                 [Self.showArchive, .request(method: "POST", path: "/v1/archive/reset")])
         }
-        let grace = end == nil ? Self.firstWindowGrace : Self.windowGrace
+        let grace = end == nil ? Self.firstWindowGrace : state.windowGrace
         guard state.archivesStreams, let since = end ?? windowMissingSince, since < wallTime - grace
         else { return nil }
         let age = "\((wallTime &- since) / 1_000) s"
@@ -99,6 +130,7 @@ extension FindingRules {
     /// the cluster makes after damage does not count, because somebody must learn of that.
     private var backupFailed: Finding? {
         var verified: [JobID] = []
+        var replayed: [ArchiveReading?] = []
         var hasNewBase = false
         for (job, order) in state.endedArchiveJobs.reversed() {
             guard order.reading?.cluster ?? state.id == state.id,
@@ -109,12 +141,13 @@ extension FindingRules {
                 if order.backup?.origin == .archive {
                     hasNewBase = true
                 } else if let backup {
-                    verified.append(backup)
+                    if order.verifiedBackup != nil { verified.append(backup) }
+                    replayed.append(order.reading)
                 } else {
                     return nil
                 }
             } else if case .failed(let error) = job.status, !verified.contains(backup ?? job.id),
-                !hasNewBase || job.damagedObject != nil
+                !replayed.contains(order.reading), !hasNewBase || job.damagedObject != nil
             {
                 let reading = backup.map { "the verification of backup \($0)" }
                 let work = order.restore != nil ? "a restore" : reading ?? "the last backup"
@@ -145,6 +178,51 @@ extension FindingRules {
             remedy: "remove the cause; the backup then goes on by itself",
             [.request(method: "GET", path: path)]
         ).part(of: archiveCauses, adding: fact)
+    }
+}
+
+extension ClusterState {
+    /// The window's end may be so many milliseconds old. It is seconds old in an idle cluster.
+    var windowGrace: Int64 {
+        60_000 + (settings.longArchiveInterval?.wholeMilliseconds ?? 0)
+    }
+
+    /// A clause that says what is wrong with an archive whose location is usable; nil if nothing.
+    ///
+    /// - Parameter now: In Unix milliseconds.
+    package func archiveDefect(at now: Int64) -> String? {
+        let summary = archive.summary
+        if let clause = summary.damage ?? summary.maintenanceError ?? stalledBackup(at: now) {
+            return clause
+        }
+        guard archivesStreams else { return nil }
+        guard let end = summary.window?.upperBound else {
+            return awaitsFirstBackup(at: now)
+                ? nil : "there is no restorable window; see GET /v1/cluster/problems"
+        }
+        guard end < now - windowGrace || TimeMark.isSetback(from: end, to: now) else { return nil }
+        return "the restorable window does not end at the present; see GET /v1/cluster/problems"
+    }
+
+    /// A clause about a backup that is over 30 s old, and whose last attempt has failed.
+    fileprivate func stalledBackup(at now: Int64) -> String? {
+        for backup in archiveJobs where backup.order.backup != nil {
+            guard let obstacle = backup.job.obstacles.first, now &- backup.job.createdAt > 30_000
+            else { continue }
+            return "backup \(backup.id) does not go on: node \(obstacle.address): "
+                + obstacle.reason.clause
+        }
+        return nil
+    }
+
+    /// Whether the archive is new, and nothing has gone wrong on the way to its first window.
+    private func awaitsFirstBackup(at now: Int64) -> Bool {
+        slots.isComplete
+            && jobs.allSatisfy { job in
+                guard case .archive = job.kind else { return true }
+                if case .failed = job.status { return false }
+                return now &- job.createdAt < FindingRules.firstWindowGrace
+            }
     }
 }
 

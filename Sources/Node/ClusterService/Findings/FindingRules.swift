@@ -26,8 +26,8 @@ package struct FindingRules: Sendable {
 
     /// A move of one slot by hand takes less time, in milliseconds.
     private static let openSlotGrace: Int64 = 600_000
-    /// An operator may have given up an upload, so its finding ends after so many milliseconds.
-    private static let uploadMemory: Int64 = 86_400_000
+    /// An operator may have given up lost keys, so their finding ends after so many milliseconds.
+    static let lossMemory: Int64 = 86_400_000
 
     package init(
         _ view: ClusterView, _ summary: ClusterSummary, wallTime: Int64, instant: Instant? = nil
@@ -43,6 +43,10 @@ package struct FindingRules: Sendable {
     package var all: [Finding] { Finding.Code.allCases.flatMap(findings) }
 
     package func findings(_ code: Finding.Code) -> [Finding] {
+        code.isDismissible ? undismissed(observed(code)) : observed(code)
+    }
+
+    private func observed(_ code: Finding.Code) -> [Finding] {
         switch code {
         case .noLeader: noLeader
         case .secondLeader: secondLeader
@@ -63,10 +67,13 @@ package struct FindingRules: Sendable {
         case .specBlocked: specBlocked
         case .stepsAdvised: stepsAdvised
         case .openSlot: state.openSlots.map(openSlot)
-        case .uploadUnfinished: uploadUnfinished
-        case .archiveDiverged, .archiveUnavailable, .archiveBehind, .backupFailed, .backupOverdue:
+        case .restoreUnfinished: restoreUnfinished
+        case .archiveDiverged, .archiveUnavailable, .archiveBehind, .archiveDamaged,
+            .archiveMaintenanceFailed, .backupFailed, .backupOverdue:
             archiveFindings(code)
         case .failoverDisabled: failoverDisabled
+        case .keysFlushed: keysFlushed
+        case .slotsEmptied: slotsEmptied
         case .failoverPaused: failoverPaused
         case .joining: joining
         case .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .nodeCheckFailed:
@@ -165,17 +172,20 @@ package struct FindingRules: Sendable {
         ]
     }
 
-    private var uploadUnfinished: [Finding] {
-        guard let job = state.unfinishedUpload, let end = job.endedAt,
-            let name = job.importOrder?.upload?.name, wallTime - end < Self.uploadMemory
-        else { return [] }
-        return [
-            Finding(
-                .uploadUnfinished, of: "operation:\(job.id)", since: end,
-                "the upload '\(name)' has not finished, so keys may be missing",
+    private var restoreUnfinished: [Finding] {
+        var reported: [Job] = []
+        // Of several attempts at the same restore, the newest stands for all.
+        for job in state.unfinishedRestores where !reported.contains(where: { $0.covers(job) }) {
+            reported.append(job)
+        }
+        return reported.compactMap { job in
+            guard let end = job.endedAt, wallTime - end < Self.lossMemory else { return nil }
+            return Finding(
+                .restoreUnfinished, of: "operation:\(job.id)", since: end,
+                "the restore \(job.id) has not finished, so keys may be missing",
                 remedy: "run the same emberctl restore again",
                 [.request(method: "GET", path: "/v1/operations/\(job.id)")])
-        ]
+        }
     }
 
     private var notFormed: [Finding] {
@@ -319,7 +329,9 @@ package struct FindingRules: Sendable {
             "\(slots) are not served: \(primary) is "
                 + (isAlive ? "alive and does not serve" : "down"),
             remedy: (isAlive ? "see /readyz?verbose of that node" : "start that node")
-                + (hasSuccessor ? ", or let a replica take over" : "; no replica can take over"),
+                + (hasSuccessor ? ", or let a replica take over" : "; no replica can take over")
+                + (isAlive || hasSuccessor || !state.archive.isOn
+                    ? "" : "; if its disk is lost, see 'A shard is lost' in the manual"),
             [hasSuccessor ? failover : preview])
     }
 

@@ -33,7 +33,31 @@ extension Impact {
                 code: harm.code, subject: "shard:\(shards[0])",
                 message: "\(shards.names) \(harm.predicate)")
         }
-        return ofShards + harmsOfCluster(since: before)
+        return ofShards + harmsOfCluster(since: before) + harmsOfArchive(since: before)
+    }
+
+    private func harmsOfArchive(since before: Impact) -> [Harm] {
+        // After a reset the archive is off until a leader opens it, but its history is still there.
+        guard state.archive.isOn || state.archive.summary.manifest > 0 else { return [] }
+        var harms: [Harm] = []
+        func add(_ code: Blocker.Code?, _ message: String) {
+            harms.append(Harm(code: code, subject: "cluster:\(state.id)", message: message))
+        }
+        let old = before.state.settings
+        let new = state.settings
+        if new.archiveWindow < old.archiveWindow {
+            add(
+                .losesKeys,
+                "times and restore points before the shorter window are dropped for good")
+        }
+        if old.archivesContinuously, !new.archivesContinuously {
+            add(.losesKeys, "writes would not be archived, so later moments could not be restored")
+        }
+        if let interval = new.longArchiveInterval, interval > old.archiveInterval {
+            let length = interval.wholeMilliseconds
+            add(nil, "the loss of a whole shard could lose the writes of its last \(length) ms")
+        }
+        return harms
     }
 
     private func harmsOfCluster(since before: Impact) -> [Harm] {

@@ -1,3 +1,4 @@
+import EmberCluster
 import Keyspace
 
 /// The steps that are left for matching patterns. Messages that are delivered at once share them.

@@ -32,6 +32,8 @@ package final class ScriptRunner {
     private(set) var hasGivenWay = false
     /// The messages of scripts that have ended. They leave after their unit.
     private var messages: ArraySlice<ScriptRun.Message> = []
+    /// The ``CommitActions`` that the transaction had before the present script.
+    private var earlierActionCount = 0
 
     /// - Parameter seed: For `math.random`.
     package init(_ serving: ServingState, _ partitions: any LockablePartitions, seed: UInt64) {
@@ -80,6 +82,7 @@ package final class ScriptRunner {
         unit.begin(
             with: UnitBudget(requestByteCount: frame.byteCount, effectByteLimit: effectByteLimit))
         watch.begin(frame, isFunction: naming == .function, on: thread)
+        earlierActionCount = thread.commitActions?.count ?? 0
         if run.admitRequest(at: routing, into: &reply),
             let keyCount = Self.keyCount(of: frame, naming, target, into: &reply),
             admitWrites(of: run, frame, at: routing, into: &reply)
@@ -267,10 +270,12 @@ package final class ScriptRunner {
         let thread = run.thread
         if run.interruption != nil || run.isStopped || watch.isOverdue {
             unit.undo()
+            thread.commitActions?.discard(keeping: earlierActionCount)
         } else {
             unit.commit()
             if run.hasWritten { thread.acknowledgeWrite() }
             messages += run.messages
+            if !isInTransaction { thread.commitActions?.run() }
         }
         if !isInTransaction { unit.release() }
         watch.end(keepingTime: isInTransaction)

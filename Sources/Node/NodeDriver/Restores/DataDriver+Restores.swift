@@ -7,7 +7,7 @@ import EmberCluster
 import KeyArchive
 import ShardReplication
 
-/// The calls of ``ArchiveTask/write(_:replacing:_:_:)`` and ``ArchiveTask/secure(_:_:)`` that have
+/// The calls of ``ArchiveTask/write(_:_:_:_:)`` and ``ArchiveTask/secure(_:_:)`` that have
 /// no answer yet.
 struct RestoreWork {
     /// A caller that waits for the disk and the replicas in sync.

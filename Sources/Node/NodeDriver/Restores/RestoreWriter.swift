@@ -5,7 +5,7 @@ import KeyArchive
 import Keyspace
 import RDBFormat
 
-/// One primary's work on the calls of ``PrimaryStream/write(_:replacing:in:)`` (DESIGN D28). It
+/// One primary's work on the calls of ``PrimaryStream/write(_:by:in:)`` (DESIGN D28). It
 /// takes them in their order, and their keys as far as the gate allows.
 ///
 /// It writes only to slots that this node serves alone. It waits for a paused slot, and passes over
@@ -15,7 +15,7 @@ struct RestoreWriter {
 
     struct Call {
         let keys: [ImportedKey]
-        let isReplacing: Bool
+        let rules: WriteRules
         let history: History
         let reply: ArchiveTask.Reply<Outcome>
         /// The number of keys that are done.
@@ -71,10 +71,10 @@ struct RestoreWriter {
         case .refused(let line):
             let slot = calls[0].keys[calls[0].position].slot
             error = .refused("a value of slot \(slot) is refused: \(line)")
-        case .created, .replaced, .kept, .expired, .unfinished, nil:
+        case .created, .replaced, .kept, .expired, .unfinished, .chunkDone, nil:
             guard calls[0].position == calls[0].keys.count else { return nil }
         }
-        abandonKey(in: keyspace, ports: ports)
+        if error != nil || !restorer.awaitsChunk { abandonKey(in: keyspace, ports: ports) }
         stalledSince = nil
         let call = calls.removeFirst()
         return (call, error.map { .failure($0) } ?? .success(call.written))
@@ -113,9 +113,15 @@ struct RestoreWriter {
             switch gate.admit(request) {
             case .serve:
                 let step = restorer.step(
-                    key, in: slot, of: keyspace, replacing: call.isReplacing, now: wallTime,
-                    diskByteLimit: gate.writeByteLimit)
+                    key, in: slot, of: keyspace, replacing: call.rules.replaces, now: wallTime,
+                    diskByteLimit: gate.writeByteLimit,
+                    eviction: call.rules.evicts ? gate.evictionScope(now: wallTime) : nil)
                 if step == .unfinished { stalledSince = nil }
+                // With a pause after each piece, a gigabyte would mostly wait.
+                if step == .unfinished, key.chunk != nil {
+                    byteCount += size
+                    continue
+                }
                 guard call.written.counts.count(step) else { return step }
             case .wait(.links): return .blocked("its replicas or its disk are behind")
             case .wait: return .blocked("a slot is paused, or its disk needs a rewrite")
@@ -145,13 +151,14 @@ struct RestoreWriter {
 }
 
 extension ArchiveCounts {
-    /// - Returns: False unless the step has ended its key.
+    /// - Returns: False unless the step has ended its key, or its chunk.
     fileprivate mutating func count(_ step: KeyRestorer.Step) -> Bool {
         switch step {
         case .created: createdCount += 1
         case .replaced: replacedCount += 1
         case .kept: keptCount += 1
         case .expired: expiredCount += 1
+        case .chunkDone: break
         case .unfinished, .blocked, .disturbed, .refused: return false
         }
         return true

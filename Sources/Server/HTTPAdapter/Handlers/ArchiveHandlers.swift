@@ -21,7 +21,7 @@ extension ControlHandlers {
         if let cluster, cluster != state.id {
             document = ArchiveDocument(
                 cluster_id: "\(cluster)", state: ArchiveStateName.ok.rawValue, is_continuous: false)
-            document.add(try await catalog(of: cluster))
+            document.add(try await catalog(of: cluster), in: state)
             document.is_continuous = !document.windows.isEmpty
             document.cluster_ids = try await result(of: await service.archivedClusters()).map {
                 "\($0)"
@@ -34,7 +34,8 @@ extension ControlHandlers {
     }
 
     private func ownArchive(in state: ClusterState) async -> ArchiveDocument {
-        var document = ArchiveDocument(state, hasLocation: service.archive != nil)
+        var document = ArchiveDocument(
+            state, hasLocation: service.archive != nil, at: service.wallMilliseconds())
         guard service.archive != nil else { return document }
         typealias Contents = Result<(Catalog?, [ClusterID]), ClusterError>
         let contents = await withTimeout(Self.locationTimeout) { [service] () -> Contents in
@@ -47,7 +48,7 @@ extension ControlHandlers {
         }
         switch contents ?? .failure(.notReady("the location does not answer")) {
         case .success((let catalog, let clusters)):
-            document.add(catalog ?? Catalog(of: state.id))
+            document.add(catalog ?? Catalog(of: state.id), in: state)
             document.cluster_ids = clusters.map { "\($0)" }
         case .failure(let error) where state.archive.trouble == nil:
             document.state = ArchiveStateName.unavailable.rawValue
@@ -125,10 +126,12 @@ extension ClusterID {
     }
 }
 
-extension ArchiveState {
-    var name: ArchiveStateName {
-        switch trouble?.kind {
-        case nil: isOn ? .ok : .off
+extension ClusterState {
+    /// - Parameter now: In Unix milliseconds.
+    func archiveStateName(at now: Int64) -> ArchiveStateName {
+        switch archive.trouble?.kind {
+        case nil where !archive.isOn: .off
+        case nil: archiveDefect(at: now) == nil ? .ok : .degraded
         case .unavailable: .unavailable
         case .diverged: .diverged
         }
@@ -137,11 +140,11 @@ extension ArchiveState {
 
 extension ArchiveDocument {
     /// As far as the log knows it.
-    fileprivate init(_ state: ClusterState, hasLocation: Bool) {
+    fileprivate init(_ state: ClusterState, hasLocation: Bool, at now: Int64) {
         let archive = state.archive
         let summary = state.archive.summary
         self.init(
-            cluster_id: "\(state.id)", state: archive.name.rawValue,
+            cluster_id: "\(state.id)", state: state.archiveStateName(at: now).rawValue,
             is_continuous: state.archivesStreams)
         guard archive.isOn else {
             message =
@@ -150,17 +153,20 @@ extension ArchiveDocument {
                 : "this node was started without --archive-url"
             return
         }
-        message = archive.trouble?.message
+        message = archive.trouble?.message ?? state.archiveDefect(at: now)
         windows = summary.window.map { [TimeSpanDocument($0.lowerBound, $0.upperBound)] } ?? []
         add(summary)
     }
 
-    fileprivate mutating func add(_ catalog: Catalog) {
+    fileprivate mutating func add(_ catalog: Catalog, in state: ClusterState) {
         let spans = catalog.window
         windows = spans.map { TimeSpanDocument($0.start, $0.end) }
         gaps = zip(spans, spans.dropFirst()).map { TimeSpanDocument($0.end, $1.start) }
-        flushes = catalog.flushes.map {
-            FlushDocument(at: RFC3339.string(milliseconds: $0.time), shard_id: "\($0.shard)")
+        flushes = catalog.flushes.filter { catalog.isRestorable($0.time) }.map {
+            var flush = FlushDocument(
+                at: RFC3339.string(milliseconds: $0.time), shard_id: "\($0.shard)")
+            flush.is_undone = state.archive.hasUndoneFlush(of: $0.shard, at: $0.time)
+            return flush
         }
         add(catalog.summary)
     }
@@ -174,9 +180,10 @@ extension ArchiveDocument {
 
 extension ArchiveSummaryDocument {
     /// Nil while the archive is off.
-    init?(_ archive: ArchiveState) {
+    init?(_ state: ClusterState, at now: Int64) {
+        let archive = state.archive
         guard archive.isOn else { return nil }
-        self.init(state: archive.name.rawValue)
+        self.init(state: state.archiveStateName(at: now).rawValue)
         last_backup_at = archive.summary.lastBackupAt.map(RFC3339.string)
         window_start_at = (archive.summary.window?.lowerBound).map(RFC3339.string)
         window_end_at = (archive.summary.window?.upperBound).map(RFC3339.string)

@@ -101,7 +101,7 @@ extension ClusterDocument {
                 PauseDocument($0)
             })
         keyspace = "\(view.state.settings.keyspace)"
-        archive = ArchiveSummaryDocument(view.state.archive)
+        archive = ArchiveSummaryDocument(view.state, at: now)
     }
 }
 

@@ -182,6 +182,9 @@ private struct EventDetail {
         case .hostChanged(let id, let old, let new): self.init(.hostChanged, "node:\(id)", old, new)
         case .leavingChanged(let id, let isLeaving):
             self.init(.leavingChanged, "node:\(id)", "\(!isLeaving)", "\(isLeaving)")
+        case .keysFlushed(let flush):
+            let subject = flush.database.map { "database:\($0)" } ?? "shard:\(flush.shard)"
+            self.init(.keysFlushed, subject, "\(flush.keyCount)", "0")
         case .specChanged(let old, let new):
             self.init(.specChanged, nil, old?.description, new?.description)
         case .primaryChanged(let id, let old, let new):

@@ -43,6 +43,7 @@ extension ImportRequestDocument {
             upload = UploadDocument(
                 name: order.name, byte_count: order.byteCount, key_count: order.keyCount,
                 slots: order.slots == .all ? nil : order.slots.ranges.map { SlotRangeInput($0) })
+            upload?.keep_existing = order.keepsExisting ? true : nil
         }
     }
 
@@ -154,7 +155,8 @@ extension UploadDocument {
                 name: name,
                 byteCount: try byte_count.limited(to: 1...limit, at: "/upload/byte_count"),
                 keyCount: try key_count.limited(to: 0...limit, at: "/upload/key_count"),
-                slots: slots.map { SlotSet($0.map(\.range)) } ?? .all)
+                slots: slots.map { SlotSet($0.map(\.range)) } ?? .all,
+                keepsExisting: keep_existing ?? false)
         }
     }
 

@@ -25,6 +25,16 @@ extension ControlHandlers {
                 next_page_token: page.nextToken), from: reading)
     }
 
+    func dismissProblem(_ request: HTTPRequest) async throws -> Change {
+        _ = try request.query()
+        return try await service.dismissFinding(request.parameter("id")).replying {
+            if $0 { return noContent() }
+            throw missing(
+                "No finding that can be dismissed has that id. Most findings end only with their "
+                    + "cause.")
+        }
+    }
+
     func getScrapeTargets(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         _ = try request.query()
         let reading = localReading
@@ -59,7 +69,7 @@ extension FindingDocument {
             evidence: finding.evidence, remedy: finding.remedy,
             commands: finding.commands.map { $0.line(in: view) })
         requests = finding.commands.compactMap { command in
-            guard case .request(let method, let path, let body, let node) = command else {
+            guard case .request(let method, let path, let body, let node) = command.expanded else {
                 return nil
             }
             return RemedyRequestDocument(
@@ -69,11 +79,21 @@ extension FindingDocument {
 }
 
 extension Finding.Command {
+    /// A restore as its request, for which the service lacks a calendar. Others stay as they are.
+    fileprivate var expanded: Self {
+        guard case .restore(let time, let database) = self else { return self }
+        let filter = database.map { #", "database": \#($0)"# } ?? ""
+        let moment = RFC3339.string(milliseconds: time)
+        let body = #"{"at": "\#(moment)", "on_conflict": "keep"\#(filter)}"#
+        return .request(method: "POST", path: "/v1/restores", body: body)
+    }
+
     /// For a shell. Paths and bodies consist of ids, numbers and checked host names, so they
     /// contain no quote.
     fileprivate func line(in view: ClusterView) -> String {
         switch self {
         case .shell(let line): return line
+        case .restore: return expanded.line(in: view)
         case .request(let method, let path, let body, let node):
             // Any node would do. With the leader, all nodes propose the same line.
             let base =

@@ -107,9 +107,9 @@ extension ChangePlan.Warning {
             "the source has modules; if they keep data beside the keys, the import fails unless "
                 + "it may leave that out (partial)"
         case .continuesUpload(let job): "operation \(job) has begun this upload, and goes on"
-        case .repeatsUpload(let job, let count):
-            "operation \(job) has not finished this upload; the \(count) keys that are there are "
-                + "written again"
+        case .repeatsRestore(let job, let count):
+            "operation \(job) has not finished this restore, so it is repeated although \(count) "
+                + "keys are there already"
         case .overwritesKeys(let count):
             "\(count) keys are there already; those of the same name are overwritten"
         case .lacksMemory(let shortage): "\(shortage)"

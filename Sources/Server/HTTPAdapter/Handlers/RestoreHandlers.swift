@@ -7,11 +7,48 @@ import ClusterService
 import EmberCluster
 import HTTPServer
 import HostSystem
+import KeyArchive
 
 extension ControlHandlers {
     func startRestore(_ request: HTTPRequest) async throws -> Change {
-        try await submit(
-            .keyRestore(request.json(KeyRestoreRequestDocument.self).checked()), by: request)
+        let restore = try request.json(KeyRestoreRequestDocument.self).checked()
+        return try await namingNearestTimes(to: restore) {
+            try await submit(.keyRestore(restore), by: request)
+        }
+    }
+
+    func verifyMoment(_ request: HTTPRequest) async throws -> Change {
+        let body = try request.json(VerificationRequestDocument.self)
+        guard (body.at == nil) != (body.point == nil) else {
+            throw Problem(fault: "needs exactly one of at and point", at: "")
+        }
+        let keys = try KeyRestoreRequestDocument(
+            at: body.at, point: body.point, cluster_id: body.cluster_id
+        ).checked()
+        return try await namingNearestTimes(to: keys) {
+            let order = try await service.verification(at: keys.moment, in: keys.cluster)
+            return try await submit(.archive(order), by: request)
+        }
+    }
+
+    /// Adds the nearest restorable times to the refusal of a time outside the window.
+    private func namingNearestTimes(
+        to request: KeyRestoreRequest, _ start: () async throws -> Change
+    ) async throws -> Change {
+        do { return try await start() } catch let error as ClusterError {
+            guard case .invalidArgument("/at", _) = error, case .time(let time) = request.moment,
+                let window = try? await service.catalog(of: request.cluster)?.window
+            else { throw error }
+            let before = window.last { $0.end < time }?.end
+            let after = window.first { $0.start > time }?.start
+            let times = [before, after].compactMap { $0.map(RFC3339.string) }
+            guard !times.isEmpty else { throw error }
+            let nearest = times.count == 1 ? "time is" : "times are"
+            throw ClusterError.invalidArgument(
+                pointer: "/at",
+                message: "is not in the restorable window; the nearest restorable \(nearest) "
+                    + times.joined(separator: " and "))
+        }
     }
 }
 
@@ -19,20 +56,28 @@ extension KeyRestoreRequestDocument {
     fileprivate func checked() throws(Problem) -> KeyRestoreRequest {
         var request = KeyRestoreRequest(
             of: try moment(), in: try ClusterID(ifGiven: cluster_id, at: "/cluster_id"))
-        request.pattern = try KeyPattern(text: pattern, encoding: pattern_encoding).bytes
-        request.database = try database.flatMap { number throws(Problem) in
+        request.policy.pattern = try KeyPattern(text: pattern, encoding: pattern_encoding).bytes
+        request.policy.database = try database.flatMap { number throws(Problem) in
             Database(try number.limited(to: 0...1_023, at: "/database"))
         }
-        request.onConflict =
+        request.policy.onConflict =
             try on_conflict?.choice(\RestoreOrder.Conflict.name, at: "/on_conflict") ?? .refuse
-        for (position, part) in (with ?? []).enumerated() {
-            switch try part.choice(\Part.rawValue, at: "/with/\(position)") {
-            case .users: request.takesUsers = true
-            case .functions: request.takesFunctions = true
-            case .settings: request.takesSettings = true
-            }
+        request.policy.allowsEviction = allow_eviction ?? false
+        guard slots?.isEmpty != true else {
+            throw Problem(fault: "must name at least one slot", at: "/slots")
         }
+        request.policy.slots = slots.map { SlotSet($0.map(\.range)) } ?? .all
+        request.policy.added = try Self.parts(with, at: "/with")
+        request.policy.skipped = try Self.parts(skip, at: "/skip")
         return request
+    }
+
+    private static func parts(
+        _ names: [String]?, at pointer: String
+    ) throws(Problem) -> [RestoredPart] {
+        try (names ?? []).enumerated().map { position, name throws(Problem) in
+            try name.choice(\RestoredPart.rawValue, at: "\(pointer)/\(position)")
+        }
     }
 
     private func moment() throws(Problem) -> RestoreMoment {
@@ -43,10 +88,12 @@ extension KeyRestoreRequestDocument {
             }
             return .backup(id)
         case (nil, "latest"?, nil): return .latest
+        case (nil, "latest-per-shard"?, nil): return .latestPerShard
         case (nil, let text?, nil):
             guard let time = RFC3339.milliseconds(text) else {
                 throw Problem(
-                    fault: "must be 'latest', or a time as in 2026-10-02T09:14:05Z", at: "/at")
+                    fault: "must be latest, latest-per-shard, or a time as in 2026-10-02T09:14:05Z",
+                    at: "/at")
             }
             return .time(time)
         case (nil, nil, let name?): return .point(name)
@@ -56,22 +103,20 @@ extension KeyRestoreRequestDocument {
 
     fileprivate init(_ order: RestoreOrder, for reader: OperationReader) {
         let reading = order.reading
-        let parts: [(Part, Bool)] = [
-            (.users, order.takesUsers), (.functions, order.takesFunctions),
-            (.settings, order.takesSettings),
-        ]
-        let taken = parts.filter(\.1).map(\.0.rawValue)
+        let taken = order.parts.map(\.rawValue)
         self.init(on_conflict: order.onConflict.name, with: taken.isEmpty ? nil : taken)
         if reading.cuts.isEmpty {
             backup_id = "\(reading.backup)"
         } else {
-            at = RFC3339.string(milliseconds: reading.time)
+            at = order.isPerShard ? "latest-per-shard" : RFC3339.string(milliseconds: reading.time)
         }
         if reading.cluster != reader.view.state.id { cluster_id = "\(reading.cluster)" }
         let shown = order.pattern.map { reader.role == .admin ? KeyPattern($0) : .redacted }
         pattern = shown?.text
         pattern_encoding = shown?.encoding
         database = order.database?.index
+        if order.allowsEviction { allow_eviction = true }
+        if order.slots != .all { slots = order.slots.ranges.map { SlotRangeInput($0) } }
     }
 }
 
@@ -90,9 +135,17 @@ extension RestoreOrder.Conflict {
 extension RestorePreviewDocument {
     init(_ preview: ChangePlan.RestorePreview) {
         self.init(
-            at: RFC3339.string(milliseconds: preview.reading.time),
-            backup_id: "\(preview.reading.backup)", is_complete: preview.slots == .all,
+            at: RFC3339.string(milliseconds: preview.order.reading.time),
+            backup_id: "\(preview.order.reading.backup)", is_complete: preview.isComplete,
             slots_counted: preview.slots.count)
+        if !preview.order.parts.isEmpty { with = preview.order.parts.map(\.rawValue) }
+        if preview.order.isPerShard {
+            shards = preview.shards.map {
+                RestoredShardDocument(
+                    shard_id: "\($0.shard)", slots: $0.slots.ranges.map(SlotRangeDocument.init),
+                    at: RFC3339.string(milliseconds: $0.time))
+            }
+        }
         let counts = preview.counts
         keys = counts.keyCount
         byte_count = counts.byteCount
@@ -139,11 +192,14 @@ extension ArchiveOrder: DocumentedJob {
             document.request?.backup = BackupRequestDocument(
                 allow_unassigned: order.allowsUnassigned ? true : nil)
             if order.origin != .request { document.request = nil }
-        case .verify(let reading): document.subject = "backup:\(reading.backup)"
+        case .verify(let reading):
+            document.subject = "backup:\(reading.backup)"
+            if verifiedBackup == nil { details.at = RFC3339.string(milliseconds: reading.time) }
         case .restore(let order):
             let request = KeyRestoreRequestDocument(order, for: reader)
             document.request?.key_restore = request
             details.at = RFC3339.string(milliseconds: order.reading.time)
+            if slots != .all { details.slot_count = slots.count }
             details.pattern = request.pattern
             details.on_conflict = request.on_conflict
         }

@@ -26,6 +26,9 @@ extension ControlHandlers {
                 .get, "/v1/cluster/problems", "listProblems", .viewer, .later(listProblems),
                 [.polls, .standalone]),
             Row(
+                .delete, "/v1/cluster/problems/{id}", "dismissProblem", .admin,
+                .change(Self.dismissProblem, of: .topology)),
+            Row(
                 .delete, "/v1/cluster/join", "withdrawJoin", .operator,
                 .change(Self.withdrawJoin, of: .topology), .standalone),
             Row(
@@ -283,6 +286,9 @@ extension ControlHandlers {
             Row(
                 .post, "/v1/archive/reset", "resetArchive", .admin,
                 .change(Self.resetArchive, of: .topology), .waits),
+            Row(
+                .post, "/v1/archive/verify", "verifyMoment", .admin,
+                .change(Self.verifyMoment, of: .topology, body: .keyPattern), .waits),
             Row(
                 .post, "/v1/backups", "startBackup", .admin,
                 .change(Self.startBackup, of: .topology, body: .small), .waits),

@@ -84,13 +84,14 @@ package struct DirectoryStore: ObjectStore {
         }
     }
 
-    package func list(_ folder: String, after last: String?) async throws(ArchiveError) -> [String]
-    {
+    package func objects(
+        in folder: String, after last: String?
+    ) async throws(ArchiveError) -> [StoredObject] {
         try ObjectName.check(folder: folder)
         return try await perform("list \(folder)") { root throws(FileError) in
-            var names: [String] = []
-            try collect(folder, after: last ?? "", below: root, into: &names)
-            return names
+            var page: [StoredObject] = []
+            try collect(folder, after: last ?? "", below: root, into: &page)
+            return page
         }
     }
 
@@ -100,12 +101,12 @@ package struct DirectoryStore: ObjectStore {
         }
     }
 
-    /// Adds names until the page is full, and removes the old temporary files that it meets.
+    /// Adds objects until the page is full, and removes the old temporary files that it meets.
     private func collect(
-        _ prefix: String, after last: String, below root: Folder, into names: inout [String]
+        _ prefix: String, after last: String, below root: Folder, into page: inout [StoredObject]
     ) throws(FileError) {
         let words = prefix.split(separator: "/").map(String.init)
-        let paths = try Self.unlessAbsent { () throws(FileError) in
+        let contents = try Self.unlessAbsent { () throws(FileError) in
             let folder = try root.folder(words)
             var paths: [String] = []
             for entry in try folder.entries() {
@@ -115,15 +116,16 @@ package struct DirectoryStore: ObjectStore {
                     root.prune(words)
                 }
             }
-            return paths
+            return (folder, paths)
         }
+        guard let (folder, paths) = contents else { return }
         // With its slash, a folder sorts as the names below it do.
-        let later = (paths ?? []).filter { $0 > last || $0.hasSuffix("/") && last.hasPrefix($0) }
-        for path in later.sorted() where names.count < settings.pageSize {
+        let later = paths.filter { $0 > last || $0.hasSuffix("/") && last.hasPrefix($0) }
+        for path in later.sorted() where page.count < settings.pageSize {
             if path.hasSuffix("/") {
-                try collect(path, after: last, below: root, into: &names)
-            } else {
-                names.append(path)
+                try collect(path, after: last, below: root, into: &page)
+            } else if let status = try folder.status(of: String(path.dropFirst(prefix.count))) {
+                page.append(StoredObject(path, byteCount: status.st_size))
             }
         }
     }

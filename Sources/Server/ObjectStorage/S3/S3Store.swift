@@ -137,21 +137,26 @@ package final class S3Store: ObjectStore {
         if let failure { throw failure }
     }
 
-    package func list(_ folder: String, after last: String?) async throws(ArchiveError) -> [String]
-    {
+    package func objects(
+        in folder: String, after last: String?
+    ) async throws(ArchiveError) -> [StoredObject] {
         try ObjectName.check(folder: folder)
         let prefix = client.address.prefix
         var query = ["prefix": prefix + folder]
         query["start-after"] = last.map { prefix + $0 }
-        var names: [String] = []
+        var objects: [StoredObject] = []
         // A page may have nothing but the objects of others, or nothing at all.
         try await forEachPage(query) { page in
-            names = page.elements("Contents").compactMap { $0["Key"] }
-                .map { String($0.dropFirst(prefix.count)) }
-                .filter { ObjectName.isValid($0) && $0.hasPrefix(folder) && $0 > last ?? "" }
-            return names.isEmpty
+            for entry in page.elements("Contents") {
+                let name = String((entry["Key"] ?? "").dropFirst(prefix.count))
+                guard ObjectName.isValid(name), name.hasPrefix(folder), name > last ?? "" else {
+                    continue
+                }
+                objects.append(StoredObject(name, byteCount: Int(entry["Size"] ?? "") ?? 0))
+            }
+            return objects.isEmpty
         }
-        return names.sorted()
+        return objects.sorted { $0.name < $1.name }
     }
 
     package func folders() async throws(ArchiveError) -> [String] {

@@ -1,3 +1,4 @@
+import EmberCluster
 import Keyspace
 import RESPCodec
 

@@ -189,6 +189,7 @@ extension Client: CommandThread {
     var readsCopies: Bool { options.readsCopies }
     var tracker: Tracker { options.tracker }
     var flushReport: Unmanaged<FlushReport>? { .passUnretained(thread.flushReport) }
+    var commitActions: CommitActions? { thread.commitActions }
 
     func select(_ database: Database) {
         options.database = database
@@ -221,7 +222,7 @@ extension Client: CommandThread {
     func didExecute(_ id: CommandID, _ frame: CommandFrame, reply: UnsafeRawBufferPointer) {
         let nanoseconds = thread.timer.lapInTransaction()
         connection.countCall(id, frame, reply: reply, nanoseconds: nanoseconds)
-        if !id.isKeyed { connection.auditFlush(id, reply: reply) }
+        if !id.isKeyed { connection.auditFlush(id, reply: reply, mayBeUndone: true) }
     }
 
     func protocolVersion(setBy id: CommandID, _ frame: CommandFrame) -> RESPVersion? {

@@ -283,7 +283,7 @@ extension RESPConnection {
     /// Tells the audit of a command that has emptied this node, whether alone, in a transaction or
     /// in a script. Does nothing for other commands, and after an error.
     @inline(never)
-    func auditFlush(_ id: CommandID, reply: UnsafeRawBufferPointer) {
+    func auditFlush(_ id: CommandID, reply: UnsafeRawBufferPointer, mayBeUndone: Bool = false) {
         guard id == .flushAll || id == .flushDatabase || id == .flushScripts,
             reply.first == UInt8(ascii: "+")
         else { return }
@@ -291,9 +291,11 @@ extension RESPConnection {
         if id == .flushScripts {
             service.recordChange(ChangeSummary("flush_scripts", of: "node:\(service.view.selfID)"))
         } else {
-            service.recordFlush(
-                of: thread.flushReport.keyCount, in: id == .flushDatabase ? database : nil,
-                at: thread.flushReport.markTime)
+            let keyCount = thread.flushReport.keyCount
+            let time = thread.flushReport.markTime
+            let database = id == .flushDatabase ? database : nil
+            let record = { service.recordFlush(of: keyCount, in: database, at: time) }
+            if mayBeUndone { thread.commitActions.add(record) } else { record() }
         }
     }
 

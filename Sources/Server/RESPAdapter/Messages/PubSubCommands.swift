@@ -1,6 +1,7 @@
 // The commands of Pub/Sub, with the replies and the descriptions of Redis 7.0.15.
 
 import DataPath
+import EmberCluster
 import Keyspace
 import RESPCodec
 

@@ -47,7 +47,7 @@ extension Client: ScriptThread {
 
     func didCall(_ id: CommandID, _ frame: CommandFrame, reply: UnsafeRawBufferPointer) {
         connection.countScripted(id, frame, reply: reply)
-        if !id.isKeyed { connection.auditFlush(id, reply: reply) }
+        if !id.isKeyed { connection.auditFlush(id, reply: reply, mayBeUndone: true) }
     }
 
     func didReject(_ id: CommandID?, reply: UnsafeRawBufferPointer) {

@@ -85,6 +85,7 @@ final class IOThread: @unchecked Sendable {
     let counters: ThreadCounters
     /// Of the last `FLUSHALL` or `FLUSHDB` on this thread, for the audit.
     let flushReport = FlushReport()
+    let commitActions = CommitActions()
     /// Kept here, because each use of a global constant checks whether it is initialised.
     let commands = ServerCommand.table
     private let server: ServerContext

@@ -14,6 +14,9 @@ package struct AllocatorUsage: Sendable {
     /// The free blocks of active pages. Only a block of the same size class can use them.
     package var fragmented: Int { max(0, active - allocated) }
 
+    /// Memory that the process has freed, and that the kernel still counts as used.
+    package static var reusableByteCount: Int { current.dirty }
+
     /// Takes some tens of microseconds.
     static var current: AllocatorUsage {
         let usage = ember_allocator_usage()

@@ -6,6 +6,7 @@ import ClusterService
 import HostSystem
 import KeyArchive
 import ObjectStorage
+import RESPAdapter
 
 /// Where this node keeps backups and segments.
 struct ArchiveConfiguration {
@@ -19,9 +20,16 @@ struct ArchiveConfiguration {
     var keys: ArchiveKeys? { (location?.codec as? ObjectCodec)?.keys }
 
     /// Nil without a location.
-    func open(stream: any PrimaryStream) -> NodeArchive? {
+    func open(stream: any PrimaryStream, dataDirectory: String) -> NodeArchive? {
         var settings = settings
-        settings.reader.freeByteCount = { FreeMemory.byteCount() }
+        settings.reader.freeByteCount = {
+            let free = FreeMemory.byteCount()
+            return free == 0 ? 0 : free + AllocatorUsage.reusableByteCount
+        }
+        settings.reader.disk = ScratchDirectory(dataDirectory)
+        // Listing a directory costs nothing. And a wrong mount on one primary can swallow segments
+        // without any node seeing an outage.
+        if location?.store is DirectoryStore { settings.scrubIntervalMin = .seconds(30) }
         return location.map {
             NodeArchive(
                 at: $0, url: url, stream: stream, settings: settings,

@@ -39,11 +39,30 @@ struct ArchiveAudit {
         let shards = watched.indices.flatMap { halves(of: $0, at: reading.cuts) }
             .map(\.cut.shard)
         // The manual: after "clocks that were all ahead", "times may have older keys".
-        if !TimeMark.isSetback(from: catalog.window.last?.end ?? 0, to: world.wallMilliseconds) {
+        let end = catalog.recordedWindow.last?.end ?? 0
+        if !TimeMark.isSetback(from: end, to: world.wallMilliseconds) {
             for cut in reading.cuts where shards.contains(cut.shard) { check(cut, isLastAt: time) }
             for index in holders.indices { checkOwner(of: index, in: reading) }
         }
         try await check(reading, &random)
+    }
+
+    /// Restores both ends of each span of the window, three random times, and the backups and
+    /// points that are not listed as damaged.
+    func checkRestorable(_ random: inout SplitMix64) async throws(ArchiveError) {
+        let window = catalog.window
+        var times = window.flatMap { [$0.start, $0.end] }
+        for _ in 0..<3 where !window.isEmpty {
+            let span = random.pick(window)
+            times.append(Int64.random(in: span.start...span.end, using: &random))
+        }
+        for time in times { try await check(at: time, &random) }
+        // Without damage, the other audits have read the same bytes.
+        guard world.storage.archive?.damagedObjects.isEmpty == false else { return }
+        for backup in catalog.backups where !backup.isDamaged { try await check(backup, &random) }
+        for point in catalog.points where catalog.has(point) {
+            if let reading = catalog.reading(of: point) { try await check(reading, &random) }
+        }
     }
 
     /// B1 for the reading that undoes a flush and those that follow it.
@@ -74,7 +93,7 @@ struct ArchiveAudit {
 
     /// B1 and B3.
     func check(_ reading: ArchiveReading, _ random: inout SplitMix64) async throws(ArchiveError) {
-        guard reading.backup != world.storage.archive?.damage?.backup else { return }
+        _ = try await location.state(of: reading, in: catalog)
         let found = try await read(reading, &random)
         for (index, slot) in watched.enumerated() {
             let halves = halves(of: index, at: reading.cuts)
@@ -160,8 +179,14 @@ struct ArchiveAudit {
         // only a flush or a loss before that mark excuses a key. A backup has no marks.
         let lastMark = reading.cuts.map(\.mark.time).max() ?? world.wallMilliseconds
         if let removal = run.removalTimes.first, removal <= lastMark + skew { return }
-        for (keys, name) in zip(found, SavedKeys.other.names(in: world.plan.keyspace))
-        where !keys.contains(where: { $0.key == name }) && !run.refusedKeys.contains(name) {
+        for (index, name) in SavedKeys.other.names(in: world.plan.keyspace).enumerated()
+        where !found[index].contains(where: { $0.key == name }) && !run.refusedKeys.contains(name) {
+            // The manual, about the slots of a lost shard: "They start empty there."
+            if let lost = run.lostShard, lost.slots.contains(watched[index]),
+                lost.assignedAt <= lastMark + skew
+            {
+                continue
+            }
             let cuts = reading.cuts.map(\.text)
             world.fail("B3", "\(describe(reading)) lacks \(KeyComparison.text(name)); \(cuts)")
         }
@@ -208,6 +233,7 @@ struct ArchiveAudit {
         let slots = random.chance(30) ? SlotSet.all : SlotSet(watched.map { SlotRange($0) })
         if slots != .all, random.chance(300) {
             settings.scratchByteLimit = 5_000 + random.below(40_000)
+            settings.disk = MemoryScratchDisk()
         }
         do {
             return try await read(slots, of: reading, settings, seed: random.next())
@@ -223,6 +249,7 @@ struct ArchiveAudit {
     ) async throws(ArchiveError) -> [[DumpedKey]] {
         let reader = try await ArchiveReader(
             reading, in: catalog, at: location, settings, seed: seed)
+        reader.spoolByteLimit = .max
         var found = watched.map { _ in [DumpedKey]() }
         var finished = SlotSet()
         try await reader.read(slots, matching: nil) { batch in

@@ -25,6 +25,13 @@ struct ArchivePlan: Sendable {
         settings.idleInterval = .seconds(1)
         settings.baseInterval = .seconds(random.pick([4, 3_600]))
         settings.baseBackoff = .seconds(1)
+        settings.scrubInterval = .seconds(3)
+        settings.readInterval = .seconds(6)
+        // A generator of its own leaves the other draws of each seed as they are.
+        var copy = random
+        var merging = RandomStreams(seed: copy.next()).stream("merging")
+        sizes.mergeCounts = merging.pick([[2, 4, 16], [4, 16], sizes.mergeCounts])
+        sizes.mergedByteCount = merging.pick([100_000, 4 << 20])
         settings.partByteLimit = random.pick([1, 256 << 20])
         settings.archiver.segmentByteLimit = random.pick([500, 64 << 20])
         settings.archiver.idleByteLimit = TimeMark.byteCount * random.pick([2, 600])
@@ -32,6 +39,10 @@ struct ArchivePlan: Sendable {
         sizes.frameByteCount = random.pick([2_000, 30_000])
         sizes.partByteCount = random.pick([20_000, 100_000])
         sizes.readByteCount = random.pick([15_000, 300_000])
+        // Small sizes also bring a disk that fills up, and collections in chunks.
+        let diskByteLimit = sizes.partByteCount < 100_000 ? 2_000 : Int.max
+        settings.reader.disk = MemoryScratchDisk(fileByteLimit: diskByteLimit)
+        settings.reader.wholeByteLimit = sizes.readByteCount
         window = .seconds(random.pick([3, 6, 3_600]))
     }
 }
@@ -66,6 +77,35 @@ extension Plan {
         return plan
     }
 
+    /// Objects are damaged, for good or for a while, and the location refuses some requests.
+    static func damagingArchive(_ random: inout SplitMix64) -> Plan {
+        var plan = archiving(&random)
+        // A short window soon leaves the damage behind.
+        if random.chance(700) { plan.archive?.window = .seconds(3_600) }
+        for _ in 0...random.below(5) {
+            let fault = random.pick(ObjectFault.allCases)
+            let action = Fault.Action.object(fault, random.below(1_000_000))
+            let length = random.chance(400) ? time(50 + random.below(8_000)) : 0
+            plan.schedule.add(Fault(at: plan.drawMoment(&random), action, for: length))
+        }
+        for _ in 0..<random.below(3) {
+            let failure = random.pick([BucketFailure.noDeletes, .noLists, .noReads])
+            plan.add(.bucket(failure), lasting: 6_000, &random)
+        }
+        if random.chance(300) { plan.addFullLocation(&random) }
+        return plan
+    }
+
+    /// Operators free a location that takes no manifest.
+    private mutating func addFullLocation(_ random: inout SplitMix64) {
+        let start = drawMoment(&random)
+        schedule.add(Fault(at: start, .bucket(.full), for: Self.time(5_000)))
+        for action in random.pick([[ArchiveAction.delete], [.shorten], [.delete, .shorten]]) {
+            let at = start + Self.time(random.below(4_000))
+            schedule.add(Fault(at: at, .archive(action, random.below(1_000))))
+        }
+    }
+
     /// Operators undo a mistake in the live cluster.
     ///
     /// - Parameter cluster: The nodes and their faults; nil draws a cluster with slots.
@@ -84,6 +124,29 @@ extension Plan {
         let moments = plan.schedule.faults.map(\.at) + [plan.drawMoment(&random)]
         let at = max(0, (plan.splitTime ?? random.pick(moments)) + time(random.below(900) - 600))
         plan.schedule.add(Fault(at: at, .archive(.restore, random.below(1_000))))
+        return plan
+    }
+
+    /// One of three shards is lost. The location often comes back between the operator's steps.
+    static func losingShard(_ random: inout SplitMix64) -> Plan {
+        var cluster = Plan.keepingKeys(&random)
+        // No shard can spare a replica, so none moves into the lost shard or out of it.
+        cluster.spareCount = 1
+        cluster.replicaCount = 1
+        cluster.faultDuration = 8_000_000_000
+        cluster.workload = Workload(drawnBy: &random)
+        cluster.addMigrations(count: random.pick([0, 0, 6]), &random)
+        cluster.addFaults([.crash, .pause, .partition, .network], count: random.below(3), &random)
+        var plan = archiving(&random, in: cluster)
+        let at = time(1_500 + random.below(3_000))
+        let pause = random.pick([50, 700, 2_000, 6_000])
+        let node = random.below(plan.nodeCount)
+        plan.schedule.add(Fault(at: at, .loseShard(node), for: time(pause)))
+        if random.chance(700) {
+            let lead = time(300 + random.below(1_200))
+            let length = lead + time(random.below(min(4 * pause, 8_000)))
+            plan.schedule.add(Fault(at: at - lead, .bucket(.dead), for: length))
+        }
         return plan
     }
 
@@ -124,7 +187,7 @@ extension Plan {
             plan.schedule.add(Fault(at: plan.drawMoment(&random) / 2, jump))
         }
         for _ in 0..<random.below(4) {
-            let failure = random.pick(BucketFailure.allCases)
+            let failure = random.pick([BucketFailure.slow, .dead, .full, .flaky])
             plan.add(.bucket(failure), lasting: 4_000, &random)
         }
         return plan

@@ -4,7 +4,7 @@ import EmberCluster
 import KeyArchive
 
 /// A spell in which the location does not work well. Schedules use the raw values.
-package enum BucketFailure: String, Hashable, Sendable, CaseIterable {
+package enum BucketFailure: String, Hashable, Sendable {
     /// Each request takes up to some tenths of a second.
     case slow
     /// No request arrives.
@@ -13,6 +13,10 @@ package enum BucketFailure: String, Hashable, Sendable, CaseIterable {
     case full
     /// Every third request fails, loses its reply, or arrives after its timeout.
     case flaky
+    /// Only requests of one kind are refused, as under a wrong policy.
+    case noDeletes = "nodeletes"
+    case noLists = "nolists"
+    case noReads = "noreads"
 }
 
 /// The objects of a location at one moment.
@@ -31,9 +35,10 @@ struct SimObjects {
         }
     }
 
-    func page(of folder: String, after last: String?, limit: Int) -> [String] {
+    func page(of folder: String, after last: String?, limit: Int) -> [StoredObject] {
         let start = names.partitioningIndex { $0 > max(last ?? "", folder) }
-        return Array(names[start...].prefix(limit).prefix { $0.hasPrefix(folder) })
+        return names[start...].prefix(limit).prefix { $0.hasPrefix(folder) }
+            .map { StoredObject($0, byteCount: contents[$0]?.count ?? 0) }
     }
 }
 
@@ -49,11 +54,13 @@ final class SimBucket: @unchecked Sendable {
     }
 
     var objects = SimObjects()
+    /// The former contents of the objects that a fault has removed or changed, by name.
+    var originals: [String: [UInt8]] = [:]
     /// The present spells. One kind may be here several times.
     var failures: [BucketFailure] = []
     /// The share of requests that fail outside of spells, in permille.
     var failureShare: Int
-    let pageSize: Int
+    var pageSize: Int
     private let latencyMean: Int64
     private var random: SplitMix64
 
@@ -76,8 +83,9 @@ final class SimBucket: @unchecked Sendable {
     /// From the error that a client gets until its request is carried out.
     func drawDelay() -> Int64 { random.exponential(mean: random.pick([5_000_000, 700_000_000])) }
 
-    func drawOutcome(needsRoom: Bool) -> Outcome {
-        if failures.contains(.dead) || needsRoom && failures.contains(.full) { return .refused }
+    /// - Parameter refusal: The spell that refuses only this kind of request.
+    func drawOutcome(refusedBy refusal: BucketFailure) -> Outcome {
+        if failures.contains(.dead) || failures.contains(refusal) { return .refused }
         let fails = random.chance(failures.contains(.flaky) ? 333 : failureShare)
         return fails ? random.pick([.refused, .replyLost, .late]) : .served
     }

@@ -11,46 +11,52 @@ struct SimObjectStore: ObjectStore, @unchecked Sendable {
     var process: ProcessID?
 
     func read(_ name: String, from offset: Int, count: Int) async throws(ArchiveError) -> [UInt8] {
-        try await request { () throws(ArchiveError) in
+        try await request(refusedBy: .noReads) { () throws(ArchiveError) in
             guard let bytes = bucket.objects[name] else { throw .missing(name) }
             return Array(bytes.dropFirst(offset).prefix(count))
         }
     }
 
     func create(_ name: String, _ bytes: [UInt8]) async throws(ArchiveError) {
-        try await request(needsRoom: true) { () throws(ArchiveError) in
+        try await request(refusedBy: .full) { () throws(ArchiveError) in
             guard bucket.objects[name] == nil else { throw .exists(name) }
             put(bytes, as: name)
         }
     }
 
     func beginUpload(_ name: String) async throws(ArchiveError) -> any ObjectUpload {
-        try await request(needsRoom: true) {}
+        try await request(refusedBy: .full) {}
         return Upload(of: name, to: self)
     }
 
     func remove(_ names: [String]) async throws(ArchiveError) {
-        try await request {
+        try await request(refusedBy: .noDeletes) {
             for name in names {
                 trace("removed", name)
                 bucket.objects[name] = nil
+                bucket.originals[name] = nil
             }
             world.checker(ArchiveChecker.self)?.removedObjects(in: world)
         }
     }
 
-    func list(_ folder: String, after last: String?) async throws(ArchiveError) -> [String] {
-        try await request { bucket.objects.page(of: folder, after: last, limit: bucket.pageSize) }
+    func objects(
+        in folder: String, after last: String?
+    ) async throws(ArchiveError) -> [StoredObject] {
+        try await request(refusedBy: .noLists) {
+            bucket.objects.page(of: folder, after: last, limit: bucket.pageSize)
+        }
     }
 
     func folders() async throws(ArchiveError) -> [String] {
-        try await request {
+        try await request(refusedBy: .noLists) {
             Set(bucket.objects.names.map { String($0.prefix { $0 != "/" }) }).sorted()
         }
     }
 
     private func put(_ bytes: [UInt8], as name: String) {
-        if let former = bucket.objects[name], former != bytes {
+        let original = bucket.originals.removeValue(forKey: name)
+        if let former = original ?? bucket.objects[name], former != bytes {
             world.fail("B5", "the object \(name) is replaced by other bytes")
         }
         trace("stored \(bytes.count) bytes as", name)
@@ -66,14 +72,15 @@ struct SimObjectStore: ObjectStore, @unchecked Sendable {
 
     /// A request that is on its way arrives, also if its process is paused or ends meanwhile.
     private func request<Value>(
-        needsRoom: Bool = false, _ body: @escaping @Sendable () throws(ArchiveError) -> Value
+        refusedBy refusal: BucketFailure,
+        _ body: @escaping @Sendable () throws(ArchiveError) -> Value
     ) async throws(ArchiveError) -> Value {
         guard let process else { return try body() }
         let failure = ArchiveError.unavailable("the bucket does not answer")
         guard world.process(process) != nil else { throw failure }
         await world.sleep(bucket.drawLatency())
         var result = Result<Value, ArchiveError>.failure(failure)
-        switch bucket.drawOutcome(needsRoom: needsRoom) {
+        switch bucket.drawOutcome(refusedBy: refusal) {
         case .served: result = Result(catching: body)
         case .refused: break
         case .replyLost: _ = try? body()
@@ -99,16 +106,16 @@ struct SimObjectStore: ObjectStore, @unchecked Sendable {
         }
 
         func append(_ part: [UInt8]) async throws(ArchiveError) {
-            try await store.request(needsRoom: true) {}
+            try await store.request(refusedBy: .full) {}
             bytes += part
         }
 
         func finish() async throws(ArchiveError) {
-            try await store.request(needsRoom: true) { [store, name, bytes] in
+            try await store.request(refusedBy: .full) { [store, name, bytes] in
                 store.put(bytes, as: name)
             }
         }
 
-        func abort() async { try? await store.request {} }
+        func abort() async { try? await store.request(refusedBy: .noDeletes) {} }
     }
 }

@@ -25,13 +25,17 @@ final class ArchiveRun {
     var moments: [RestoreMoment] = []
     /// The number of operators whose job the log does not have yet.
     var insistingCount = 0
-    /// The object that the location has lost.
-    var damage: (backup: JobID, object: String)?
+    var lostShard: LostShard?
+    /// The objects that faults have removed or changed, also those that are back.
+    var damagedObjects: [ListedObjects.Object] = []
 
     init(_ plan: ArchivePlan, _ streams: RandomStreams) {
         self.plan = plan
         bucket = SimBucket(random: streams.stream("bucket"))
     }
+
+    /// Whether a fault explains an error that names this object.
+    func hasDamaged(_ name: String) -> Bool { damagedObjects.contains { $0.isCalled(name) } }
 }
 
 extension World {
@@ -45,10 +49,14 @@ extension World {
     var largestWallError: Int64 { nodes.reduce(0) { max($0, $1.clock.largestWallError) } }
 
     /// The location as it is now, for a checker. Its requests take no time, and never fail.
-    func copyOfLocation() -> ArchiveLocation? {
+    ///
+    /// - Parameter isRepaired: Whether the objects that faults have damaged are put back in it.
+    func copyOfLocation(isRepaired: Bool = false) -> ArchiveLocation? {
         guard let run = storage.archive, !isOver else { return nil }
         let copy = SimBucket(random: SplitMix64(seed: 0))
         copy.objects = run.bucket.objects
+        copy.pageSize = .max
+        for (name, bytes) in run.bucket.originals where isRepaired { copy.objects[name] = bytes }
         let store = SimObjectStore(world: self, bucket: copy)
         return ArchiveLocation(store, codec: PlainCodec(), sizes: run.plan.sizes)
     }
@@ -151,9 +159,8 @@ extension World {
 
     // MARK: After the faults
 
-    /// B6: once all is healed, the window reaches the present, the jobs end, a damaged base is
-    /// replaced, and garbage goes. Then the continuous archive is turned off, so that the cluster
-    /// can come to rest.
+    /// B6: once all is healed, the window reaches the present, the jobs end, and garbage goes.
+    /// Then the continuous archive is turned off, so that the cluster can come to rest.
     func finishArchive() {
         guard let archive = storage.archive, violation == nil else { return }
         enter("archive heals")
@@ -161,12 +168,10 @@ extension World {
         let healedAt = wallMilliseconds
         configure(\.archivesContinuously, to: true)
         awaitWindow(through: healedAt)
+        awaitScrubber(through: healedAt)
         guard let checker = checker(ArchiveChecker.self), violation == nil else { return }
-        if let damaged = archive.damage?.backup {
-            for _ in 0..<40 where checker.latestBase(in: self) == damaged { run(for: 500_000_000) }
-            if checker.latestBase(in: self) == damaged { fail("B6", "\(damaged) stays the base") }
-        }
-        checker.audit(count: 12, in: self)
+        checker.audit(count: 9, in: self)
+        checker.auditRestorable(in: self)
         executor.drain()
 
         let former = archive.bucket.objects.names
@@ -178,6 +183,17 @@ extension World {
         }
         if let name = garbage.first { fail("B6", "no manifest lists \(name), and it stays") }
         configure(\.archivesContinuously, to: false)
+    }
+
+    /// B11. The limit is many times the interval in which the scrubber reads all objects.
+    private func awaitScrubber(through end: Int64) {
+        let deadline = time + Self.archiveLimit
+        while violation == nil,
+            let work = checker(DamageChecker.self)?.openWork(toReach: end, in: self)
+        {
+            guard time < deadline else { return fail("B11", "long after the faults, \(work)") }
+            run(for: 500_000_000)
+        }
     }
 
     private func configure<Value: Equatable>(

@@ -18,6 +18,8 @@ package enum ArchiveAction: String, Hashable, Sendable {
     /// Undoes the mistake on the ``SavedKeys``.
     case restore
     case reset
+    /// Shortens the window to two seconds, as for a location that is full.
+    case shorten
     /// Takes a part of the last backup from the location, and has that backup verified.
     case damage
 }
@@ -43,6 +45,9 @@ extension World {
                     _ = try? await api.control.call(.propose(.configure(change)))
                     await sleep(Int64(number) * 1_000_000)
                 }
+            case .shorten:
+                let change = SettingsChange(\.archiveWindow, .seconds(2))
+                _ = try? await api.control.call(.propose(.configure(change)))
             case .reset: _ = try? await api.service.resetArchive().commit()
             case .damage: await damageBackup(number, through: api)
             case .restore: break
@@ -50,7 +55,7 @@ extension World {
         }
     }
 
-    private func drawContact() -> SimNode? {
+    func drawContact() -> SimNode? {
         let contacts = members.filter { !$0.isPaused }
         return contacts.isEmpty ? nil : faultRandom.pick(contacts)
     }
@@ -83,14 +88,13 @@ extension World {
     }
 
     private func damageBackup(_ number: Int, through api: ServiceAPI) async {
-        guard let run = storage.archive, let catalog = try? await api.service.catalog(of: nil),
+        guard let catalog = try? await api.service.catalog(of: nil),
             let backup = catalog.backups.last,
             let parts = try? await api.service.archive?.location.index(of: backup, in: catalog)
                 .parts
         else { return }
         let object = catalog.folder(of: backup).part(parts[number % parts.count].id)
-        run.bucket.objects[object] = nil
-        run.damage = (backup.id, object)
+        guard damage(ListedObjects.Object(kind: .part, name: object), by: .lose) else { return }
         let reading = ArchiveReading(backup.id, of: catalog.cluster, at: backup.startedAt)
         spawn { [self] in await insist { _ in .verify(reading) } }
     }

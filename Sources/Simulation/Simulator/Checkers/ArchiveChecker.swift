@@ -8,7 +8,8 @@ import Keyspace
 import ShardReplication
 
 /// Compares the archive with what the stores really held (DESIGN D28). It reads the location every
-/// second, and at the end of the faults.
+/// second, and at the end of the faults. The manual says that "damage deletes nothing", so these
+/// audits put the damaged objects back, and excuse nothing. The last audit leaves them damaged.
 ///
 /// - B1: a time of the window restores each slot as its owner had it at its mark. A slot that has
 ///   left is as it was last, and an open slot has both halves.
@@ -54,8 +55,8 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
     private let comparison = KeyComparison()
     private var checkedBackups: Set<JobID> = []
     private var checkedPoints: Set<RestorePoint> = []
-    /// The names that the last manifest lists, as of the last ``checkObjects(of:at:_:but:)``.
-    private var listed: (names: Set<String>, catalog: Catalog)?
+    /// As of the last ``checkObjects(of:at:)``.
+    private var listed: ListedObjects?
     /// When the log last said that primaries write no marks.
     private var lastSuspension: Int64?
     private var isSuspended = false
@@ -184,21 +185,21 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
 
     /// Calls `body` with the last manifest, in a copy of the location. The task takes no time.
     private func inspect(
-        in world: World,
+        in world: World, isRepaired: Bool = true,
         _ body: @escaping @Sendable (Catalog, ArchiveLocation) async throws(ArchiveError) -> Void
     ) {
-        guard let run = world.storage.archive, let cluster = world.cluster,
-            let location = world.copyOfLocation()
+        guard let state = log.state, let location = world.copyOfLocation(isRepaired: isRepaired)
         else { return }
-        let objects = run.bucket.objects
-        let lost = run.damage?.object
         world.spawn { [self] in
             do throws(ArchiveError) {
-                guard let catalog = try await location.catalog(of: cluster) else { return }
-                try await checkObjects(of: catalog, at: location, objects, but: lost)
+                guard let last = try await location.catalog(of: state.id) else { return }
+                // The manual: "To free a full location, delete backups or shorten
+                // `archive_window_ms`. Both work while nothing can be written."
+                let catalog = last.applyingRemovals(of: state)
+                if isRepaired { try await checkObjects(of: catalog, at: location) }
                 try await body(catalog, location)
             } catch {
-                if case .missing = error { world.fail("B5", "\(error)") }
+                if isRepaired, case .missing = error { world.fail("B5", "\(error)") }
                 world.fail("B1", "the archive cannot be read: \(error)")
             }
         }
@@ -207,28 +208,27 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
     func removedObjects(in world: World) { inspect(in: world) { _, _ in } }
 
     private func checkObjects(
-        of catalog: Catalog, at location: ArchiveLocation, _ objects: SimObjects, but lost: String?
+        of catalog: Catalog, at location: ArchiveLocation
     ) async throws(ArchiveError) {
-        var names = catalog.states.map(catalog.names.state)
-        for listed in catalog.streams.flatMap(\.runs) {
-            names += listed.segments.map { catalog.names.segment($0, of: listed.run) }
+        let objects = try await ListedObjects(of: catalog, at: location)
+        for object in objects.all {
+            _ = try await location.store.read(object.name, from: 0, count: 1)
         }
-        for backup in catalog.backups {
-            let folder = catalog.folder(of: backup)
-            let parts = try await location.index(of: backup, in: catalog).parts
-            names += [folder.index] + parts.map { folder.part($0.id) }
-        }
-        if let name = names.first(where: { objects[$0] == nil && $0 != lost }) {
-            throw .missing(name)
-        }
-        listed = (Set(names), catalog)
+        listed = objects
+    }
+
+    /// Nil before the first manifest. Do not call it from a task.
+    func listedObjects(in world: World) -> ListedObjects? {
+        inspect(in: world) { _, _ in }
+        world.executor.drain()
+        return listed
     }
 
     /// Those of the objects that are still there, and are of no use. Call it between two events.
     func garbage(among names: [String], in world: World) -> [String] {
-        inspect(in: world) { _, _ in }
-        world.executor.drain()
-        guard let (listed, catalog) = listed else { return names }
+        guard let objects = listedObjects(in: world) else { return names }
+        let listed = Set(objects.all.map(\.name))
+        let catalog = objects.catalog
         // A part that was written in vain goes with its backup. Some manifests stay for readers.
         let kept = catalog.backups.map { catalog.folder(of: $0).index.dropLast("backup".count) }
         let oldest = catalog.number - min(catalog.number, 3 * Catalog.keptManifestCount)
@@ -240,24 +240,30 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         }
     }
 
-    /// The backup over which the end of the window is replayed. Call it between two events.
-    func latestBase(in world: World) -> JobID? {
-        inspect(in: world) { _, _ in }
-        world.executor.drain()
-        return listed?.catalog.window.last.flatMap { listed?.catalog.base(at: $0.end)?.id }
+    /// Restores what the archive calls restorable from the location as it is, with all its damage.
+    func auditRestorable(in world: World) {
+        inspect(in: world, isRepaired: false) { [self] catalog, location throws(ArchiveError) in
+            var random = SplitMix64(seed: drawSeed(in: world))
+            try await makeAudit(of: catalog, at: location, in: world)?.checkRestorable(&random)
+        }
+    }
+
+    private func makeAudit(
+        of catalog: Catalog, at location: ArchiveLocation, in world: World
+    ) -> ArchiveAudit? {
+        guard let recorder = world.storage.archive?.recorder else { return nil }
+        return ArchiveAudit(
+            catalog: catalog, location: location, recorder: recorder, holders: holders,
+            skew: 2 * world.largestWallError, comparison: comparison, world: world)
     }
 
     /// Restores so many times of the window, and the backups and points that are new.
     func audit(count: Int, in world: World) {
         inspect(in: world) { [self] catalog, location throws(ArchiveError) in
-            guard let recorder = world.storage.archive?.recorder else { return }
+            guard let audit = makeAudit(of: catalog, at: location, in: world) else { return }
             var random = SplitMix64(seed: drawSeed(in: world))
-            let audit = ArchiveAudit(
-                catalog: catalog, location: location, recorder: recorder, holders: holders,
-                skew: 2 * world.largestWallError, comparison: comparison, world: world)
             checkWindow(of: catalog, in: world)
             for backup in catalog.backups where checkedBackups.insert(backup.id).inserted {
-                if backup.id == world.storage.archive?.damage?.backup { continue }
                 try await audit.check(backup, &random)
             }
             if world.isWorkloadOver { checkedPoints = [] }
@@ -267,8 +273,8 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
                 checkOrder(at: point, in: world)
                 try await audit.check(reading, &random)
             }
-            for _ in 0..<count where !catalog.window.isEmpty {
-                try await audit.check(at: drawTime(in: catalog, recorder, &random), &random)
+            for _ in 0..<count where !catalog.recordedWindow.isEmpty {
+                try await audit.check(at: drawTime(in: catalog, audit.recorder, &random), &random)
             }
             guard world.isWorkloadOver, !catalog.flushes.isEmpty else { return }
             try await audit.check(flushAt: random.pick(catalog.flushes).time, &random)
@@ -285,7 +291,7 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
     private func drawTime(
         in catalog: Catalog, _ recorder: StreamRecorder, _ random: inout SplitMix64
     ) -> Int64 {
-        let span = random.pick(catalog.window)
+        let span = random.pick(catalog.recordedWindow)
         let changes = recorder.streams.flatMap { stream in
             let marks = stream.marks.map(\.cut.mark)
             return marks.indices.filter {
@@ -303,7 +309,7 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
 
     private func checkWindow(of catalog: Catalog, in world: World) {
         let now = world.wallMilliseconds + world.largestWallError + 50
-        if let end = catalog.window.last?.end, end > now {
+        if let end = catalog.recordedWindow.last?.end, end > now {
             world.fail("B2", "the window ends at \(end), which is in the future")
         }
     }
@@ -333,7 +339,7 @@ extension Plan {
     fileprivate var failsOnlyInArchive: Bool {
         schedule.faults.allSatisfy {
             switch $0.action {
-            case .bucket, .archive, .jump: true
+            case .bucket, .object, .archive, .jump: true
             default: false
             }
         }

@@ -222,14 +222,14 @@ final class GossipRuleChecker: Checker {
         case .split, .cut, .loss, .lag, .reset, .misdirect: networkTrouble = time
         case .voting, .transfer, .meet, .gather, .handOver, .takeOver, .migrate,
             .cancel, .steer, .ambush, .stall, .stallData, .interrupt, .fillKeys, .hangKeys,
-            .setLease, .order, .maintain, .bucket, .archive:
+            .setLease, .order, .maintain, .bucket, .object, .archive:
             break
         case .kill(let node), .crash(let node), .restart(let node), .pause(let node),
             .drift(let node, _), .jump(let node, _), .slow(let node, _), .failFlush(let node),
             .full(let node), .rot(let node), .wipe(let node), .loseLog(let node),
             .rollBack(let node), .copy(_, let node), .move(let node), .join(let node),
             .remove(let node), .install(let node, _), .mislead(let node),
-            .damageKeys(let node), .loseKeys(let node), .destroy(let node):
+            .damageKeys(let node), .loseKeys(let node), .destroy(let node), .loseShard(let node):
             trouble[node] = time
         }
     }

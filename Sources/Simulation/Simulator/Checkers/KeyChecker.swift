@@ -27,7 +27,7 @@ final class KeyChecker: Checker {
         let key: [UInt8]
         /// Nil in the keyspace `slots`.
         var database: Database?
-        /// The pause before the slot came to the shard; 0 for the first shard.
+        /// The pause before the slot came to the shard, or its reassignment; 0 for the first shard.
         let arrival: Revision
 
         var slot: HashSlot { keySlot(key, in: database) }
@@ -75,6 +75,8 @@ final class KeyChecker: Checker {
     /// By their pause.
     private var arrivals: [Revision: Arrival] = [:]
     private var lastArrivals: [HashSlot: Revision] = [:]
+    /// The entries that have given the slots of a lost shard away, without their keys.
+    private var reassignments: Set<Revision> = []
     /// Of paused slots, in the target's stream.
     private var securedOffsets: [Revision: UInt64] = [:]
     /// Processes that served before their data thread had got the assignment. A shard without
@@ -215,7 +217,8 @@ final class KeyChecker: Checker {
 
     /// ``Stay/arrival`` of the keys of a slot.
     private func stay(of slot: HashSlot, by generations: SlotGenerations) -> Revision {
-        arrivals[generations[slot]] == nil ? 0 : generations[slot]
+        let generation = generations[slot]
+        return arrivals[generation] != nil || reassignments.contains(generation) ? generation : 0
     }
 
     private func beginning(of origin: Origin, _ process: SimProcess, at time: Int64) -> Part {
@@ -296,6 +299,9 @@ final class KeyChecker: Checker {
         switch command {
         case .pauseSlots(let pause): pauses[index.rawValue] = pause
         case .moveSlots(let pause): moved(pause)
+        case .assignSlots(let assignments) where world.storage.archive?.lostShard != nil:
+            reassignments.insert(index.rawValue)
+            for slot in assignments.flatMap(\.slots.slots) { lastArrivals[slot] = index.rawValue }
         case .failOver(let failover): judge(failover, in: world)
         default: break
         }

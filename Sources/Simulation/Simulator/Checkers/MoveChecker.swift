@@ -115,11 +115,12 @@ final class MoveChecker: Checker {
         in world: World
     ) {
         let end = histories.former.last { $0.history == claim.history }?.end ?? 0
-        // The manual: "A node without replicas whose `keys/` is missing starts empty".
+        // The manual: "A node without replicas whose `keys/` is missing starts empty", and a
+        // replica "never serves a part of a copy".
         let record = process.engine.state.failovers[histories.current.since]
         let candidates = record?.account.candidates ?? []
         let startsEmpty =
-            candidates.count <= 1
+            candidates.allSatisfy { $0.node == process.mover.node || $0.verdict == .incomplete }
             && world.plan.schedule.faults.contains { $0.action == .loseKeys(node.index) }
             && node.keyLosses.contains { $0.contains(claim.time) }
         guard end < claim.offset, !startsEmpty else { return }

@@ -90,7 +90,7 @@ final class RestoreChecker: Checker {
                 }
                 // The manual: an object "that is missing, cut, changed or encrypted with another
                 // key stops it, by name".
-                if let name = error.damagedObject, name == world.storage.archive?.damage?.object {
+                if let name = error.damagedObject, world.storage.archive?.hasDamaged(name) == true {
                     continue
                 }
                 world.fail("B10", "job \(former.id) has failed: \(error)")

@@ -1,9 +1,10 @@
 import ClusterEngine
 import EmberCluster
 import KeyArchive
+import RaftConsensus
 
 /// B7: the archive loses only what `archive.md` says that it may lose. Each manifest is compared
-/// with the one before it.
+/// with the one before it. Damage only hides times, so it excuses nothing here.
 ///
 /// - Each gap has a cause of its own; see ``GapCauses``.
 /// - Retention drops no time within `archive_window_ms`, and no backup that must stay.
@@ -19,6 +20,9 @@ final class WindowChecker: Checker, @unchecked Sendable {
     private var lastManifest: Catalog?
     /// The last true time at which no clock had leapt yet, in Unix milliseconds.
     private var timeBeforeLeap: Int64 = 0
+    /// No clock showed a later time when retention last decided through the log. The manifest that
+    /// follows may be that of a leader with another clock.
+    private var expiredAt: Int64 = 0
 
     func stepped(_ node: SimNode, in world: World) {
         guard world.storage.archive != nil, let process = node.process,
@@ -52,6 +56,7 @@ final class WindowChecker: Checker, @unchecked Sendable {
             guard let next = try? await location.catalog(of: cluster) else {
                 return world.fail("B5", "the manifest \(name) cannot be read")
             }
+            world.checker(DamageChecker.self)?.stored(next, in: world)
             check(next, in: world)
         }
     }
@@ -62,7 +67,16 @@ final class WindowChecker: Checker, @unchecked Sendable {
             world.fail("B7", "the archive has diverged: \(trouble.message)")
         }
         for pending in entry.after.archive.pending {
-            if case .removeBackup(let id) = pending.request { deletedBackups.insert(id) }
+            // Jobs go by these requests before a manifest has them.
+            switch pending.request {
+            case .removeBackup(let id):
+                deletedBackups.insert(id)
+                droppedBackups.insert(id)
+            case .expire(let id, let keepsBackup) where pending.index == entry.index.rawValue:
+                expiredAt = world.wallMilliseconds + world.largestWallError
+                if !keepsBackup { droppedBackups.insert(id) }
+            default: break
+            }
         }
     }
 
@@ -109,6 +123,13 @@ final class WindowChecker: Checker, @unchecked Sendable {
         // The manual: "A shard came back without its keys. That gap is short."
         guard next.runs(since: last, withOrigin: .empty).isEmpty else { return }
         if causes.closesStreams(next) || causes.lacksEndOfFormerOwner { return }
+        // The manual: if all nodes of a shard are lost, "the window ends at the last write that
+        // this shard has archived. A new window begins when all its slots have a new owner."
+        if let lost = world.storage.archive?.lostShard?.id, !causes.owners.contains(lost),
+            last.streams[lost]?.head != nil
+        {
+            return
+        }
         world.fail("B7", "manifest \(next.number) ends \(span) without a cause")
     }
 
@@ -121,8 +142,8 @@ final class WindowChecker: Checker, @unchecked Sendable {
         // The manual: "Backups and the window age at most twice as fast as real time".
         let now = world.wallMilliseconds
         let fastest = now + (now - timeBeforeLeap) + 2 * Int64(ArchivePlan.skewLimit)
-        let horizon = min(next.time, fastest) - length
-        for span in last.window where span.end >= horizon {
+        let horizon = min(max(next.time, expiredAt), fastest) - length
+        for span in last.recordedWindow where span.end >= horizon {
             // The manual: "times that are still in the future go when the clocks are back".
             if TimeMark.isSetback(from: span.end, to: now) { continue }
             var start = max(span.start, horizon)
@@ -134,8 +155,9 @@ final class WindowChecker: Checker, @unchecked Sendable {
                 guard let first = remaining.min() else { continue }
                 start = max(start, first)
             }
-            if next.window.contains(where: { $0.start <= start && span.end <= $0.end }) { continue }
-            world.fail("B7", "the window had \(start) to \(span.end), and is \(next.window) now")
+            let window = next.recordedWindow
+            if window.contains(where: { $0.start <= start && span.end <= $0.end }) { continue }
+            world.fail("B7", "the window had \(start) to \(span.end), and is \(window) now")
         }
     }
 

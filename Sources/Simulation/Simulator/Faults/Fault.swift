@@ -9,6 +9,9 @@ package struct Fault: Hashable, Sendable {
         case crash(Int)
         /// The node ends, and is not started again unless the cluster cannot serve without it.
         case destroy(Int)
+        /// All nodes of the node's shard end for good. An operator gives their slots away and
+        /// removes them, and waits for the duration before each step.
+        case loseShard(Int)
         /// Says goodbye, stops, and is started again after the duration.
         case restart(Int)
         /// `SIGSTOP`, or a hypervisor that does something else, for the duration.
@@ -107,6 +110,8 @@ package struct Fault: Hashable, Sendable {
         case maintain(Int, ScriptScope, ScriptEnding)
         /// The location of the archive does not work well for the duration.
         case bucket(BucketFailure)
+        /// An object of the archive is damaged, and put back after the duration, if there is one.
+        case object(ObjectFault, Int)
         /// An operator asks something of the archive.
         case archive(ArchiveAction, Int)
     }
@@ -155,9 +160,11 @@ extension Fault.Action: CustomStringConvertible {
         case .kill(let node): "kill n\(node)"
         case .crash(let node): "crash n\(node)"
         case .destroy(let node): "destroy n\(node)"
+        case .loseShard(let node): "loseshard n\(node)"
         case .order(let order, let value): "order \(order.rawValue) \(value)"
         case .maintain(let node, let scope, let ending): "maintain n\(node) \(scope) \(ending)"
         case .bucket(let failure): "bucket \(failure.rawValue)"
+        case .object(let fault, let number): "object \(fault.rawValue) \(number)"
         case .archive(let action, let number): "archive \(action.rawValue) \(number)"
         case .restart(let node): "restart n\(node)"
         case .pause(let node): "pause n\(node)"
@@ -233,6 +240,9 @@ extension Fault.Action: CustomStringConvertible {
         case ("bucket", 1, 0, 0):
             guard let failure = BucketFailure(rawValue: arguments[0]) else { return nil }
             self = .bucket(failure)
+        case ("object", 2, 0, 1) where numbers[0] >= 0:
+            guard let fault = ObjectFault(rawValue: arguments[0]) else { return nil }
+            self = .object(fault, numbers[0])
         case ("archive", 2, 0, 1) where numbers[0] >= 0:
             guard let action = ArchiveAction(rawValue: arguments[0]) else { return nil }
             self = .archive(action, numbers[0])
@@ -263,6 +273,7 @@ extension Fault.Action: CustomStringConvertible {
         case "kill": self = .kill(node)
         case "crash": self = .crash(node)
         case "destroy": self = .destroy(node)
+        case "loseshard": self = .loseShard(node)
         case "restart": self = .restart(node)
         case "pause": self = .pause(node)
         case "stall": self = .stall(node)

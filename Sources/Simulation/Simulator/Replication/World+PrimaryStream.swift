@@ -61,8 +61,8 @@ extension ArchiveTask {
             .pauseWrites(token, duration, guarded(reply))
         case .markPoint(let token, let reply): .markPoint(token, guarded(reply))
         case .secure(let history, let reply): .secure(history, guarded(reply))
-        case .write(let keys, let replacing, let history, let reply):
-            .write(keys, replacing: replacing, history, guarded(reply))
+        case .write(let keys, let rules, let history, let reply):
+            .write(keys, rules, history, guarded(reply))
         }
     }
 }

@@ -26,10 +26,12 @@ extension World {
         case .kill(let index): end(nodes[index], .killed)
         case .crash(let index): end(nodes[index], .powerLost)
         case .destroy(let index): destroy(nodes[index])
+        case .loseShard(let index): loseShard(of: nodes[index], pausing: fault.duration)
         case .order(let order, let value): give(order, value)
         case .maintain(let index, let scope, let ending):
             startScript(at: nodes[index], scope, ending, absence: fault.duration, number: number)
         case .bucket(let failure): storage.archive?.bucket.failures.append(failure)
+        case .object(let kind, let number): damageObject(kind, number, for: fault.duration)
         case .archive(let action, let number): request(action, number)
         case .restart(let index): leave(nodes[index], for: fault.duration)
         case .pause(let index): nodes[index].isPaused = nodes[index].isUp
@@ -116,7 +118,8 @@ extension World {
             start(nodes[index])
         case .restart, .drift, .jump, .failFlush, .reset, .copy, .join, .remove, .voting, .transfer,
             .meet, .gather, .handOver, .takeOver, .migrate, .cancel, .steer, .ambush, .stall,
-            .stallData, .hangKeys, .interrupt, .setLease, .destroy, .order, .maintain, .archive:
+            .stallData, .hangKeys, .interrupt, .setLease, .destroy, .order, .maintain, .archive,
+            .loseShard, .object:
             break
         }
     }
@@ -157,7 +160,7 @@ extension World {
         }
     }
 
-    private func destroy(_ node: SimNode) {
+    func destroy(_ node: SimNode) {
         node.brokenBy = SimNode.destruction
         end(node, faultRandom.chance(500) ? .killed : .powerLost)
     }

@@ -25,6 +25,7 @@ extension World {
         prepareArchive()
         if violation == nil { goWrong() }
         finishMaintenances()
+        finishLostShard()
         balanceLoad()
         if violation == nil { healCore() }
         if violation == nil { healAll() }
@@ -177,7 +178,7 @@ extension World {
     }
 
     /// The voter sets that any node believes in. A decision needs a majority of each.
-    private var halvesInForce: [[RaftID]] {
+    var halvesInForce: [[RaftID]] {
         let configurations = nodes.compactMap { node -> RaftConfiguration? in
             guard let summary = node.process?.summary, summary.identity.cluster == cluster else {
                 return nil
@@ -204,7 +205,7 @@ extension World {
         return isQuorum(core, of: halves) ? core : nil
     }
 
-    private func isQuorum(_ core: [Int], of halves: [[RaftID]]) -> Bool {
+    func isQuorum(_ core: [Int], of halves: [[RaftID]]) -> Bool {
         let ids = core.compactMap { nodes[$0].identity?.raftID }
         return halves.allSatisfy { half in
             half.count { ids.contains($0) } > half.count / 2

@@ -31,6 +31,10 @@ package struct RunCounters: Hashable, Sendable {
     package var maintainedNodes = 0
     /// Backups, times and points that were read from the archive and compared.
     package var restoredMoments = 0
+    /// Shards whose nodes were all destroyed.
+    package var lostShards = 0
+    /// Objects of the archive that were removed or changed.
+    package var damagedObjects = 0
     /// Copies whose waiting effects were offered to the disk.
     package var spills = 0
     /// Operations of clients.

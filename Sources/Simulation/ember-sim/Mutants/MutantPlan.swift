@@ -115,8 +115,10 @@ enum MutantPlan {
         case .earlySourceTaken, .lostTailReplayed, .baseOffsetIgnored, .newestOwnerTaken,
             .gapIgnored, .windowAhead, .expiredKeysLeaveBase, .importedHalfIgnored,
             .retentionBreaksWindow, .unlistedSegmentsSwept, .flushNotReplayed, .keyLogNotKept,
-            .windowPrunedEarly, .writesAwaitArchive:
+            .windowPrunedEarly, .writesAwaitArchive, .mergedObjectRemoved:
             ["archive"]
+        case .scrubberTrustsListing, .damagedTimesStay: ["damaged-archive"]
+        case .lostShardForgotten: ["lost-shards"]
         case .restoreReportedEarly: ["restores"]
         case .commitBeforeFlush: ["blackouts"]
         default: preconditionFailure("\(mutant) has no scenario")

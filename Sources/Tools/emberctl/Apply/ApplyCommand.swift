@@ -140,7 +140,8 @@ struct ExportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "export",
         abstract: "Prints the spec, settings, users, functions and schedules for 'apply'.",
-        discussion: "It has no passwords and no tokens. For the keys, see 'emberctl backup'.")
+        discussion: "It has no passwords and no tokens. For the keys, see 'emberctl backup create'."
+    )
 
     @OptionGroup var options: GlobalOptions
 

@@ -127,6 +127,9 @@ struct FileDiff {
         let named = file.root[path] ?? .object([:])
         guard prunes else { return add("change the settings", "PATCH", path, named) }
         var wanted = try FileValue(encoding: ClusterConfigDocument(ClusterSettings(), at: .highest))
+        for setting in ClusterSetting.all where !setting.isResettable {
+            wanted[[setting.name]] = present[[setting.name]]
+        }
         for name in (present[["parameters"]]?.members ?? [:]).keys {
             wanted[["parameters", name]] = .null
         }

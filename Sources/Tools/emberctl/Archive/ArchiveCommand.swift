@@ -20,7 +20,7 @@ struct ArchiveCommand: ParsableCommand {
             let archive = try client.archive(source.query(with: client))
             try options.output.print(archive) {
                 var status = ArchiveStatus(archive: archive, fromCluster: source.fromCluster)
-                if archive.state == ArchiveStateName.ok.rawValue {
+                if [.ok, .degraded].contains(ArchiveStateName(rawValue: archive.state)) {
                     status.backups = try source.backups(with: client)
                     status.points = try source.points(with: client)
                 }
@@ -28,7 +28,7 @@ struct ArchiveCommand: ParsableCommand {
                 status.others = SourceCluster.summaries(of: others, client)
                 return status.lines(width: Terminal.size(of: STDOUT_FILENO).columns)
             }
-            let troubles = [ArchiveStateName.unavailable, .diverged].map(\.rawValue)
+            let troubles = [ArchiveStateName.degraded, .unavailable, .diverged].map(\.rawValue)
             if troubles.contains(archive.state) { throw CommandError(.unhealthy) }
         }
     }

@@ -2,16 +2,14 @@ import APIDocuments
 import ArgumentParser
 import EmberCluster
 import HostSystem
+import KeyArchive
 
 /// The options of a restore from the archive, which the nodes carry out.
 struct ArchiveRestore: ParsableArguments {
-    enum Conflict: String, CaseIterable, ExpressibleByArgument {
-        case keep, replace
-    }
-
     /// A moment on the command line.
     enum Moment: Hashable {
         case latest
+        case latestPerShard
         /// In Unix milliseconds.
         case time(Int64)
 
@@ -20,6 +18,8 @@ struct ArchiveRestore: ParsableArguments {
             let words = text.split(separator: " ")
             if text == "latest" {
                 self = .latest
+            } else if text == "latest-per-shard" {
+                self = .latestPerShard
             } else if words.count == 2, words[1] == "ago",
                 let span = TimeSpan(argument: String(words[0])), span.duration.milliseconds < now
             {
@@ -33,7 +33,11 @@ struct ArchiveRestore: ParsableArguments {
         }
 
         var text: String {
-            if case .time(let time) = self { RFC3339.string(milliseconds: time) } else { "latest" }
+            switch self {
+            case .latest: "latest"
+            case .latestPerShard: "latest-per-shard"
+            case .time(let time): RFC3339.string(milliseconds: time)
+            }
         }
     }
 
@@ -42,7 +46,8 @@ struct ArchiveRestore: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Restores this moment: 2026-10-02T09:14:05Z, '10m ago' or latest.", valueName: "time"),
+            "Restores this moment: 2026-10-02T09:14:05Z, '10m ago' or latest. With "
+                + "latest-per-shard, each shard goes as far as its own data.", valueName: "time"),
         transform: { try Moment($0, now: NodeClock.wallMilliseconds()) })
     var at: Moment?
 
@@ -51,17 +56,6 @@ struct ArchiveRestore: ParsableArguments {
 
     @OptionGroup var source: SourceCluster
 
-    @Option(
-        help: ArgumentHelp(
-            "Restores only the keys that match this glob, as in SCAN MATCH.", valueName: "pattern"))
-    var match: String?
-
-    @Option(
-        help: ArgumentHelp(
-            "Lets the cluster have keys, and says what becomes of those of the same name.",
-            valueName: "rule"))
-    var onConflict: Conflict?
-
     @OptionGroup var follow: FollowOptions
 
     /// How many of `--backup`, `--at` and `--point` are given.
@@ -69,30 +63,30 @@ struct ArchiveRestore: ParsableArguments {
 
     /// Whether one of the other options is given.
     var hasDetails: Bool {
-        source.fromCluster != nil || match != nil || onConflict != nil || follow.noWait
-            || follow.timeout != nil
+        source.fromCluster != nil || follow.noWait || follow.timeout != nil
     }
 
     /// Shows the keys that would change, asks, and follows the operation.
     func run(
-        of database: Database?, with parts: [Restore.Part], _ change: ChangeOptions,
-        _ options: GlobalOptions
+        _ policy: RestorePolicy, _ change: ChangeOptions, _ options: GlobalOptions
     ) throws {
         let client = try options.client()
         var request = KeyRestoreRequestDocument(
             backup_id: try backup.map { try source.backup(named: $0, with: client).id },
-            at: at?.text, point: point, cluster_id: try source.id(with: client), pattern: match,
-            on_conflict: onConflict?.rawValue,
-            with: parts.isEmpty ? nil : parts.map(\.rawValue).withoutRepeats)
-        request.database = database?.index
+            at: at?.text, point: point, cluster_id: try source.id(with: client))
+        request.add(policy)
         let body = request
         var restore = Change(inArchive: try APIRequest("POST", "/v1/restores", json: body), "")
         restore.describe = { plan, _ in body.lines(with: plan.restore) }
-        // `latest` goes on while the question is open.
+        restore.amend = { $0.suggestSkipping() }
+        // While the question is open, `latest` goes on, and the cluster may get or lose keys.
         restore.bind = { request, plan in
-            guard at == .latest, let time = plan.restore?.at else { return }
+            guard let preview = plan.restore else { return }
+            let taken = preview.with ?? []
             var confirmed = body
-            confirmed.at = time
+            if at == .latest { confirmed.at = preview.at }
+            confirmed.with = taken
+            confirmed.skip = RestoredPart.allCases.map(\.rawValue).filter { !taken.contains($0) }
             try request.setBody(confirmed)
         }
         do {
@@ -107,7 +101,34 @@ struct ArchiveRestore: ParsableArguments {
     }
 }
 
+extension PlanDocument {
+    /// Names the option that avoids a blocker, if restored users or settings are its cause.
+    fileprivate mutating func suggestSkipping() {
+        let changesSettings = plan.contains {
+            $0.action == PlanStepDocument.Action.configure.rawValue
+        }
+        for index in blockers.indices {
+            let code = BlockerCode(rawValue: blockers[index].code)
+            if code == .noClusterSecret || code == .locksOut {
+                blockers[index].override = "skip_users"
+            } else if code == .stopsWrites, changesSettings {
+                blockers[index].override = "skip_settings"
+            }
+        }
+    }
+}
+
 extension KeyRestoreRequestDocument {
+    fileprivate mutating func add(_ policy: RestorePolicy) {
+        pattern = policy.pattern.map { String(decoding: $0, as: UTF8.self) }
+        if policy.slots != .all { slots = policy.slots.ranges.map { SlotRangeInput($0) } }
+        database = policy.database?.index
+        on_conflict = "\(policy.onConflict)"
+        if policy.allowsEviction { allow_eviction = true }
+        with = policy.added.map(\.rawValue).withoutRepeats
+        skip = policy.skipped.map(\.rawValue)
+    }
+
     /// The steps of its plan.
     func lines(with preview: RestorePreviewDocument?) -> [StyledText] {
         let name =
@@ -118,15 +139,29 @@ extension KeyRestoreRequestDocument {
             + (database.map { " (database \($0))" } ?? "")
         let time = (preview?.at ?? at).map { " as of \($0)" } ?? ""
         var lines: [StyledText] = ["restore \(keys)\(time)"]
+        if let slots {
+            lines.append("  of slots \(Format.slots(SlotSet(slots.map(\.range)).documents))")
+        }
         let origin = [name, cluster_id.map { "cluster \(Format.id($0))" }].compactMap(\.self)
         if !origin.isEmpty { lines.append("  from \(origin.joined(separator: " of "))") }
-        lines += preview?.lines.map { "  \($0)" } ?? []
-        if let with { lines.append("take over the \(with.joined(separator: ", ")) of that moment") }
-        return lines
+        guard let preview else { return lines }
+        lines += (preview.shardLines + preview.lines).map { "  \($0)" }
+        if let parts = preview.with {
+            lines.append("restore the \(parts.joined(separator: ", ")) of that moment")
+        }
+        return lines + RestorePlan.keptLines(beside: preview.with ?? [])
     }
 }
 
 extension RestorePreviewDocument {
+    fileprivate var shardLines: [StyledText] {
+        (shards ?? []).map {
+            let age = $0.at < at ? "\(Format.duration(from: $0.at, to: at)) older" : "the newest"
+            let shard = "shard \(Format.id($0.shard_id)) (slots \(Format.slots($0.slots)))"
+            return "\(shard) as of \($0.at), \(age)"
+        }
+    }
+
     fileprivate var lines: [StyledText] {
         var lines: [StyledText] = [
             "create \(Format.count(keys_created, "key"))",
@@ -137,7 +172,8 @@ extension RestorePreviewDocument {
             lines.append("leave out \(Format.count(keys_expired, "key")) that expired since")
         }
         if !is_complete {
-            lines.append("and more: only \(Format.count(slots_counted, "slot")) were counted")
+            lines.append(
+                "and more: the plan has counted only \(Format.count(slots_counted, "slot"))")
         }
         return lines
     }

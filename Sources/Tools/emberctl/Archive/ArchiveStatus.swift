@@ -1,4 +1,5 @@
 import APIDocuments
+import EmberCluster
 import HostSystem
 
 /// The text of `emberctl archive status`.
@@ -11,8 +12,6 @@ import HostSystem
 struct ArchiveStatus {
     /// More events would push the timeline off the screen.
     private static let eventLimit = 10
-    /// A client that flushes all shards reaches them within so many milliseconds.
-    private static let flushSpread: Int64 = 10_000
     private static let labelWidth = 10
 
     var archive: ArchiveDocument
@@ -24,7 +23,9 @@ struct ArchiveStatus {
     var others: [String] = []
 
     static func styled(_ state: String) -> StyledText {
-        let styles: [String: Style] = ["ok": .green, "unavailable": .yellow, "diverged": .red]
+        let styles: [String: Style] = [
+            "ok": .green, "degraded": .yellow, "unavailable": .yellow, "diverged": .red,
+        ]
         return StyledText(state, styles[state] ?? .plain)
     }
 
@@ -111,7 +112,12 @@ struct ArchiveStatus {
             [$0.started_at, "backup", "\(Format.operationID($0.id)) (\($0.shownOrigin))"]
         }
         all += points.map { [$0.at, "point", $0.name] }
-        all += archive.flushes.map { [$0.at, "flush", "of shard \(Format.id($0.shard_id))"] }
+        all += archive.flushes.map {
+            [
+                $0.at, "flush",
+                "of shard \(Format.id($0.shard_id))" + ($0.is_undone ? ", undone" : ""),
+            ]
+        }
         var table = Table(["TIME", "EVENT", ""])
         for event in all.sorted(by: { $0[0] > $1[0] }).prefix(Self.eventLimit) {
             table.add(plain: [event[0], event[1], Format.cut(event[2], to: 44)])
@@ -120,18 +126,24 @@ struct ArchiveStatus {
         return all.isEmpty ? [] : table.lines + (hidden > 0 ? ["and \(hidden) older ones"] : [])
     }
 
-    /// Each shard has its own flush, so the command names the first one of the last round.
-    private var undo: [StyledText] {
-        guard let last = archive.flushes.last else { return [] }
-        var shards: Set<String> = []
-        let round = archive.flushes.reversed().prefix {
-            Self.time(last.at) - Self.time($0.at) <= Self.flushSpread
-                && shards.insert($0.shard_id).inserted
+    /// The latest flushes that one restore undoes: at most one of each shard, soon after the first.
+    private var lastRound: [FlushDocument] {
+        archive.flushes.reduce(into: []) { round, flush in
+            let delay = Self.time(flush.at) - Self.time((round.first ?? flush).at)
+            let isRepeat = round.contains { $0.shard_id == flush.shard_id }
+            if isRepeat || delay > FlushRound.spread { round = [] }
+            round.append(flush)
         }
+    }
+
+    private var undo: [StyledText] {
+        let round = lastRound
+        // One is enough, because the flush of a shard without keys is never marked as undone.
+        guard let first = round.first, !round.contains(where: \.is_undone) else { return [] }
         let source = fromCluster.map { " --from-cluster \($0)" } ?? ""
         return [
             "To bring back the keys of the last flush, and keep newer ones:",
-            "  emberctl restore --at \((round.last ?? last).at) --on-conflict keep\(source)",
+            "  emberctl restore --at \(first.at) --on-conflict keep\(source)",
         ]
     }
 

@@ -63,20 +63,31 @@ struct SourceCluster: ParsableArguments {
         return error
     }
 
-    /// One line for each cluster, with the times that its archive has.
+    /// One line for each cluster, with the times and the keys that its archive has.
     static func summaries(of ids: [String], _ client: APIClient) -> [String] {
         let lines = ids.prefix(listLimit).map { id in
             let name = "cluster \(Format.id(id))"
-            guard let archive = try? client.archive(["cluster_id": id]) else {
-                return "\(name) cannot be read"
+            do { return "\(name) \(try summary(of: id, client))" } catch {
+                let causes = (error as? CommandError)?.details ?? []
+                let cause = causes.isEmpty ? "\(error)" : causes.joined(separator: "; ")
+                return "\(name) cannot be read: \(cause)"
             }
-            guard let first = archive.windows.first, let last = archive.windows.last else {
-                return archive.last_backup_at.map { "\(name) has no window, but a backup of \($0)" }
-                    ?? "\(name) has no backup"
-            }
-            return "\(name) has \(first.start_at) to \(last.end_at)"
         }
         return lines + (ids.count > listLimit ? ["and \(ids.count - listLimit) more"] : [])
+    }
+
+    private static func summary(of id: String, _ client: APIClient) throws -> String {
+        let query = ["cluster_id": id]
+        let archive = try client.archive(query)
+        let list: BackupListDocument = try client.get("/v1/backups", query: query)
+        guard let backup = list.backups.first else { return "has no backup" }
+        let contents =
+            "keyspace \(backup.keyspace ?? "slots"), \(Format.count(backup.key_count, "key")) in "
+            + "its last backup, \(Format.bytes(archive.byte_count)) archived"
+        guard let first = archive.windows.first, let last = archive.windows.last else {
+            return "has no window, but a backup of \(backup.started_at) (\(contents))"
+        }
+        return "has \(first.start_at) to \(last.end_at) (\(contents))"
     }
 }
 

@@ -154,31 +154,56 @@ struct Backup: ParsableCommand {
 
     struct Verify: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Checks that a backup is whole.",
+            abstract: "Checks that a backup is whole, or that a moment can be restored.",
             discussion: "A directory needs no cluster. The nodes read a backup of the archive.")
 
         @Argument(help: "Its id in the archive, or its directory.", completion: .directory)
-        var backup: String
+        var backup: String?
+
+        @Option(
+            help: ArgumentHelp(
+                "Replays this moment of the archive, as in 'restore --at'. No key is written.",
+                valueName: "time"),
+            transform: { try ArchiveRestore.Moment($0, now: NodeClock.wallMilliseconds()) })
+        var at: ArchiveRestore.Moment?
+
+        @Option(help: ArgumentHelp("Replays the moment of this restore point.", valueName: "name"))
+        var point: String?
 
         @OptionGroup var keys: KeyFileOption
         @OptionGroup var source: SourceCluster
         @OptionGroup var follow: FollowOptions
         @OptionGroup var options: GlobalOptions
 
+        func validate() throws {
+            guard [backup, at?.text, point].count(where: { $0 != nil }) == 1 else {
+                throw ValidationError("Give one of a backup, --at and --point.")
+            }
+        }
+
         func run() throws {
-            guard !Backup.isID(backup) else { return try verifyInArchive() }
+            guard let backup, !Backup.isID(backup) else { return try verifyInArchive() }
             let saved = try keys.backup(in: backup)
             try saved.verify()
             try BackupSummary(saved.manifest, in: backup).show(as: options.output, "Verified")
+        }
+
+        private func request(with client: APIClient) throws -> APIRequest {
+            guard let backup else {
+                let body = VerificationRequestDocument(
+                    at: at?.text, point: point, cluster_id: try source.id(with: client))
+                return try APIRequest("POST", "/v1/archive/verify", json: body)
+            }
+            let id = try source.backup(named: backup, with: client).id
+            return APIRequest(
+                "POST", "/v1/backups/\(id)/verify", query: try source.query(with: client))
         }
 
         /// It changes no key, so it does not ask.
         private func verifyInArchive() throws {
             let client = try options.client()
             try client.topology()
-            let id = try source.backup(named: backup, with: client).id
-            var request = APIRequest(
-                "POST", "/v1/backups/\(id)/verify", query: try source.query(with: client))
+            var request = try request(with: client)
             request.timeout = APIClient.archiveTimeout
             let operation: OperationDocument = try client.send(request).decode()
             let follower = OperationFollower(

@@ -83,8 +83,9 @@ extension KeyFileOption {
         guard !names.contains(BackupManifest.fileName) else {
             throw CommandError(
                 "\(path) holds RDB files, so it is an export or a backup in an outdated format",
-                hint: "use a directory that 'emberctl backup' has written, or copy each RDB file "
-                    + "into the node's data directory and run 'emberctl import --merge --file NAME'"
+                hint: "use a directory that 'emberctl backup create' has written, or copy each RDB "
+                    + "file into the node's data directory and run "
+                    + "'emberctl import --merge --file NAME'"
             )
         }
         let reason =

@@ -41,6 +41,8 @@ struct Change {
     var describe: (PlanDocument, TopologyDocument) throws -> [StyledText] = { plan, topology in
         plan.plan.map { $0.line(in: topology) }
     }
+    /// Adds to the result of each dry run what only the command knows.
+    var amend: (inout PlanDocument) -> Void = { _ in }
     /// Ties the request to the plan that was confirmed.
     var bind: (inout APIRequest, PlanDocument) throws -> Void = { request, plan in
         request.headers["If-Match"] = "\"\(plan.based_on_revision)\""
@@ -75,10 +77,11 @@ struct Change {
                     hint: "check the outcome at another node, with 'emberctl status -e HOST:PORT'")
             }
             clusterID = topology.cluster_id
-            let plan: PlanDocument
+            var plan: PlanDocument
             do {
                 try prepare(&request)
                 plan = try client.dryRun(request)
+                amend(&plan)
             } catch var error as CommandError {
                 error.mayBeApplied = mayBeApplied
                 throw error

@@ -110,7 +110,7 @@ extension EventDocument {
 
     fileprivate var style: Style {
         switch EventType(rawValue: type) {
-        case .gap?: .red
+        case .gap?, .keysFlushed?: .red
         case .healthChanged?: new == "alive" ? .green : .red
         case .primaryChanged?, .leaderChanged?: .yellow
         default: .plain
@@ -132,6 +132,7 @@ extension EventDocument {
         case .nodeAdded?, .nodeRemoved?: "\(new ?? old ?? "") (\(Format.id(id)))"
         case .addressChanged?: "\(Format.id(id)): \(change { $0 })"
         case .leavingChanged?: "\(name(id)): \(new == "true" ? "is leaving" : "stays")"
+        case .keysFlushed?: "\(parts.first ?? "") \(Format.id(id)): \(change { $0 }) keys"
         case .specChanged?: change { "revision \($0)" }
         case .healthChanged?, .hostChanged?: "\(name(id)): \(change { $0 })"
         case .shardChanged?: "\(name(id)): \(change(shard))"

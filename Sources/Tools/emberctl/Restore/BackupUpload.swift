@@ -4,6 +4,7 @@ import HostSystem
 import KeyArchive
 import KeyBackup
 import RDBFormat
+import WireCodec
 
 /// The verified files of a backup, as the one run of bytes that an import takes.
 final class BackupUpload {
@@ -11,9 +12,12 @@ final class BackupUpload {
     /// The backup, for people.
     let summary: String
     let tally: KeyTally
+    /// The keys that an empty cluster would create, and those that have expired.
+    let counts: ArchiveCounts
     /// The slots of the backup that have keys.
     let usedSlots: SlotSet
     let mapping: KeyMapping
+    private let pattern: [UInt8]?
     private let backup: any SavedBackup
     private let files: [(file: BackupManifest.File, byteCount: Int)]
     /// The last piece and what was read beyond it, from this offset of the upload on.
@@ -22,8 +26,10 @@ final class BackupUpload {
     private var input: (next: SavedBackup.Input, end: Int)?
 
     /// Verifies all files, and takes those that have keys of the slots.
-    init(verifying backup: any SavedBackup, slots: SlotSet, by mapping: KeyMapping = .slots) throws
-    {
+    init(
+        verifying backup: any SavedBackup, slots: SlotSet, matching pattern: [UInt8]? = nil,
+        by mapping: KeyMapping = .slots
+    ) throws {
         let manifest = backup.manifest
         let chosen = manifest.files.filter {
             !SlotSet(documents: $0.slots).intersection(slots).isEmpty
@@ -32,8 +38,10 @@ final class BackupUpload {
             throw CommandError("no shard had these slots when the backup was made")
         }
         var keyCount = chosen.reduce(0) { $0 + $1.key_count }
+        let uploaded = SlotSet(documents: chosen.flatMap(\.slots))
+        var counts = ArchiveCounts()
         var used = SlotSet()
-        var converted = MappedFile(by: mapping)
+        var converted = MappedFile(by: mapping, matching: pattern)
         var values = ValueCheck()
         var memory = [UInt64](repeating: 0, count: HashSlot.count)
         var isDamaged = false
@@ -42,12 +50,17 @@ final class BackupUpload {
         var tally = KeyTally(at: now)
         try backup.verify { found in
             if let slot = found.database?.slot, !used.contains(slot) { used.insert(slot) }
-            guard let key = mapping.map(found) else {
-                keyCount -= 1
+            guard let key = converted.map(found) else {
+                if uploaded.contains(found.slot) { keyCount -= 1 }
                 return
             }
-            guard key.expiry == 0 || key.expiry >= now else { return }
             let slot = key.slot
+            guard slots.contains(slot) else { return }
+            guard key.expiry == 0 || key.expiry >= now else {
+                counts.expiredCount += 1
+                return
+            }
+            counts.createdCount += 1
             if !key.hasExpiringFields {
                 tally.count(in: slot, expiry: key.expiry == 0 ? nil : key.expiry)
             }
@@ -58,24 +71,38 @@ final class BackupUpload {
             }
         } copy: { file, piece in
             sizes[file.name, default: 0] += try converted.convert(piece).count
-            if piece.isEmpty { converted = MappedFile(by: mapping) }
+            if converted.isExhausted { throw CommandError("--match takes too long; shorten it") }
+            if piece.isEmpty { converted = MappedFile(by: mapping, matching: pattern) }
         }
         if isDamaged { throw CommandError(ImportedKey.damagedValue) }
         self.tally = tally
+        self.counts = counts
+        self.pattern = pattern
         self.mapping = mapping
         usedSlots = used
         self.backup = backup
         files = chosen.map { ($0, sizes[$0.name] ?? 0) }
         let byteCount = files.reduce(0) { $0 + $1.byteCount }
+        let chosenCount = slots == .all ? keyCount : counts.createdCount + counts.expiredCount
         summary =
             "\(Format.count(chosen.count, "file")) of \(manifest.started_at), with "
-            + "\(Format.count(keyCount, "key")) (\(Format.bytes(byteCount)))"
+            + "\(Format.count(chosenCount, "key")) (\(Format.bytes(byteCount)))"
         let targets = slots.intersection(mapping.targetSlots)
         document = UploadDocument(
-            name: "backup-\(backup.identity)" + (mapping.database.map { "-database-\($0)" } ?? ""),
+            name: Self.name(of: backup, matching: pattern, by: mapping),
             byte_count: byteCount, key_count: keyCount,
             slots: targets == .all ? nil : targets.ranges.map { SlotRangeInput($0) },
             slot_byte_counts: memory)
+    }
+
+    /// Uploads with different bytes need different names. Every role can read the name, so it has
+    /// only a checksum of the pattern.
+    private static func name(
+        of backup: any SavedBackup, matching pattern: [UInt8]?, by mapping: KeyMapping
+    ) -> String {
+        let database = mapping.database.map { "-database-\($0)" } ?? ""
+        let match = pattern.map { "-match-\(crc32c($0))" } ?? ""
+        return "backup-\(backup.identity)\(database)\(match)"
     }
 
     /// The body of the request that sends the piece at this offset. Files can be read only from
@@ -108,7 +135,7 @@ final class BackupUpload {
 
     private func open(_ file: BackupManifest.File) -> SavedBackup.Input {
         let input = backup.open(file)
-        var converted = MappedFile(by: mapping)
+        var converted = MappedFile(by: mapping, matching: pattern)
         return {
             while case let piece = try input(), !piece.isEmpty {
                 let bytes = try converted.convert(piece)

@@ -4,10 +4,11 @@ import EmberCluster
 import HostSystem
 import KeyArchive
 
+extension RestoredPart: ExpressibleByArgument {}
+
 struct Restore: ParsableCommand {
-    /// What a backup has beside its keys.
-    enum Part: String, CaseIterable, ExpressibleByArgument {
-        case users, settings, functions
+    enum Conflict: String, CaseIterable, ExpressibleByArgument {
+        case keep, replace
     }
 
     static let configuration = CommandConfiguration(
@@ -17,11 +18,11 @@ struct Restore: ParsableCommand {
             emberctl restore --backup <id> | --at <time> | --point <name> [<options>]
             """,
         discussion: """
-            With a directory it verifies the files, takes over the users, tokens, settings and \
-            functions of the backup, and then sends the keys. If it is interrupted, run the same \
-            command again. From the archive the nodes read the keys themselves, and take only \
-            what --with names beside them. It never removes or evicts a key of the cluster, but \
-            --merge and '--on-conflict replace' overwrite keys of the same name.
+            It verifies the data, shows its plan, and asks. If the whole of another cluster is \
+            restored into an empty one, the users, tokens, functions and settings come with the \
+            keys. Otherwise the cluster keeps its own. A restore never removes or evicts a key, \
+            but '--on-conflict replace' overwrites keys of the same name. If it is interrupted, \
+            run the same command again.
             """)
 
     @Argument(help: "The directory of a backup.", completion: .directory)
@@ -29,7 +30,7 @@ struct Restore: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Restores only the keys of these slots, as in 0-99,200, and nothing else.",
+            "Restores only the keys of these slots, as in 0-99,200.",
             valueName: "ranges"), transform: SlotSet.parse)
     var slots: SlotSet?
 
@@ -47,19 +48,23 @@ struct Restore: ParsableCommand {
         })
     var database: Database?
 
-    @Flag(
-        help: """
-            Lets the cluster have keys already. Those of the same name are overwritten. \
-            Its users, settings and functions stay as they are.
-            """)
-    var merge = false
+    @Option(
+        help: ArgumentHelp(
+            "Restores only the keys that match this glob, as in SCAN MATCH.", valueName: "pattern"))
+    var match: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Lets the cluster have keys, and says what becomes of those of the same name.",
+            valueName: "rule"))
+    var onConflict: Conflict?
 
     @Option(
         name: .customLong("with"),
         help: ArgumentHelp(
-            "With --merge or from the archive, also takes this over. May be repeated.",
+            "Also restores this, whatever the default is. May be repeated.",
             valueName: "part"))
-    var additions: [Part] = []
+    var additions: [RestoredPart] = []
 
     @Flag(help: "Lets an empty cache evict the keys of the backup that do not fit.")
     var allowEviction = false
@@ -82,18 +87,16 @@ struct Restore: ParsableCommand {
         guard archive.momentCount == (directory == nil ? 1 : 0) else {
             throw ValidationError("Give one of a directory, --backup, --at and --point.")
         }
+        guard match != "" else { throw ValidationError("--match needs a pattern.") }
         guard directory != nil else {
-            let flags = [merge, allowEviction, skipUsers, skipSettings, skipFunctions]
-            guard slots != nil || keys.archiveKeyFile != nil || flags.contains(true) else { return }
+            guard keys.archiveKeyFile != nil else { return }
             throw ValidationError(
-                "This option needs a directory. The archive has --match, --on-conflict and --with.")
+                "--archive-key-file is only for a directory. The nodes read the archive with their "
+                    + "own key file.")
         }
         guard !archive.hasDetails else {
             throw ValidationError(
-                "This option is for the archive. A directory has --slots and --merge.")
-        }
-        guard additions.isEmpty || merge && slots == nil else {
-            throw ValidationError("--with goes only with --merge, and not with --slots.")
+                "--from-cluster, --no-wait and --timeout are not available for a directory.")
         }
         // Settings that stop writes would also stop those of the restore.
         guard change.overrides.isEmpty else {
@@ -102,42 +105,51 @@ struct Restore: ParsableCommand {
         }
     }
 
-    /// A cluster that takes a merge is in use, so it keeps what it has unless the operator asks.
-    private func takes(_ part: Part) -> Bool {
-        let isSkipped = [Part.users: skipUsers, .settings: skipSettings, .functions: skipFunctions]
-        return isSkipped[part] == false && (!merge || additions.contains(part))
+    private var policy: RestorePolicy {
+        var policy = RestorePolicy()
+        policy.pattern = match.map { Array($0.utf8) }
+        policy.slots = slots ?? .all
+        policy.database = database
+        if let onConflict { policy.onConflict = onConflict == .keep ? .keep : .replace }
+        policy.allowsEviction = allowEviction
+        policy.added = additions
+        if skipUsers { policy.skipped.append(.users) }
+        if skipFunctions { policy.skipped.append(.functions) }
+        if skipSettings { policy.skipped.append(.settings) }
+        return policy
     }
 
+    /// Whether the cluster may have keys, and so clients.
+    private var merges: Bool { onConflict != nil }
+
     func run() throws {
-        guard let directory else {
-            return try archive.run(of: database, with: additions, change, options)
-        }
+        guard let directory else { return try archive.run(policy, change, options) }
         let backup = try keys.backup(in: directory)
         let client = try options.client()
         // A wrong address or token shows before the files are read.
-        try client.topology()
+        let isForeign = try client.topology().cluster_id != backup.manifest.cluster_id
         let config: ClusterConfigDocument = try client.get("/v1/cluster/config")
         let mapping = try mapping(from: backup.manifest.keyspaceKind, to: config)
-        let upload = try BackupUpload(verifying: backup, slots: slots ?? .all, by: mapping)
+        let upload = try BackupUpload(
+            verifying: backup, slots: policy.slots, matching: policy.pattern, by: mapping)
         let count = config.values["databases"].flatMap { Int("\($0)") } ?? 1
         if let refusal = mapping.refusal(of: upload.usedSlots, byDatabaseCount: count) {
             throw CommandError(refusal)
         }
-        // The other slots or databases of the cluster may be in use.
-        let isWhole = slots == nil && (database == nil || mapping.target == .slots || merge)
-        if isWhole, !merge, mapping.source != mapping.target, mapping.target == .databases {
-            try requireEmptyDatabases(client)
-        }
-        var order = ImportRequestDocument(upload: upload.document, merge: merge)
+        let parts = policy.parts(by: mapping, isForeign: isForeign, isEmpty: try isEmpty(client))
+        var order = ImportRequestDocument(upload: upload.document, merge: merges)
+        order.upload?.keep_existing = onConflict != .replace
         order.allow_eviction = allowEviction ? true : nil
         var plan = try RestorePlan(order, client: client)
-        if isWhole { try plan.addUsers(of: backup.manifest, areSkipped: !takes(.users)) }
-        if isWhole, takes(.settings) { try plan.addSettings(of: backup.manifest) }
-        if isWhole, takes(.functions) { try plan.addFunctions(of: backup.manifest) }
-        try plan.addKeys(upload)
-        if merge, isWhole {
-            plan.noteKept(Part.allCases.filter { !takes($0) }.map(\.rawValue))
+        if parts.contains(.users) {
+            try plan.addUsers(of: backup.manifest)
+        } else if isForeign, backup.manifest.was_closed {
+            try plan.checkAccess(skipsUsers: skipUsers)
         }
+        if parts.contains(.settings) { try plan.addSettings(of: backup.manifest) }
+        if parts.contains(.functions) { try plan.addFunctions(of: backup.manifest) }
+        try plan.addKeys(upload)
+        plan.noteKept(beside: parts)
         guard try plan.review(change, options.output) else { return }
         let sender = UploadSender(
             upload: upload, start: try plan.apply(reason: change.reason), client: client)
@@ -148,35 +160,23 @@ struct Restore: ParsableCommand {
         try report(operation)
     }
 
-    /// A sharded backup fills database 0 only, but its users replace those of all databases.
-    private func requireEmptyDatabases(_ client: APIClient) throws {
-        let databases = try client.list("/v1/databases", \DatabaseListDocument.databases)
-        guard let used = databases.first(where: { $0.database > 0 && $0.key_count > 0 }) else {
-            return
-        }
-        throw CommandError(
-            "database \(used.database) has keys, and a whole restore replaces the users, settings "
-                + "and functions of all databases",
-            hint: "add '--database 0' to restore only the keys")
+    /// Without `--on-conflict`, the node refuses the restore if a silent primary has keys.
+    private func isEmpty(_ client: APIClient) throws -> Bool {
+        let counts: SlotWeightsDocument = try client.get(
+            "/v1/slots/weights", query: ["measure": "keys"])
+        return counts.weights.allSatisfy { $0 == 0 } && (counts.unreported_slots.isEmpty || !merges)
     }
 
     private func mapping(
         from source: KeyspaceKind, to config: ClusterConfigDocument
     ) throws -> KeyMapping {
         let hasDatabases = config.values["keyspace"].map { "\($0)" } == "databases"
-        let mapping = KeyMapping(
-            from: source, to: hasDatabases ? .databases : .slots, database: database)
-        guard !mapping.lacks(database) else {
-            throw CommandError(
-                "the backup and the cluster have the keyspace slots, with database 0 only",
-                hint: "leave --database out", status: .usage)
+        do throws(ClusterError) {
+            return try policy.mapping(from: source, to: hasDatabases ? .databases : .slots)
+        } catch {
+            guard case .invalidArgument(let pointer, let message) = error else { throw error }
+            throw CommandError("--\(pointer.dropFirst()): \(message)", status: .usage)
         }
-        guard slots == nil || mapping == .slots else {
-            throw CommandError(
-                "--slots needs a backup and a cluster of the keyspace slots",
-                hint: "--database restores one database", status: .usage)
-        }
-        return mapping
     }
 
     /// Compares the number of keys in each slot with the backup's. An open slot has keys on two
@@ -200,14 +200,14 @@ struct Restore: ParsableCommand {
         let settings: ClusterConfigDocument? = try? client.get("/v1/cluster/config")
         let evicts = (settings?.parameters?["maxmemory-policy"] ?? "noeviction") != "noeviction"
         // A cluster that takes a merge has clients, which may delete keys. A cache evicts some.
-        guard !merge, !evicts, !allowEviction else {
-            let cause = merge ? "" : "; they did not fit below maxmemory, and were evicted"
+        guard !merges, !evicts, !allowEviction else {
+            let cause = merges ? "" : "; they did not fit below maxmemory, and were evicted"
             return Terminal.note("\("warning:", .yellow) \(message)\(cause)")
         }
         throw CommandError(
             message,
             hint: "a client has deleted them, or a node has evicted them at its --max-memory; "
-                + "remove the cause, and run the command again with --merge")
+                + "remove the cause, and run the command again with --on-conflict keep")
     }
 
     private func report(_ operation: OperationDocument) throws {
@@ -216,6 +216,7 @@ struct Restore: ParsableCommand {
         let time = Format.duration(from: operation.created_at, to: operation.ended_at)
         let result =
             Format.count(keys?.keys_copied ?? 0, "key")
+            + (onConflict == .keep ? " created or kept" : "")
             + (expired > 0 ? "; \(Format.count(expired)) more had expired" : "")
         let hasSucceeded = operation.state == OperationState.succeeded.rawValue
         try options.output.print(operation) {

@@ -28,15 +28,15 @@ struct RestorePlan {
         start = try APIRequest("POST", "/v1/imports", json: order)
     }
 
-    mutating func addUsers(of manifest: BackupManifest, areSkipped: Bool) throws {
-        guard !areSkipped else {
-            let user: UserDocument = try client.get("/v1/users/default")
-            if manifest.was_closed, user.is_enabled, !user.needs_password {
-                warnings.append(
-                    "the backup is of a closed cluster, and this one stays open to anybody")
-            }
-            return
-        }
+    /// For the keys of a closed cluster that come without its users.
+    mutating func checkAccess(skipsUsers: Bool) throws {
+        let user: UserDocument = try client.get("/v1/users/default")
+        guard user.is_enabled, !user.needs_password else { return }
+        guard skipsUsers else { throw CommandError(RestorePolicy.leftOpenRefusal) }
+        warnings.append(RestorePolicy.leftOpenWarning)
+    }
+
+    mutating func addUsers(of manifest: BackupManifest) throws {
         let users = UserRestoreRequestDocument(
             snapshot: manifest.snapshot, was_closed: manifest.was_closed)
         try add(
@@ -84,7 +84,7 @@ struct RestorePlan {
             ? own.blockers : try planKeys(under: nil).blockers
         for (index, blocker) in own.blockers.enumerated() {
             if blocker.code == BlockerCode.holdsKeys.rawValue {
-                own.blockers[index].override = "merge"
+                own.blockers[index].override = nil
             } else if !others.contains(where: { $0.code == blocker.code }) {
                 own.blockers[index].override = "skip_settings"
             }
@@ -92,6 +92,9 @@ struct RestorePlan {
         lines.append("load \(upload.summary)")
         let mapping = upload.mapping
         warnings += mapping.warnings(about: upload.usedSlots)
+        if let warning = RestorePolicy.noWritesWarning(for: upload.counts) {
+            warnings.append(warning)
+        }
         if let database = mapping.database {
             lines.append("  \(mapping.source == .slots ? "into" : "of") database \(database)")
         }
@@ -108,10 +111,15 @@ struct RestorePlan {
         append(own)
     }
 
-    /// Says which parts of the backup a merge leaves out.
-    mutating func noteKept(_ parts: [String]) {
-        guard !parts.isEmpty else { return }
-        lines.append("keep the cluster's own \(parts.joined(separator: ", ")); see --with")
+    mutating func noteKept(beside parts: [RestoredPart]) {
+        lines += Self.keptLines(beside: parts.map(\.rawValue))
+    }
+
+    /// Says which parts of the backup a restore leaves out.
+    static func keptLines(beside taken: [String]) -> [StyledText] {
+        let kept = RestoredPart.allCases.map(\.rawValue).filter { !taken.contains($0) }
+        guard !kept.isEmpty else { return [] }
+        return ["keep the cluster's own \(kept.joined(separator: ", ")); see --with"]
     }
 
     private func planKeys(under settings: ClusterConfigChangeDocument?) throws -> PlanDocument {

@@ -5,7 +5,30 @@ import JSONCoding
 
 struct ProblemsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "problems", abstract: "Lists what is wrong, and what to do about it.")
+        commandName: "problems", abstract: "Lists what is wrong, and what to do about it.",
+        subcommands: [ListProblems.self, DismissProblem.self], defaultSubcommand: ListProblems.self)
+}
+
+struct DismissProblem: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "dismiss", abstract: "Ends a finding about a loss of keys that you accept.")
+
+    @Argument(help: "Its id, as 'emberctl problems' shows it.") var id: String
+    @OptionGroup var change: ChangeOptions
+    @OptionGroup var options: GlobalOptions
+
+    func run() throws {
+        let path = "/v1/cluster/problems/\(APIRequest.escape(id))"
+        try Change(inArchive: APIRequest("DELETE", path), "dismiss the finding \(id)")
+            .remove(
+                ["id": id], saying: "Dismissed the finding.", with: options.client(), change,
+                output: options.output)
+    }
+}
+
+struct ListProblems: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "list", abstract: "Lists the findings, the worst first.")
 
     @Option(
         help: ArgumentHelp("Only those that are critical, warning or info.", valueName: "level"),
@@ -42,7 +65,7 @@ enum Remedy {
         "GET nodes": "node list", "GET cluster/spec": "spec show", "GET cluster/plan": "spec plan",
         "POST cluster/plan": "spec apply", "GET cluster/feature_level": "upgrade status",
         "DELETE cluster/pauses/failover": "pause end",
-        "DELETE cluster/pauses/autopilot": "pause end autopilot",
+        "DELETE cluster/pauses/autopilot": "pause end autopilot", "GET backups": "backup list",
     ]
 
     /// The `emberctl` command that does the same, or else the line as it is.
@@ -95,6 +118,15 @@ enum Remedy {
             }
         case ("GET", "operations", ""):
             return "operation show \(id)"
+        case ("DELETE", "cluster", let finding) where id == "problems":
+            return "problems dismiss \(finding)"
+        case ("POST", "restores", ""):
+            guard let restore = read(KeyRestoreRequestDocument.self), let time = restore.at else {
+                return nil
+            }
+            let conflicts = restore.on_conflict.map { " --on-conflict \($0)" } ?? ""
+            return "restore --at \(time)\(conflicts)"
+                + (restore.database.map { " --database \($0)" } ?? "")
         case ("GET", "raft", ""):
             return "raft status"
         case ("GET", "shards", "replication"):

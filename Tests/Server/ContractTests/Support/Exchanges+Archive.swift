@@ -16,6 +16,7 @@ extension Exchanges {
         let changes: [(String, Int, Request)] = [
             ("startBackup", 202, .post("/v1/backups", "{}")),
             ("verifyBackup", 202, .post(backup + "/verify", "")),
+            ("verifyMoment", 202, .post("/v1/archive/verify", #"{"at":"latest"}"#)),
             ("startRestore", 202, .post("/v1/restores", keys)),
             ("removeBackup", 204, .delete(backup)),
             ("putBackupSchedule", 201, .put(schedules + "/hourly", cron)),
@@ -52,7 +53,7 @@ extension Exchanges {
             }
         }
         return (changes + others).map { Exchange($0, $1, $2, setUp: fillArchive) } + refused
-            + readsOfJob("Restore", "/v1/restores", runRestore)
+            + readsOfJob("Restore", "/v1/restores", runRestore) + dismissals
     }()
 
     @Sendable static func fillArchive(_ cluster: StubCluster) {

@@ -66,12 +66,13 @@ struct Provocation {
             return (replica, false)
         case .specBlocked: cluster.apply(.automate(.specify(ClusterSpec(replicasPerShard: 1))))
         case .stepsAdvised: adviseRelease()
-        case .uploadUnfinished: return (cancelUpload(), false)
-        case .archiveDiverged, .archiveUnavailable, .archiveBehind, .backupFailed, .backupOverdue:
+        case .restoreUnfinished: return (cancelUpload(), false)
+        case .archiveDiverged, .archiveUnavailable, .archiveBehind, .archiveDamaged,
+            .archiveMaintenanceFailed, .backupFailed, .backupOverdue:
             return (troubleArchive(code) ?? whole, code == .archiveDiverged)
-        case .openSlot:
-            openSlot()
-            return ("slot:7", false)
+        case .keysFlushed: return (Exchanges.flushKeys(cluster), true)
+        case .slotsEmptied: return (Exchanges.emptySlots(cluster), true)
+        case .openSlot: return (openSlot(), false)
         case .failoverDisabled, .failoverPaused:
             stopFailovers()
             return (whole, true)
@@ -136,6 +137,13 @@ struct Provocation {
         case .archiveDiverged, .archiveUnavailable:
             let trouble = ArchiveTrouble(code == .archiveDiverged ? .diverged : .unavailable, "why")
             cluster.apply(.archive(.report(trouble)))
+        case .archiveDamaged, .archiveMaintenanceFailed:
+            cluster.archive.follow { $0.isStuck = true }
+            var summary = state.archive.summary
+            summary.manifest += 1
+            summary.damage = code == .archiveDamaged ? "an object is missing" : nil
+            summary.maintenanceError = code == .archiveDamaged ? nil : "it cannot delete"
+            cluster.apply(.archive(.record(summary, through: 0, by: summary.writer)))
         case .backupFailed:
             Exchanges.start(.archive(ArchiveOrder(.backup(BackupOrder()))), cluster)
             cluster.apply(.endJob(Exchanges.job, .failed(.notReady("it is full")), at: now))
@@ -206,13 +214,15 @@ struct Provocation {
         return "operation:\(Exchanges.job)"
     }
 
-    private func openSlot() {
+    /// - Returns: The subject of the slot.
+    private func openSlot() -> String {
         let move = SlotMove(SlotSet([StubCluster.range(7, 7)]), from: shards[0], to: shards[1])
         cluster.apply(
             .openSlot(
                 Job(
                     id: Exchanges.job, kind: .migration(MigrationPlan([move])),
                     createdAt: StubCluster.created - 3_600_000, createdBy: "resp:test")))
+        return "slot:7"
     }
 
     /// Only a cluster of one joins another.

@@ -238,8 +238,10 @@ final class StubArchive: Sendable {
 
         func remove(_ names: [String]) throws(ArchiveError) { try archive.memory.remove(names) }
 
-        func list(_ folder: String, after last: String?) async throws(ArchiveError) -> [String] {
-            try await archive.flushed().list(folder, after: last)
+        func objects(
+            in folder: String, after last: String?
+        ) async throws(ArchiveError) -> [StoredObject] {
+            try await archive.flushed().objects(in: folder, after: last)
         }
 
         func folders() async throws(ArchiveError) -> [String] {
@@ -260,7 +262,7 @@ private struct IdleStream: PrimaryStream {
     func markPoint(_ token: UInt64) -> StreamCut? { nil }
 
     func write(
-        _ keys: [ImportedKey], replacing: Bool, in history: History
+        _ keys: [ImportedKey], by rules: WriteRules, in history: History
     ) throws(ArchiveError) -> WrittenKeys {
         throw .interrupted("it has no slots")
     }

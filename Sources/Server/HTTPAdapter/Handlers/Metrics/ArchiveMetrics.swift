@@ -7,17 +7,24 @@ import EmberCluster
 
 /// The metrics of the archive, as the log shows it. Each node has the same ones.
 enum ArchiveMetrics {
-    static func write(_ view: ClusterView, to page: inout MetricsText) {
+    static func write(_ view: ClusterView, at now: Int64, to page: inout MetricsText) {
         let archive = view.state.archive
         let summary = view.state.archive.summary
         page.stateSet(
             "ember_archive_state", "The state of the archive; off without a location.",
-            label: "state", archive.name)
+            label: "state", view.state.archiveStateName(at: now))
         guard archive.isOn else { return }
         page.gauge("ember_backups", "Backups in the archive.", summary.backupCount)
         page.gauge(
             "ember_archive_bytes", "Size of all backups and archived writes in the location.",
             summary.byteCount)
+        page.gauge(
+            "ember_archive_damaged", "1 while a missing or unreadable object is reported.",
+            summary.damage == nil ? 0 : 1)
+        page.gauge(
+            "ember_archive_maintenance_failing",
+            "1 while objects of the archive cannot be checked, merged or deleted.",
+            summary.maintenanceError == nil ? 0 : 1)
         if let time = summary.lastBackupAt {
             page.gauge(
                 "ember_backup_last_success_timestamp_seconds",
@@ -28,6 +35,12 @@ enum ArchiveMetrics {
             page.gauge(
                 "ember_backup_due_timestamp_seconds",
                 "When the next scheduled backup is due; in the past while it does not go on.",
+                Double(time) / 1e3)
+        }
+        if let time = archive.unresolvedFlushes.map(\.time).max() {
+            page.gauge(
+                "ember_unresolved_flush_timestamp_seconds",
+                "The latest FLUSHALL or FLUSHDB that was neither undone nor dismissed, if any.",
                 Double(time) / 1e3)
         }
         guard let window = summary.window, view.state.archivesStreams else { return }

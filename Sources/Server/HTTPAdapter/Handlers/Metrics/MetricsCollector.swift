@@ -46,7 +46,7 @@ final class MetricsCollector: Sendable {
         ClusterMetrics.writeCluster(view, to: &page)
         failovers.write(view, at: now, to: &page)
         SpecMetrics.write(plan, in: view, to: &page)
-        ArchiveMetrics.write(view, to: &page)
+        ArchiveMetrics.write(view, at: now, to: &page)
         operations.write(view.state, to: &page)
         return page
     }

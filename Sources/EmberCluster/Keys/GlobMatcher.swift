@@ -1,5 +1,3 @@
-package import RESPCodec
-
 /// Matches the patterns of one request, as Redis does for `KEYS` and `SCAN MATCH`: `*`, `?`,
 /// `[abc]`, `[a-z]`, `[^a]`, and `\` before a character that stands for itself. Bytes, not
 /// characters.
@@ -26,11 +24,6 @@ package struct GlobMatcher {
 
     /// Whether the matcher has given up. Its answers mean nothing then.
     package var isExhausted: Bool { steps < 0 }
-
-    /// Writes the error for a request whose matcher is exhausted.
-    package static func refuse(into reply: inout ReplyWriter) {
-        reply.error("ERR the pattern takes too long to match; use a shorter one")
-    }
 
     /// Whether the whole text matches. False also when the matcher gives up; see ``isExhausted``.
     package mutating func matches(

@@ -1,0 +1,64 @@
+import KeyArchive
+
+/// A reader's view of a store. It tells a refused object from an outage.
+///
+/// A location may refuse some objects for good while it serves the others: after a lifecycle rule
+/// has moved them to cold storage, a KMS key was disabled, or a file's permissions have changed. No
+/// restore can read them, so that is damage.
+struct RefusalDetector: ObjectStore {
+    /// An object counts as refused if so many reads in a row fail, while those of a manifest
+    /// between them succeed. A location that fails at random hardly ever does that.
+    private static let attemptCount = 10
+
+    let store: any ObjectStore
+    let names: ArchiveNames
+
+    func read(_ name: String, from offset: Int, count: Int) async throws(ArchiveError) -> [UInt8] {
+        var failureCount = 0
+        while true {
+            do { return try await store.read(name, from: offset, count: count) } catch {
+                guard case .unavailable(let reason) = error, await servesManifests else {
+                    throw error
+                }
+                failureCount += 1
+                if failureCount == Self.attemptCount {
+                    throw .damaged(name, "is refused: \(reason)")
+                }
+            }
+        }
+    }
+
+    private var servesManifests: Bool {
+        get async {
+            guard let name = try? await store.list(names.manifests, after: nil).last else {
+                return false
+            }
+            return (try? await store.read(name, from: 0, count: 1)) != nil
+        }
+    }
+
+    func objects(in folder: String, after last: String?) async throws(ArchiveError)
+        -> [StoredObject]
+    {
+        try await store.objects(in: folder, after: last)
+    }
+
+    func folders() async throws(ArchiveError) -> [String] { try await store.folders() }
+
+    // MARK: A reader changes nothing
+
+    private static let readOnly = ArchiveError.refused("this view of the location only reads")
+
+    func create(_ name: String, _ bytes: [UInt8]) throws(ArchiveError) { throw Self.readOnly }
+    func beginUpload(_ name: String) throws(ArchiveError) -> any ObjectUpload {
+        throw Self.readOnly
+    }
+    func remove(_ names: [String]) throws(ArchiveError) { throw Self.readOnly }
+}
+
+extension ArchiveLocation {
+    /// This location for reading only, with refused objects reported as damaged.
+    func detectingRefusals(in names: ArchiveNames) -> ArchiveLocation {
+        ArchiveLocation(RefusalDetector(store: store, names: names), codec: codec, sizes: sizes)
+    }
+}

@@ -1,0 +1,123 @@
+// The defaults and warnings of a restore (DESIGN D33). A node applies them to a restore from the
+// archive, and emberctl to one from a directory.
+
+package import EmberCluster
+
+/// Something that a backup has beside its keys.
+package enum RestoredPart: String, Sendable, CaseIterable {
+    case users, functions, settings
+}
+
+/// The options of a restore, wherever its data comes from.
+package struct RestorePolicy: Sendable {
+    /// A glob, as in `SCAN MATCH`; nil for all keys.
+    package var pattern: [UInt8]?
+    package var slots = SlotSet.all
+    /// As ``KeyMapping`` takes it.
+    package var database: Database?
+    package var onConflict = RestoreOrder.Conflict.refuse
+    /// See ``RestoreOrder/allowsEviction``.
+    package var allowsEviction = false
+    /// These are restored, whatever the default is.
+    package var added: [RestoredPart] = []
+    /// These are left out, whatever the default is.
+    package var skipped: [RestoredPart] = []
+
+    package static let leftOpenWarning =
+        "the old cluster required credentials, and this one stays open to anybody; to protect the "
+        + "keys, restore the users too (emberctl: --with users)"
+
+    /// For a request that has not decided about the users, and so may not know of that risk.
+    package static let leftOpenRefusal =
+        "the old cluster required credentials, and this one would stay open to anybody; restore "
+        + "the users too, or skip them explicitly (emberctl: --with users, or --skip-users)"
+
+    package init() {}
+
+    /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` for an option that contradicts
+    ///   the keyspaces or another option.
+    package func mapping(
+        from source: KeyspaceKind, to target: KeyspaceKind
+    ) throws(ClusterError) -> KeyMapping {
+        let mapping = KeyMapping(from: source, to: target, database: database)
+        guard !mapping.lacks(database) else {
+            throw .invalidArgument(
+                pointer: "/database",
+                message: "must be 0, because the backup and the cluster have the keyspace slots")
+        }
+        guard slots == .all || mapping == .slots else {
+            throw .invalidArgument(
+                pointer: "/slots",
+                message: "needs a backup and a cluster of the keyspace slots; choose a database")
+        }
+        if let part = added.first(where: skipped.contains) {
+            throw .invalidArgument(
+                pointer: "/with", message: "names \(part), which are skipped too")
+        }
+        return mapping
+    }
+
+    /// The parts that the restore brings. By default these are all if a whole backup fills a new,
+    /// empty cluster, and none otherwise.
+    ///
+    /// Being empty is not enough. A live cluster is empty right after a `FLUSHALL`, but it still
+    /// has its users. Restoring its own backup must not bring back a user or a password that was
+    /// revoked since. Nor must a restore with a rule for conflicts, which is meant for a cluster in
+    /// use: its result would depend on whether a client has written since the flush.
+    ///
+    /// - Parameters:
+    ///   - isForeign: Whether another cluster has made the backup.
+    ///   - isEmpty: Whether the cluster has no keys, in any slot or database.
+    package func parts(by mapping: KeyMapping, isForeign: Bool, isEmpty: Bool) -> [RestoredPart] {
+        let isOneOfManyDatabases = database != nil && mapping.target == .databases
+        let isWhole = pattern == nil && slots == .all && !isOneOfManyDatabases
+        let takesAll = isWhole && isForeign && isEmpty && onConflict == .refuse
+        return RestoredPart.allCases.filter {
+            added.contains($0) || takesAll && !skipped.contains($0)
+        }
+    }
+
+    /// The warning for a restore with these complete counts; nil if it writes keys.
+    package static func noWritesWarning(for counts: ArchiveCounts) -> String? {
+        guard counts.createdCount + counts.replacedCount == 0 else { return nil }
+        let cause =
+            if counts.keptCount > 0 {
+                "the cluster has them all; if keys are missing, choose an earlier moment"
+            } else if counts.expiredCount > 0 {
+                "all of them have expired"
+            } else {
+                "it finds none; check the moment, any filter, and the source cluster (emberctl: "
+                    + "--from-cluster)"
+            }
+        return "this restore writes no keys, because \(cause)"
+    }
+}
+
+extension RestoreOrder {
+    /// Whether a cache may evict keys to make room. That needs a cluster that was empty, so that
+    /// only keys of the restore are lost.
+    ///
+    /// A cache is always at its limit, and its keys never take exactly the same memory again. If
+    /// nothing could be evicted, the restore of a full cache would stall before its last keys.
+    package func mayEvict(by mapping: KeyMapping) -> Bool {
+        onConflict == .refuse && slots == .all && mapping.targetSlots == .all
+    }
+
+    /// What it brings beside the keys.
+    package var parts: [RestoredPart] {
+        get {
+            RestoredPart.allCases.filter {
+                switch $0 {
+                case .users: takesUsers
+                case .functions: takesFunctions
+                case .settings: takesSettings
+                }
+            }
+        }
+        set {
+            takesUsers = newValue.contains(.users)
+            takesFunctions = newValue.contains(.functions)
+            takesSettings = newValue.contains(.settings)
+        }
+    }
+}

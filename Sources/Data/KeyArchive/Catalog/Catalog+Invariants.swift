@@ -1,0 +1,54 @@
+// What must hold in every manifest. The catalog decides what is deleted from the only copy of the
+// cluster's history, so these rules are checked in release builds too. A violation does not stop
+// the node: it goes on archiving, deletes nothing, and raises a finding (DESIGN D33).
+
+import EmberCluster
+
+extension Catalog {
+    /// Begins the ``maintenanceError`` of a ``violation``.
+    package static let inconsistency = "nothing is deleted, because the catalog is inconsistent"
+
+    /// A clause that names the first invariant that does not hold; nil if all do.
+    package var violation: String? {
+        violationOfWindow ?? violationOfBackups ?? streams.lazy.compactMap(\.violation).first
+    }
+
+    private var violationOfWindow: String? {
+        if isSpanOpen, spans.last?.epoch != epoch { return "the window grows across a gap" }
+        for span in recordedWindow where base(at: span.start, in: span.epoch) == nil {
+            return "the window from \(span.start) has no backup"
+        }
+        let owned = tenures.reduce(SlotSet()) { $0.union($1.tenure.slots) }
+        if !recordedWindow.isEmpty, owned != .all { return "some slots have no recorded owner" }
+        return nil
+    }
+
+    private var violationOfBackups: String? {
+        if Set(backups.map(\.id)).count < backups.count { return "a backup is listed twice" }
+        for backup in backups where (backup.base?.anchor ?? .max) < prunedManifest {
+            return "segments were dropped that backup \(backup.id) needs"
+        }
+        for backup in running where backup.anchor < prunedManifest {
+            return "segments were dropped that the running backup \(backup.id) needs"
+        }
+        return nil
+    }
+}
+
+extension ShardStream {
+    fileprivate var violation: String? {
+        if isOpen, runs.isEmpty { return "shard \(id.short) is open, and has no segments" }
+        for (earlier, later) in zip(runs, runs.dropFirst()) {
+            if later.manifest < earlier.manifest {
+                return "the segments of shard \(id.short) are out of order"
+            }
+            let follows =
+                later.run.id == earlier.run.id && later.start == earlier.run.end
+                && later.firstSegment == earlier.run.segmentCount
+            if later.firstSegment > 0, !follows {
+                return "segments of shard \(id.short) are missing before offset \(later.start)"
+            }
+        }
+        return nil
+    }
+}

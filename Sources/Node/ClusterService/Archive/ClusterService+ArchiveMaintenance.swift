@@ -1,0 +1,241 @@
+// The leader's work on the location, beside the loop that writes the manifests (DESIGN D33): it
+// deletes garbage, merges segments, and checks that the listed objects can be read. Each has a task
+// of its own, because each can take minutes.
+
+import ArchiveReplay
+import ClusterEngine
+import EmberCluster
+import KeyArchive
+import RDBFormat
+import Synchronization
+
+extension ClusterService {
+    /// The scrubber reads at most so many bytes a second of objects that are not in doubt.
+    private static let scrubByteRate = 32 << 20
+    /// After an outage, the scrubber waits so many intervals for the backlog to be listed.
+    private static let scrubDelay = 15
+
+    func maintainArchive() async {
+        guard let archive else { return }
+        async let sweeps: Void = sweep(archive)
+        async let merges: Void = asWriter(of: archive) { await mergeSegments(in: archive, as: $0) }
+        await asWriter(of: archive) { await scrub(archive, as: $0) }
+        _ = await (sweeps, merges)
+    }
+
+    /// Tells the leader's scrubber if the error names an object of this cluster. Should the message
+    /// get lost, the scrubber finds the damage in its own time.
+    func reportDamage(_ error: ArchiveError) async {
+        let view = view
+        guard let name = error.damagedObject, let leader = view.leader?.id,
+            name.hasPrefix(ArchiveNames(of: view.state.id).folder)
+        else { return }
+        _ = await survey(.archive(.suspect(name)), of: [leader], in: view)
+    }
+
+    /// Calls `work` each time that this node has become the writer of the manifests.
+    private func asWriter(of archive: NodeArchive, _ work: (UInt64) async -> Void) async {
+        while isRunning {
+            await control.sleep(for: archive.settings.interval)
+            if let writer = archive.state.withLock({ $0.maintenance.writer }) { await work(writer) }
+        }
+    }
+
+    /// The last manifest, without what the log has removed since; nil if it is not this writer's
+    /// business.
+    private func catalog(in archive: NodeArchive, maintainedBy writer: UInt64) -> Catalog? {
+        let view = view
+        let log = view.state.archive
+        guard isRunning, view.isLeading, log.writers.last == writer, !log.adoptsLocation,
+            log.trouble?.kind != .diverged, let catalog = archive.state.withLock({ $0.catalog }),
+            catalog.cluster == view.state.id, catalog.number >= log.summary.manifest
+        else { return nil }
+        return catalog.applyingRemovals(of: view.state)
+    }
+
+    private func isPresentWriter(of archive: NodeArchive) -> Bool {
+        guard let writer = archive.state.withLock({ $0.maintenance.writer }) else { return false }
+        return catalog(in: archive, maintainedBy: writer) != nil
+    }
+
+    /// This node's answer to ``ArchiveQuestion/damage``.
+    func reportUnrecordedDamage(in archive: NodeArchive) -> ArchiveAnswer {
+        let maintenance = archive.state.withLock { $0.maintenance }
+        guard let writer = maintenance.writer,
+            let recorded = catalog(in: archive, maintainedBy: writer)
+        else { return .done }
+        var checked = recorded
+        checked.apply(maintenance.report)
+        return checked == recorded ? .done : .catalog(checked)
+    }
+
+    /// The leader's catalog, if its scrubber has verdicts that no manifest has yet.
+    func catalogWithUnrecordedDamage() async -> Catalog? {
+        let view = view
+        guard let leader = view.leader?.id else { return nil }
+        let answers = await survey(.archive(.damage), of: [leader], in: view)
+        guard case .archive(.catalog(let catalog))? = answers[leader] else { return nil }
+        return catalog
+    }
+
+    private func isWriter(_ writer: UInt64) -> Bool {
+        isRunning && view.state.archive.writers.last == writer
+    }
+
+    /// Runs a chore, unless it has failed a short while ago, and notes how it has ended.
+    ///
+    /// - Parameter work: Returns the errors of the objects that it could not read.
+    /// - Returns: Whether it has run to its end.
+    @discardableResult
+    private func attempt(
+        _ chore: ArchiveMaintenance.Chore, in archive: NodeArchive,
+        _ work: () async throws(ArchiveError) -> [ArchiveError]
+    ) async -> Bool {
+        let start = now()
+        guard archive.state.withLock({ $0.maintenance.isDue(chore, at: start) }) else {
+            return false
+        }
+        do throws(ArchiveError) {
+            let unreadable = try await work().compactMap(\.damagedObject)
+            archive.state.withLock { state in
+                state.maintenance.noteSuccess(of: chore)
+                for name in unreadable { state.maintenance.suspect(name) }
+            }
+            return true
+        } catch {
+            let retryAt = deadline(archive.settings.baseBackoff)
+            archive.state.withLock { $0.maintenance.note(error, of: chore, retryAt: retryAt) }
+            return false
+        }
+    }
+
+    // MARK: Deleting and merging
+
+    /// Removes the objects that no manifest lists any more.
+    ///
+    /// Only the present writer may do that. A reset lists deleted backups again if their objects
+    /// are still there, and a former leader's catalog would call those garbage.
+    private func sweep(_ archive: NodeArchive) async {
+        while isRunning {
+            await control.sleep(for: archive.settings.interval)
+            guard archive.mayDelete, isPresentWriter(of: archive),
+                let folder = archive.state.withLock({ $0.sweep.take() })
+            else {
+                continue
+            }
+            let isDone = await attempt(.sweeping, in: archive) { () throws(ArchiveError) in
+                try await sweep(folder, in: archive)
+                return []
+            }
+            if !isDone { archive.state.withLock { $0.requestSweep(of: folder) } }
+        }
+    }
+
+    private func sweep(_ folder: String, in archive: NodeArchive) async throws(ArchiveError) {
+        var cursor: String?
+        while isRunning,
+            case let page = try await archive.location.store.list(folder, after: cursor),
+            !page.isEmpty, var catalog = archive.state.withLock({ $0.catalog })
+        {
+            // A full location takes no manifest until something has been deleted.
+            let state = view.state
+            if state.archive.isUnavailable { catalog = catalog.applyingRemovals(of: state) }
+            guard catalog.violation == nil else { return }
+            let garbage = page.filter(catalog.isGarbage)
+            cursor = page.last
+            guard !garbage.isEmpty else { continue }
+            // If somebody has put an older copy of the archive in its place, all of that copy would
+            // look like garbage.
+            guard try await archive.location.has(catalog) else { return }
+            guard isPresentWriter(of: archive) else {
+                return archive.state.withLock { $0.requestSweep(of: folder) }
+            }
+            try await archive.location.store.remove(garbage)
+        }
+    }
+
+    private func mergeSegments(in archive: NodeArchive, as writer: UInt64) async {
+        let merger = SegmentMerger(at: archive.location, ArchiveNames(of: view.state.id))
+        while isWriter(writer) {
+            if let catalog = catalog(in: archive, maintainedBy: writer), archive.mayDelete {
+                await attempt(.merging, in: archive) { () throws(ArchiveError) in
+                    try await merger.merge(in: catalog)
+                }
+                await attempt(.removingMerged, in: archive, merger.removeReplaced)
+            }
+            await control.sleep(for: archive.settings.interval)
+        }
+    }
+
+    // MARK: Scrubbing
+
+    private func scrub(_ archive: NodeArchive, as writer: UInt64) async {
+        let settings = archive.settings
+        let scrubber = Scrubber(at: archive.location, ArchiveNames(of: view.state.id))
+        scrubber.onChange = { report in
+            archive.state.withLock {
+                if $0.maintenance.writer == writer { $0.maintenance.report = report }
+            }
+        }
+        let delay = settings.interval * Self.scrubDelay
+        // The former leader may have stopped within an outage.
+        var dueAt = deadline(min(delay, settings.scrubInterval))
+        var sampledUntil = wallMilliseconds() - settings.scrubInterval.wholeMilliseconds
+        while isWriter(writer) {
+            var pause = settings.interval
+            let (suspects, hasRecovered) = archive.state.withLock { [time = now()] in
+                ($0.maintenance.suspects, $0.maintenance.takeRecovery(after: delay, at: time))
+            }
+            if hasRecovered || !suspects.isEmpty { dueAt = now() }
+            if dueAt <= now(), let catalog = catalog(in: archive, maintainedBy: writer) {
+                // No further objects are chosen while the reads are behind.
+                let end = scrubber.hasSamples ? sampledUntil : wallMilliseconds()
+                let times = min(sampledUntil, end)..<end
+                await attempt(.scrubbing, in: archive) { () throws(ArchiveError) in
+                    let start = now()
+                    try await scrubber.check(catalog, suspecting: suspects) {
+                        settings.isRead($0, within: times)
+                    }
+                    archive.state.withLock {
+                        $0.maintenance.suspects.removeAll(where: suspects.contains)
+                    }
+                    dueAt = start.advanced(
+                        by: settings.scrubPeriod(after: start.duration(to: now())))
+                    sampledUntil = end
+                    return []
+                }
+            } else if scrubber.hasSamples {
+                await attempt(.reading, in: archive) { () throws(ArchiveError) in
+                    let (byteCount, error) = try await scrubber.readNext()
+                    let share = Duration.seconds(byteCount) / Self.scrubByteRate
+                    pause = max(share, settings.interval / 50)
+                    return error.map { [$0] } ?? []
+                }
+            }
+            await control.sleep(for: pause)
+        }
+    }
+}
+
+extension NodeArchive {
+    fileprivate var mayDelete: Bool { state.withLock { $0.maintenance.violation == nil } }
+}
+
+extension ArchiveSettings {
+    /// From the start of a check that took so long to the start of the next one.
+    fileprivate func scrubPeriod(after duration: Duration) -> Duration {
+        min(max(scrubIntervalMin, duration * 20), scrubInterval)
+    }
+
+    /// Whether the scrubber reads the object within these Unix milliseconds.
+    ///
+    /// An object's name gives it a fixed moment in each ``readInterval``. That spreads the reads
+    /// evenly, and a new leader needs no record of what the last one has read.
+    fileprivate func isRead(_ name: String, within times: Range<Int64>) -> Bool {
+        let period = readInterval.wholeMilliseconds
+        let hash = Array(name.utf8).withUnsafeBytes { CRC64(of: $0).value }
+        let moment = Int64(hash % UInt64(period))
+        let wait = ((moment - times.lowerBound) % period + period) % period
+        return wait < times.upperBound - times.lowerBound
+    }
+}

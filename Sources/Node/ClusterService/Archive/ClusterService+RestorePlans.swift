@@ -1,0 +1,341 @@
+// The plan of a restore from the archive: what it would change, what stands in its way, and why it
+// may not bring the keys that its client expects (DESIGN D33).
+
+import ClusterEngine
+import EmberCluster
+import KeyArchive
+import RDBFormat
+
+extension ClusterService {
+    private typealias ShardCounts = (shard: ShardID, slots: SlotSet, counts: ArchiveCounts)
+
+    /// Adds the steps, blockers and warnings of a restore, and in a dry run its counts.
+    func check(
+        _ order: RestoreOrder, in view: ClusterView, into plan: inout ChangePlan
+    ) async throws(ClusterError) {
+        let state = view.state
+        let shards = state.owners(of: order.slots)
+        var memory = await self.memory(of: shards.map(\.primary), in: view)
+        let settings = try await planTakeover(for: order, in: view, memory: memory, into: &plan)
+        for shard in shards {
+            let slots = state.slots.slots(of: shard.id).intersection(order.slots)
+            plan.addReceiver(shard, of: slots, under: settings)
+            memory[shard.primary]?.follow(settings.parameters, after: state.settings.parameters)
+        }
+        let catalog = try await catalog(of: order.reading.cluster)
+        plan.warnings += catalog?.doubts(about: order).map { .harm($0) } ?? []
+        let mapping = KeyMapping(
+            from: catalog?.keyspace ?? .slots, to: state.settings.keyspace, database: order.database
+        )
+        try await checkDatabases(of: order.reading, by: mapping, in: state, into: &plan)
+        if order.onConflict == .refuse {
+            let slots = mapping.targetSlots.intersection(order.slots)
+            plan.checkKeys(try await keyCount(in: slots, state), in: slots, beside: order, state)
+        }
+        // Counting takes seconds, so a real request does it only for a limit of memory.
+        let isLimited = shards.contains { memory[$0.primary]?.limit.byteCount ?? 0 > 0 }
+        let isAccepted = context?.overrides.contains(.noMemory) == true
+        guard isDryRun || isLimited && !isAccepted && plan.blockers.isEmpty else { return }
+        let found: [ShardCounts]
+        do { found = try await preview(order, in: view) } catch {
+            guard case .blocked = error else { throw error }
+            if !order.reading.cuts.isEmpty, error.damagedObject != nil {
+                let advice =
+                    catalog?.isDamageOfBackup(error) == true
+                    ? "verify backup \(order.reading.backup); if that fails, this moment is "
+                        + "replayed over an earlier one, as far as the archive has one"
+                    : "later moments need that object too, up to the next backup; make one now"
+                plan.warnings.append(.harm(advice))
+            }
+            return plan.blockers.append(error)
+        }
+        Self.add(found, of: order, by: mapping, memory: memory, in: state, to: &plan)
+        if order.isPerShard { plan.restore?.shards = catalog?.moments(of: order.reading) ?? [] }
+    }
+
+    /// Adds the counts of the primaries, and says if the keys do not fit or if there are none.
+    private static func add(
+        _ found: [ShardCounts], of order: RestoreOrder, by mapping: KeyMapping,
+        memory: [NodeID: NodeMemory], in state: ClusterState, to plan: inout ChangePlan
+    ) {
+        var whole = ChangePlan.RestorePreview(order: order)
+        for shard in state.owners(of: order.slots) {
+            let share = found.first { $0.shard == shard.id }
+            whole.slots = whole.slots.union(share?.slots ?? SlotSet())
+            whole.counts.add(share?.counts ?? ArchiveCounts())
+            // Only hashed slots are samples of each other.
+            let owned = state.slots.slots(of: shard.id).intersection(order.slots)
+            let isKnown = mapping == .slots ? share?.slots.isEmpty == false : share?.slots == owned
+            if let share, let memory = memory[shard.primary], isKnown || mapping != .slots {
+                let scale = mapping == .slots ? Double(owned.count) / Double(share.slots.count) : 1
+                if let shortage = Shortage(of: share.counts, times: scale, at: shard.id, memory) {
+                    plan.add(order.harm(of: shortage, by: mapping, in: state))
+                }
+            }
+            if memory[shard.primary].map({ !isKnown && $0.limit.byteCount != 0 }) ?? true {
+                plan.warnings.append(.roomUnknown(shard.id))
+            }
+        }
+        if whole.isComplete, let warning = RestorePolicy.noWritesWarning(for: whole.counts) {
+            plan.warnings.append(.harm(warning))
+        } else if whole.counts.createdCount + whole.counts.replacedCount == 0 {
+            plan.warnings.append(
+                .harm("this restore may write no keys: the plan has found none in its time"))
+        }
+        plan.restore = whole
+    }
+
+    /// Refuses a database that the cluster lacks, and names those that are left out. What the plan
+    /// does not find in time, the job's verification refuses.
+    private func checkDatabases(
+        of reading: ArchiveReading, by mapping: KeyMapping, in state: ClusterState,
+        into plan: inout ChangePlan
+    ) async throws(ClusterError) {
+        var used = SlotSet()
+        let isForeign = mapping.database == nil && reading.cluster != state.id
+        if mapping.source == .databases, isForeign || isDryRun && mapping.database != nil {
+            do throws(ClusterError) {
+                let found = try await usedDatabases(of: reading)
+                used = found.slots
+                if let database = mapping.database, !found.isComplete {
+                    used.insert(database.slot)
+                }
+                plan.warnings += mapping.warnings(about: used).map { .harm($0) }
+                if !found.isComplete, mapping.target == .slots {
+                    plan.warnings.append(.harm("further databases may be left out, too"))
+                }
+            } catch {
+                // The count of the keys, or the verification, names a damaged object.
+                guard case .blocked = error else { throw error }
+            }
+        }
+        if let message = mapping.refusal(of: used, byDatabaseCount: state.settings.databaseCount) {
+            plan.blockers.append(
+                .blocked(by: .limitReached, of: "cluster:\(state.id)", message: message))
+        }
+    }
+
+    /// Adds what ``takeOver(for:of:)`` will do, as if the caller did it now.
+    ///
+    /// - Returns: The settings under which the keys are written.
+    private func planTakeover(
+        for order: RestoreOrder, in view: ClusterView, memory: [NodeID: NodeMemory],
+        into plan: inout ChangePlan
+    ) async throws(ClusterError) -> ClusterSettings {
+        var settings = view.state.settings
+        if isDryRun, !order.takesUsers {
+            plan.warnings += await warningsAboutAccess(to: order.reading, in: view.state)
+        }
+        guard order.takesUsers || order.takesFunctions || order.takesSettings else {
+            return settings
+        }
+        let (saved, wasClosed) = try await savedState(of: order.reading)
+        if order.takesSettings {
+            let change = SettingsChange(restoring: saved.settings)
+            plan.add(try Self.plan(.configure(change), as: .configure(view.state.id), in: view))
+            plan.addHarm(of: .apply(.configure(change)), in: view, memory: memory)
+            settings = change.changed(settings)
+        }
+        if order.takesFunctions,
+            let show = try await unconditional.restoreFunctions(of: saved).plan
+        {
+            plan.add(try await show(view))
+        }
+        if order.takesUsers,
+            let show = try await unconditional.restoreUsers(of: saved, wasClosed: wasClosed).plan
+        {
+            plan.add(try await show(view))
+        }
+        return settings
+    }
+
+    /// Whether keys that another cluster has protected would be open to anybody in this one.
+    func exposesKeys(
+        of reading: ArchiveReading, in state: ClusterState
+    ) async throws(ClusterError) -> Bool {
+        guard reading.cluster != state.id, user(named: User.defaultName, in: state)?.isOpen == true
+        else { return false }
+        return try await savedState(of: reading).wasClosed
+    }
+
+    private func warningsAboutAccess(
+        to reading: ArchiveReading, in state: ClusterState
+    ) async -> [ChangePlan.Warning] {
+        do throws(ClusterError) {
+            guard try await exposesKeys(of: reading, in: state) else { return [] }
+            return [.harm(RestorePolicy.leftOpenWarning)]
+        } catch {
+            // The keys can be restored without the saved users, so this is no blocker.
+            let message =
+                "this cluster stays open to anybody, and it is not known whether the old one "
+                + "required credentials: \(error.clause)"
+            return [.harm(message)]
+        }
+    }
+
+    /// The result is 0 only if all primaries of the slots have answered.
+    func keyCount(
+        in slots: SlotSet, _ state: ClusterState
+    ) async throws(ClusterError) -> UInt64 {
+        let keys = try await weighSlots(.keys)
+        let count = keys.sum(of: slots)
+        guard count == 0, let silent = state.owners(of: slots.subtracting(keys.slots)).first else {
+            return count
+        }
+        throw .notReady("the primary of shard \(silent.id.short) does not answer")
+    }
+}
+
+/// The keys of a restore are estimated not to fit below the `maxmemory` of a primary.
+private struct Shortage {
+    /// A payload has a type, a length, a version and a checksum, which a store does not keep.
+    private static let framingByteCount = 12
+
+    let shard: ShardID
+    let memory: NodeMemory
+    private let neededByteCount: Int
+
+    /// Nil if the keys fit. A key that replaces another one counts as needing no more memory.
+    ///
+    /// - Parameter scale: All keys of the shard, divided by those that were counted.
+    init?(of counts: ArchiveCounts, times scale: Double, at shard: ShardID, _ memory: NodeMemory) {
+        let overhead = ImportedKey.storeOverhead - Self.framingByteCount
+        let size = Double(counts.byteCount / max(1, counts.keyCount) + overhead)
+        neededByteCount = Int(min(Double(counts.createdCount) * size * scale, 1e18))
+        self.shard = shard
+        self.memory = memory
+        guard memory.limit.byteCount > 0, neededByteCount > max(room, 0) else { return nil }
+    }
+
+    private var room: Int { memory.limit.byteCount - memory.byteCount }
+
+    /// The estimate can be up to a quarter too high. It must not refuse the keys that have filled
+    /// a node of the same size.
+    var isCertain: Bool { neededByteCount / 5 * 4 > room }
+
+    var clause: String {
+        "shard \(shard.short) uses \(memory.byteCount) bytes and would get about "
+            + "\(neededByteCount) more, but its maxmemory is \(memory.limit.byteCount)"
+    }
+}
+
+extension RestoreOrder {
+    /// Whether the primary with this memory may get more keys than fit, and evicts the excess.
+    func acceptsEviction(in memory: NodeMemory, by mapping: KeyMapping) -> Bool {
+        allowsEviction && mayEvict(by: mapping) && memory.isCache
+    }
+
+    /// A blocker with its remedies, or a warning if the restore may well succeed.
+    fileprivate func harm(
+        of shortage: Shortage, by mapping: KeyMapping, in state: ClusterState
+    ) -> Harm {
+        let subject = "shard:\(shortage.shard)"
+        let evicts = shortage.memory.isCache && mayEvict(by: mapping)
+        guard shortage.isCertain, !acceptsEviction(in: shortage.memory, by: mapping) else {
+            let risk = evicts ? "some keys may be evicted" : "the last keys may not fit"
+            return Harm(code: nil, subject: subject, message: "\(shortage.clause), so \(risk)")
+        }
+        var advice = [
+            "raise that limit, " + (state.hasDatabases ? "" : "add shards, ") + "or use a pattern"
+        ]
+        if takesSettings {
+            advice.append(
+                "if the limit comes with the restored settings, skip those (emberctl: "
+                    + "--skip-settings)")
+        }
+        if evicts {
+            advice.append("to let the cache evict what does not fit, set allow_eviction")
+        } else if allowsEviction {
+            advice.append("eviction is allowed only in a cache that has no keys yet")
+        }
+        let message = ([shortage.clause] + advice).joined(separator: "; ")
+        return Harm(code: .noMemory, subject: subject, message: message)
+    }
+}
+
+extension NodeMemory {
+    fileprivate var isCache: Bool { limit.policy != "noeviction" }
+}
+
+extension ChangePlan {
+    fileprivate mutating func add(_ other: ChangePlan) {
+        steps += other.steps
+        blockers += other.blockers
+        warnings += other.warnings
+    }
+}
+
+extension Catalog {
+    /// In milliseconds. Healthy shards reach the archive within some seconds of each other.
+    private static let shardLeadLimit: Int64 = 10_000
+
+    /// A clause for a ``window`` that is shorter than the recorded one.
+    var causeOfHiddenTimes: String {
+        guard let backup = backups.last(where: \.isDamaged) else {
+            return damage.last?.message ?? "an object is damaged"
+        }
+        return "backup \(backup.id) was found damaged; if its objects are back, verify that backup"
+    }
+
+    /// Clauses that say why the restore may not bring the keys that its client wants.
+    fileprivate func doubts(about order: RestoreOrder) -> [String] {
+        let reading = order.reading
+        var doubts: [String] = []
+        if backup(reading.backup)?.isPartial == true {
+            doubts.append("the backup lacks the slots that had no owner when it was made")
+        }
+        if backup(reading.backup)?.isDamaged == true {
+            doubts.append("backup \(reading.backup) was found damaged")
+        }
+        if !reading.cuts.isEmpty, !order.isPerShard, !damage.isEmpty, !isRestorable(reading.time) {
+            doubts.append(
+                "this moment has left the restorable window, because an object is damaged")
+        }
+        if let end = window.last?.end, let recorded = recordedWindow.last?.end, end < recorded,
+            !reading.cuts.isEmpty, order.isPerShard || reading.time == end
+        {
+            doubts.append(
+                "the archive goes on for \((recorded - end) / 1_000) s after the end of its "
+                    + "window, but \(causeOfHiddenTimes)")
+        }
+        if !reading.cuts.isEmpty, isAmbiguous(reading.time) {
+            doubts.append(
+                "clocks were set back across this moment; if they had been ahead, its keys are "
+                    + "older, and only a backup has the later ones")
+        }
+        let before = (reading.time - Self.flushSpread)..<reading.time
+        if !reading.cuts.isEmpty, let flush = flushes.first(where: { before.contains($0.time) }) {
+            doubts.append(
+                "shard \(flush.shard.short) was flushed \(reading.time - flush.time) ms before "
+                    + "this moment; to get its keys too, restore the time of that flush")
+        }
+        if !order.isPerShard, order.slots == .all, !reading.cuts.isEmpty,
+            reading.time == window.last?.end,
+            case let lead = latestPerShard(after: reading).time - reading.time,
+            lead > Self.shardLeadLimit
+        {
+            doubts.append(
+                "some shards have data that is up to \(lead / 1_000) s newer; to get it, restore "
+                    + "the moment latest-per-shard")
+        }
+        return doubts + doubtsAboutLostShards(in: order)
+    }
+
+    /// If shards are lost one after the other, the window ends with the first of them.
+    private func doubtsAboutLostShards(in order: RestoreOrder) -> [String] {
+        let reading = order.reading
+        guard !order.isPerShard, window.contains(where: { $0.end == reading.time }) else {
+            return []
+        }
+        return moments(of: reading).compactMap { moment in
+            guard !moment.slots.intersection(order.slots).isEmpty,
+                let stream = streams[moment.shard], stream.head == nil,
+                let lastWrite = stream.runs.last?.run.last.time,
+                lastWrite - reading.time > Self.shardLeadLimit
+            else { return nil }
+            let seconds = (lastWrite - reading.time) / 1_000
+            return "shard \(moment.shard.short) has gone on for \(seconds) s after "
+                + "this moment, and its later writes are not restored"
+        }
+    }
+}

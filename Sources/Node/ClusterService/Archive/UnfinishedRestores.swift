@@ -1,0 +1,109 @@
+// A restore that has failed or was cancelled leaves some of its keys behind. That is a finding, and
+// these keys do not stand in the way of a repeat. It holds for the archive and for uploads alike.
+
+import EmberCluster
+import KeyArchive
+
+extension Job {
+    fileprivate var restoreOrder: RestoreOrder? {
+        if case .archive(let order) = kind { order.restore } else { nil }
+    }
+
+    /// Nil unless the job is a restore.
+    fileprivate var restoredSlots: SlotSet? { restoreOrder?.slots ?? importOrder?.upload?.slots }
+
+    /// Whether this job restores all keys that the other one was to restore.
+    ///
+    /// The source must be the same. Otherwise an operator who forgets to name the old cluster would
+    /// restore the new cluster's own archive, and end the finding without getting a key back.
+    func covers(_ other: Job) -> Bool {
+        guard let slots = restoredSlots, other.restoredSlots?.subtracting(slots).isEmpty == true
+        else { return false }
+        guard let order = restoreOrder else {
+            // The client filters an upload, and appends each filter to the name of its backup.
+            guard let name = importOrder?.upload?.name else { return false }
+            return other.importOrder?.upload?.name.hasPrefix(name) == true
+        }
+        guard let earlier = other.restoreOrder else { return false }
+        return order.reading.cluster == earlier.reading.cluster
+            && (order.pattern == nil || order.pattern == earlier.pattern)
+            && (order.database == nil || order.database == earlier.database)
+    }
+}
+
+extension ClusterState {
+    /// The restores that have failed or were cancelled, and that no later one makes up for. The
+    /// newest comes first.
+    var unfinishedRestores: [Job] {
+        var unfinished: [Job] = []
+        let restores = jobs.filter { $0.restoredSlots != nil }
+        for job in restores.sorted(by: { $0.revision < $1.revision }) {
+            if job.status.isEnded, job.status != .succeeded {
+                unfinished.insert(job, at: 0)
+            } else {
+                unfinished.removeAll(where: job.covers)
+            }
+        }
+        return unfinished
+    }
+
+    /// The start of the last restore that has succeeded and has not come up empty, in Unix
+    /// milliseconds.
+    var lastRestoreOfKeys: Int64? {
+        jobs.filter {
+            $0.status == .succeeded && $0.restoredSlots != nil
+                && jobRecords.archiveJobs[$0.id]?.counts.createdCount != 0
+        }.map(\.createdAt).max()
+    }
+
+    /// The shards that have some of these slots.
+    func owners(of wanted: SlotSet) -> [Shard] {
+        shards.filter { !slots.slots(of: $0.id).intersection(wanted).isEmpty }
+    }
+
+    /// The refusal of a restore that needs these slots to be empty.
+    ///
+    /// - Parameter note: A clause about where the keys may have come from.
+    func refusal(ofKeys count: UInt64, in slots: SlotSet, advice: String, note: String?)
+        -> ClusterError
+    {
+        let some = hasDatabases ? "database \(slots) has" : "these slots have"
+        let fact = "\(slots == .all ? "the cluster has" : some) \(count) keys already"
+        let message = [fact, note, advice].compactMap(\.self).joined(separator: "; ")
+        return .blocked(by: .holdsKeys, of: "cluster:\(id)", message: message)
+    }
+}
+
+extension RestoreOrder {
+    /// The base of a moment does not count: a repeat takes an earlier one if it was damaged.
+    fileprivate func hasSameKeys(as other: RestoreOrder) -> Bool {
+        reading.cluster == other.reading.cluster && reading.cuts == other.reading.cuts
+            && (!reading.cuts.isEmpty || reading.backup == other.reading.backup)
+            && pattern == other.pattern && slots == other.slots && database == other.database
+    }
+}
+
+extension ChangePlan {
+    /// The slots must be empty, unless an unfinished run of the same restore has found them empty.
+    mutating func checkKeys(
+        _ count: UInt64, in slots: SlotSet, beside order: RestoreOrder, _ state: ClusterState
+    ) {
+        guard count > 0 else { return }
+        let earlier = state.unfinishedRestores.filter {
+            state.jobRecords.archiveJobs[$0.id]?.isWriting == true
+                && $0.restoreOrder?.onConflict == .refuse
+        }
+        if let same = earlier.first(where: { $0.restoreOrder?.hasSameKeys(as: order) == true }) {
+            return warnings.append(.repeatsRestore(same.id, keyCount: count))
+        }
+        let note = earlier.first.map {
+            "to finish operation \($0.id), give the exact moment and the options that it shows"
+        }
+        var advice =
+            "set on_conflict to keep or replace, which says what becomes of keys of the same name"
+        if order.reading.cluster != state.id, order.slots == .all, order.parts.isEmpty {
+            advice += "; users, functions and settings then come only on request (emberctl: --with)"
+        }
+        blockers.append(state.refusal(ofKeys: count, in: slots, advice: advice, note: note))
+    }
+}

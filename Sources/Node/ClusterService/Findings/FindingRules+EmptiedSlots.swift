@@ -1,0 +1,31 @@
+// An operator who gives the slots of a lost shard to another one makes the cluster healthy again,
+// but without those keys. The audit remembers that, so that the restore is not forgotten.
+
+import EmberCluster
+
+extension ChangeSummary {
+    fileprivate static let emptiedSlots = "empty_slots"
+
+    /// Slots have got a new owner, and their keys have stayed with the former one.
+    init(emptying slots: SlotSet, of cluster: ClusterID) {
+        self.init(Self.emptiedSlots, of: "cluster:\(cluster)", "\(slots)")
+    }
+}
+
+extension FindingRules {
+    var slotsEmptied: [Finding] {
+        guard state.archive.isOn else { return [] }
+        let prefix = ChangeSummary.emptiedSlots + " "
+        let since = max(wallTime - Self.lossMemory, state.lastRestoreOfKeys ?? .min)
+        let records = state.audit.changes.filter { $0.time > since && $0.detail.hasPrefix(prefix) }
+        return records.map { record in
+            Finding(
+                .slotsEmptied, of: "loss:\(record.id)", since: record.time,
+                "the slots \(record.detail.dropFirst(prefix.count)) have a new owner, but not "
+                    + "their former keys",
+                remedy: "restore these slots as of the start of the last gap in the restorable "
+                    + "window, and keep newer keys; or dismiss this finding if you do not need them",
+                [.request(method: "GET", path: "/v1/archive")])
+        }
+    }
+}

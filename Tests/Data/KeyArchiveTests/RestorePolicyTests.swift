@@ -1,0 +1,30 @@
+import EmberCluster
+import KeyArchive
+import Testing
+
+@Suite struct RestorePolicyTests {
+    @Test(arguments: [false, true], [false, true])
+    func `only a new and empty cluster gets the users by default`(isForeign: Bool, isEmpty: Bool) {
+        let parts = RestorePolicy().parts(by: .slots, isForeign: isForeign, isEmpty: isEmpty)
+        #expect(parts == (isForeign && isEmpty ? RestoredPart.allCases : []))
+    }
+
+    @Test func `a filter turns the default off, and an option overrides it`() {
+        func parts(_ change: (inout RestorePolicy) -> Void) -> [RestoredPart] {
+            var policy = RestorePolicy()
+            change(&policy)
+            let mapping = KeyMapping(from: .slots, to: .databases, database: policy.database)
+            return policy.parts(by: mapping, isForeign: true, isEmpty: true)
+        }
+        #expect(parts { $0.pattern = [1] } == [])
+        #expect(parts { $0.slots = SlotSet(keySlot("a")) } == [])
+        #expect(parts { $0.onConflict = .keep } == [])
+        #expect(parts { $0.database = .zero } == [])
+        #expect(parts { $0.skipped = [.users] } == [.functions, .settings])
+        let added = parts {
+            $0.pattern = [1]
+            $0.added = [.users]
+        }
+        #expect(added == [.users])
+    }
+}

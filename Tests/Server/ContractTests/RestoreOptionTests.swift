@@ -1,0 +1,83 @@
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import Testing
+import WireCodec
+
+/// Restores of some slots, repeated restores, and verifications of a moment.
+@Suite(.serialized) struct RestoreOptionTests {
+    private let latest = #"{"at":"latest"}"#
+
+    private func start(
+        _ body: String, to path: String = "/v1/restores", at api: RunningAPI
+    ) async throws -> ArchiveJob {
+        let reply = try await api.send(.post(path, body))
+        try #require(reply.status == 202, "\(reply.text)")
+        return try #require(api.cluster.published.view.state.archiveJobs.first)
+    }
+
+    private func beginWriting(_ job: ArchiveJob, in cluster: StubCluster) {
+        cluster.apply(.steerArchiveJob(job.id, .verified(job.remaining, ArchiveCounts())))
+        cluster.apply(.steerArchiveJob(job.id, .beginWriting))
+    }
+
+    private func findingCount(at api: RunningAPI) async throws -> Int? {
+        let reply = try await api.send(.get("/v1/cluster/problems?code=restore_unfinished"))
+        return try reply.json()["problems"]?.array?.count
+    }
+
+    @Test func `a restore of some slots needs only those empty, and works only on those`()
+        async throws
+    {
+        try await RunningAPI.run { api in
+            Exchanges.fillArchive(api.cluster)
+            let job = try await start(#"{"at":"latest-per-shard","slots":["0-9"]}"#, at: api)
+            let slots = SlotSet([StubCluster.range(0, 9)])
+            #expect(job.remaining == slots)
+            #expect(try ArchiveOrder(wireBytes: job.order.wireBytes) == job.order)
+            beginWriting(job, in: api.cluster)
+            let writing = api.cluster.published.view.state.archiveJob(job.id)
+            #expect(writing?.record.isWriting == true && writing?.remaining == slots)
+        }
+    }
+
+    @Test func `an interrupted restore is a finding, and only the same one may go on`() async throws
+    {
+        try await RunningAPI.run { api in
+            Exchanges.fillArchive(api.cluster)
+            api.cluster.follow { $0.hasKeys = false }
+            let job = try await start(latest, at: api)
+            beginWriting(job, in: api.cluster)
+            api.cluster.follow { $0.hasKeys = true }
+            api.cluster.apply(.endJob(job.id, .cancelled, at: StubCluster.created))
+            #expect(try await findingCount(at: api) == 1)
+            let other = try await api.send(.post("/v1/restores", #"{"point":"deploy"}"#))
+            #expect(other.status == 422 && other.text.contains("to finish operation \(job.id)"))
+
+            // A repeat that ends before it writes does not use the permission up.
+            let second = try await start(latest, at: api)
+            api.cluster.apply(.endJob(second.id, .cancelled, at: StubCluster.created))
+            #expect(try await findingCount(at: api) == 1)
+            _ = try await start(latest, at: api)
+            #expect(try await findingCount(at: api) == 0)
+        }
+    }
+
+    @Test func `the permission to evict is part of the order`() async throws {
+        try await RunningAPI.run { api in
+            Exchanges.fillArchive(api.cluster)
+            api.cluster.follow { $0.hasKeys = false }
+            let job = try await start(#"{"at":"latest","allow_eviction":true}"#, at: api)
+            #expect(job.order.restore?.allowsEviction == true)
+            #expect(try ArchiveOrder(wireBytes: job.order.wireBytes) == job.order)
+        }
+    }
+
+    @Test func `the verification of a moment is none of its base`() async throws {
+        try await RunningAPI.run { api in
+            Exchanges.fillArchive(api.cluster)
+            let job = try await start(latest, to: "/v1/archive/verify", at: api)
+            #expect(job.order.reading?.cuts.count == 2 && job.order.verifiedBackup == nil)
+        }
+    }
+}
