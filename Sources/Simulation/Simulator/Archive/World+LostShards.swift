@@ -8,10 +8,17 @@ import EmberCluster
 /// A shard whose nodes never come back.
 struct LostShard {
     let id: ShardID
-    /// The slots that the operator has tried to give to another shard, where they start empty.
+    /// The slots that the log has given to another shard, where they start empty.
     var slots = SlotSet()
-    /// When the operator first tried that, in Unix milliseconds.
+    /// When it first did that, in Unix milliseconds.
     var assignedAt = Int64.max
+
+    mutating func note(_ assignments: [SlotAssignment], at time: Int64) {
+        for assignment in assignments where assignment.shard != id {
+            slots = slots.union(assignment.slots)
+            assignedAt = min(assignedAt, time)
+        }
+    }
 }
 
 extension World {
@@ -61,11 +68,8 @@ extension World {
             try await service.unassign(owned)
         } else if let shard = state.shards[id], state.slots.isComplete || faultRandom.chance(200) {
             for node in shard.replicas + [shard.primary] { try await service.removeNode(node) }
-        } else if !state.slots.isComplete, var lost = storage.archive?.lostShard {
+        } else if !state.slots.isComplete {
             let slots = state.slots.unassigned
-            lost.slots = lost.slots.union(slots)
-            lost.assignedAt = min(lost.assignedAt, wallMilliseconds)
-            storage.archive?.lostShard = lost
             let target = faultRandom.pick(state.shards.map(\.id).filter { $0 != id })
             try await service.assign([SlotAssignment(shard: target, slots: slots)])
         }

@@ -301,6 +301,8 @@ final class KeyChecker: Checker {
         case .moveSlots(let pause): moved(pause)
         case .assignSlots(let assignments) where world.storage.archive?.lostShard != nil:
             reassignments.insert(index.rawValue)
+            let time = world.wallMilliseconds
+            world.storage.archive?.lostShard?.note(assignments, at: time)
             for slot in assignments.flatMap(\.slots.slots) { lastArrivals[slot] = index.rawValue }
         case .failOver(let failover): judge(failover, in: world)
         default: break
