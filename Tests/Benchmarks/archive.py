@@ -7,6 +7,7 @@ moment that is --segments after its backup, from a bucket 20 ms away. `idle`: th
 archive of three shards, counted for --seconds.
 """
 
+import datetime
 import os
 import re
 import tempfile
@@ -103,6 +104,10 @@ def restore(options, table):
 
 def mark_point(cluster):
     """The order that restores the present keys in another cluster."""
+    # After a burst of writes, the archive may be further behind than a restore point waits.
+    now = datetime.datetime.now(datetime.UTC).isoformat(timespec="milliseconds")
+    wait_until(lambda: cluster.get("/v1/archive")["windows"][-1]["end_at"] > now,
+               "the archive has all writes", 600, interval=1)
     cluster.post("/v1/restore_points", {"name": "written"})
     return {"cluster_id": cluster.get("/v1/archive")["cluster_id"], "point": "written"}
 
