@@ -71,7 +71,7 @@ package final class ArchiveReader {
         }
         sources = try catalog.sources(of: reading, over: index)
         mapping = KeyMapping(from: index.keyspace, to: target ?? index.keyspace, database: database)
-        self.location = location.detectingRefusals(in: catalog.names)
+        self.location = location
         names = catalog.names
         folder = catalog.folder(of: backup)
         self.settings = settings

@@ -1,4 +1,4 @@
-import KeyArchive
+package import KeyArchive
 
 /// A reader's view of a store. It tells a refused object from an outage.
 ///
@@ -58,7 +58,7 @@ struct RefusalDetector: ObjectStore {
 
 extension ArchiveLocation {
     /// This location for reading only, with refused objects reported as damaged.
-    func detectingRefusals(in names: ArchiveNames) -> ArchiveLocation {
+    package func detectingRefusals(in names: ArchiveNames) -> ArchiveLocation {
         ArchiveLocation(RefusalDetector(store: store, names: names), codec: codec, sizes: sizes)
     }
 }

@@ -132,6 +132,7 @@ extension ClusterService {
     }
 
     private func sweep(_ folder: String, in archive: NodeArchive) async throws(ArchiveError) {
+        let writer = archive.state.withLock { $0.maintenance.writer }
         var cursor: String?
         while isRunning,
             case let page = try await archive.location.store.list(folder, after: cursor),
@@ -147,7 +148,7 @@ extension ClusterService {
             // If somebody has put an older copy of the archive in its place, all of that copy would
             // look like garbage.
             guard try await archive.location.has(catalog) else { return }
-            guard isPresentWriter(of: archive) else {
+            guard let writer, self.catalog(in: archive, maintainedBy: writer) != nil else {
                 return archive.state.withLock { $0.requestSweep(of: folder) }
             }
             try await archive.location.store.remove(garbage)

@@ -38,11 +38,7 @@ extension ClusterService {
                     try await work(on: share, of: job, in: view.state, &verified[job.id])
                     failures[job.id] = nil
                 } catch {
-                    // A database is one share, so only its keys show that the work goes on.
-                    let later = self.view.state.archiveJob(job.id)
-                    let isAhead =
-                        self.view.share(of: later) != share
-                        || later?.record.counts.createdCount ?? 0 > job.record.counts.createdCount
+                    let isAhead = await hasAdvanced(job, since: share)
                     let (since, count) = (isAhead ? nil : failures[job.id]) ?? (now(), 0)
                     failures[job.id] = (since, count + 1)
                     let duration = since.duration(to: now())
@@ -54,6 +50,18 @@ extension ClusterService {
             }
             await control.sleep(for: pause)
         }
+    }
+
+    /// A database is one share, so only its keys show that the work goes on. Those of a cache do
+    /// not count, because each attempt creates the keys again that the last one has evicted.
+    private func hasAdvanced(_ job: ArchiveJob, since share: ArchiveShare) async -> Bool {
+        let view = view
+        let later = view.state.archiveJob(job.id)
+        guard view.share(of: later) == share else { return true }
+        guard later?.record.counts.createdCount ?? 0 > job.record.counts.createdCount else {
+            return false
+        }
+        return await ownMemory()?.isCache != true
     }
 
     /// - Returns: False for a short interruption, after which the work goes on at once.
@@ -89,7 +97,8 @@ extension ClusterService {
         guard let reading = job.order.reading else {
             return try await save(share, of: job, in: history, state, to: archive)
         }
-        let reader = try await reader(of: reading, for: job.order.restore, in: archive)
+        let reader = try await reader(
+            of: reading, for: job.order.restore, in: archive, isWriting: job.record.isWriting)
         reader.checkpoint = { () throws(ArchiveError) in try requireWork(on: job, in: history) }
         reader.isVerified = job.record.isWriting
         let memory = await ownMemory()
@@ -123,15 +132,20 @@ extension ClusterService {
 
     /// - Parameter order: Nil to get the keys as the backup has them.
     func reader(
-        of reading: ArchiveReading, for order: RestoreOrder? = nil, in archive: NodeArchive
+        of reading: ArchiveReading, for order: RestoreOrder? = nil, in archive: NodeArchive,
+        isWriting: Bool = false
     ) async throws(ArchiveError) -> ArchiveReader {
         guard let catalog = try await archive.location.catalog(of: reading.cluster) else {
             throw .unavailable(
                 "it sees no manifest of cluster \(reading.cluster); all nodes need the same "
                     + "directory or bucket")
         }
+        // A restore that has begun to write has read all its objects once. It waits for one that
+        // is refused now, instead of ending halfway.
+        let location =
+            isWriting ? archive.location : archive.location.detectingRefusals(in: catalog.names)
         return try await ArchiveReader(
-            reading, in: catalog.applyingRemovals(of: view.state), at: archive.location,
+            reading, in: catalog.applyingRemovals(of: view.state), at: location,
             archive.settings.reader,
             seed: control.randomNumber(), into: order == nil ? nil : view.state.settings.keyspace,
             database: order?.database)

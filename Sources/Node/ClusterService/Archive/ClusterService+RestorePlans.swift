@@ -254,7 +254,7 @@ extension RestoreOrder {
 }
 
 extension NodeMemory {
-    fileprivate var isCache: Bool { limit.policy != "noeviction" }
+    var isCache: Bool { limit.policy != "noeviction" }
 }
 
 extension ChangePlan {

@@ -47,13 +47,16 @@ extension ClusterState {
         return unfinished
     }
 
-    /// The start of the last restore that has succeeded and has not come up empty, in Unix
-    /// milliseconds.
-    var lastRestoreOfKeys: Int64? {
-        jobs.filter {
-            $0.status == .succeeded && $0.restoredSlots != nil
-                && jobRecords.archiveJobs[$0.id]?.counts.createdCount != 0
-        }.map(\.createdAt).max()
+    /// Whether a later restore without a pattern has covered these slots, and has brought keys.
+    ///
+    /// - Parameter time: In Unix milliseconds.
+    func hasRestored(_ slots: [HashSlot], since time: Int64) -> Bool {
+        jobs.contains { job in
+            guard let restored = job.restoredSlots, job.status == .succeeded else { return false }
+            return job.createdAt >= time && job.restoreOrder?.pattern == nil
+                && slots.allSatisfy(restored.contains)
+                && jobRecords.archiveJobs[job.id]?.counts.createdCount != 0
+        }
     }
 
     /// The shards that have some of these slots.

@@ -16,15 +16,17 @@ extension FindingRules {
     var slotsEmptied: [Finding] {
         guard state.archive.isOn else { return [] }
         let prefix = ChangeSummary.emptiedSlots + " "
-        let since = max(wallTime - Self.lossMemory, state.lastRestoreOfKeys ?? .min)
+        let since = wallTime - Self.lossMemory
         let records = state.audit.changes.filter { $0.time > since && $0.detail.hasPrefix(prefix) }
-        return records.map { record in
-            Finding(
+        return records.compactMap { record in
+            let ranges = record.detail.dropFirst(prefix.count)
+            let ends = ranges.split { !$0.isNumber }.compactMap { Int($0).flatMap { HashSlot($0) } }
+            guard !state.hasRestored(ends, since: record.time) else { return nil }
+            return Finding(
                 .slotsEmptied, of: "loss:\(record.id)", since: record.time,
-                "the slots \(record.detail.dropFirst(prefix.count)) have a new owner, but not "
-                    + "their former keys",
+                "the slots \(ranges) have a new owner, but not their former keys",
                 remedy: "restore these slots as of the start of the last gap in the restorable "
-                    + "window, and keep newer keys; or dismiss this finding if you do not need them",
+                    + "window, and keep newer keys; or dismiss this finding to accept the loss",
                 [.request(method: "GET", path: "/v1/archive")])
         }
     }

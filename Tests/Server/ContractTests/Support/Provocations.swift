@@ -70,8 +70,7 @@ struct Provocation {
         case .archiveDiverged, .archiveUnavailable, .archiveBehind, .archiveDamaged,
             .archiveMaintenanceFailed, .backupFailed, .backupOverdue:
             return (troubleArchive(code) ?? whole, code == .archiveDiverged)
-        case .keysFlushed: return (Exchanges.flushKeys(cluster), true)
-        case .slotsEmptied: return (Exchanges.emptySlots(cluster), true)
+        case .keysFlushed, .slotsEmptied: return (loseKeys(code), true)
         case .openSlot: return (openSlot(), false)
         case .failoverDisabled, .failoverPaused:
             stopFailovers()
@@ -92,6 +91,10 @@ struct Provocation {
         case .reportsMissing: cluster.follow { $0.reports[StubCluster.address(1)] = .some(nil) }
         }
         return (whole, false)
+    }
+
+    private func loseKeys(_ code: Finding.Code) -> String {
+        code == .keysFlushed ? Exchanges.flushKeys(cluster) : Exchanges.emptySlots(cluster)
     }
 
     private func loseZone() {
