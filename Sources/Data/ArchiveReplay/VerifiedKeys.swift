@@ -6,7 +6,7 @@ import EmberCluster
 import KeyArchive
 import RDBFormat
 
-/// What the verification of a restore leaves for the phase that writes.
+/// The result of a restore's verification, which the phase that writes reuses.
 package final class VerifiedKeys {
     /// A slot of the archive that has needed more than the usual scratch memory.
     struct LargeSlot {

@@ -23,7 +23,7 @@ package struct KeyFlush: Hashable, Sendable {
 
 /// Flushes of different shards that one restore undoes together.
 package struct FlushRound: Identifiable, Hashable, Sendable {
-    /// That of its first record in the audit.
+    /// The id of the round's first record in the audit.
     package let id: UInt64
     /// Whether writes were archived at that time. Otherwise only a backup has the keys.
     package let isArchived: Bool

@@ -103,7 +103,7 @@ extension RestoreOrder {
         onConflict == .refuse && slots == .all && mapping.targetSlots == .all
     }
 
-    /// What it brings beside the keys.
+    /// The parts that the restore brings beside the keys.
     package var parts: [RestoredPart] {
         get {
             RestoredPart.allCases.filter {

@@ -1,7 +1,7 @@
 import EmberCluster
 import KeyArchive
 
-/// What the loop that writes the manifests shares with the tasks that maintain the location.
+/// The state that the manifest loop shares with the tasks that maintain the location.
 struct ArchiveMaintenance {
     /// The raw values begin the text of a failure.
     enum Chore: String, CaseIterable {

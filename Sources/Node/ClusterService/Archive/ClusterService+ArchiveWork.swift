@@ -18,7 +18,7 @@ extension ClusterService {
     func workOnArchiveJobs() async {
         /// Since when the work on each job has failed, and how often.
         var failures: [JobID: (since: Instant, count: Int)] = [:]
-        /// What this node's verification has left for each restore, until the job ends.
+        /// The result of this node's verification of each restore, until the job ends.
         var verified: [JobID: VerifiedKeys] = [:]
         while isRunning {
             let restores = Array(verified.keys)

@@ -50,7 +50,7 @@ package struct WrittenKeys: Hashable, Sendable {
     package init() {}
 }
 
-/// What the keys of a restore may do to those that a store has.
+/// Says whether a restore may overwrite or evict the keys that a store has.
 package struct WriteRules: Hashable, Sendable {
     /// Whether a key of the same name is overwritten.
     package var replaces: Bool

@@ -3,7 +3,7 @@
 import EmberCluster
 import KeyArchive
 
-/// What happens to an object. Schedules use the raw values.
+/// A kind of damage to an object. Schedules use the raw values.
 package enum ObjectFault: String, Hashable, Sendable, CaseIterable {
     case lose, truncate
     /// One bit is flipped, which no listing shows.

@@ -75,7 +75,8 @@ final class KeyChecker: Checker {
     /// By their pause.
     private var arrivals: [Revision: Arrival] = [:]
     private var lastArrivals: [HashSlot: Revision] = [:]
-    /// The entries that have given the slots of a lost shard away, without their keys.
+    /// The entries that have given the slots of a lost shard away, without their keys. The manual:
+    /// "They start empty there."
     private var reassignments: Set<Revision> = []
     /// Of paused slots, in the target's stream.
     private var securedOffsets: [Revision: UInt64] = [:]
