@@ -102,6 +102,20 @@ import Testing
         #expect(reason == expected)
     }
 
+    @Test(arguments: [false, true])
+    func `a large value is not sent if its key exists and is kept`(exists: Bool) throws {
+        let value = [UInt8](repeating: 120, count: 200_000)
+        var writer = KeyWriter(to: NodeID(high: 1, middle: 0, low: 0), keepsExisting: true)
+        writer.write(ImportedKey([107], payload: value.withUnsafeBytes { ValuePayload.dump($0) }))
+        writer.receive(Array("+OK\r\n:0\r\n".utf8))
+        #expect(try writer.next() == nil)
+        #expect(try writer.takeRequests() == request("EXISTS", "k"))
+        writer.receive(Array(":\(exists ? 1 : 0)\r\n".utf8))
+        _ = try writer.next()
+        #expect(writer.isIdle == exists)
+        #expect(try (writer.takeRequests().count > value.count) == !exists)
+    }
+
     @Test func `a value that the primary cannot decode is a fault of the source`() throws {
         var writer = KeyWriter(to: NodeID(high: 1, middle: 0, low: 0))
         writer.write(ImportedKey([1], payload: [0]))

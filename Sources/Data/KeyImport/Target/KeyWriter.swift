@@ -33,6 +33,8 @@ struct KeyWriter {
 
     private enum Request: Sendable {
         case write(ImportedKey)
+        /// Asks whether the key of a large value exists.
+        case lookup(ImportedKey)
         /// One command of a large value.
         case piece(byteCount: Int)
         /// The commands that end a large value; see ``LargeWrites/end(_:keepsExisting:)``.
@@ -47,7 +49,7 @@ struct KeyWriter {
 
         var replyCount: Int {
             switch self {
-            case .write, .piece, .discard, .scan, .selection: 1
+            case .write, .lookup, .piece, .discard, .scan, .selection: 1
             case .end(_, let count, _): count
             case .forward(let command): command.replyCount
             case .listing: 3
@@ -62,7 +64,7 @@ struct KeyWriter {
             case .forward(let command): command.keys[0].name.database
             case .discard(let name): name.database
             case .scan(let step): step.database
-            case .piece, .end, .listing, .selection, .confirmation: nil
+            case .lookup, .piece, .end, .listing, .selection, .confirmation: nil
             }
         }
     }
@@ -76,7 +78,10 @@ struct KeyWriter {
     private var abandoned: KeyName?
     /// Nil until the primary has accepted a `SELECT`.
     private var selected: Database?
-    private var isSelecting = false
+    /// Whether the next requests depend on the reply to a selection or to a lookup.
+    private var isWaiting = false
+    /// The key of the last lookup, if the primary did not have it.
+    private var absent: KeyName?
     private var replies = ReplyReader()
     /// Replies to ``TargetFence`` that are missing.
     private var fenceReplyCount = TargetFence.requests.count
@@ -146,13 +151,18 @@ struct KeyWriter {
     /// - Throws: ``ImportError/malformedValue``.
     mutating func takeRequests() throws(ImportError) -> [UInt8] {
         var bytes: [UInt8] = []
-        while fenceReplyCount == 0, !isSelecting, var next = unsent.first {
+        while fenceReplyCount == 0, !isWaiting, var next = unsent.first {
             if let database = next.database, database != selected {
-                isSelecting = true
+                isWaiting = true
                 asked.append(.selection(database))
                 return bytes + request("SELECT", "\(database)")
             }
             switch next {
+            case .write(let key) where large.takes(key) && keepsExisting && absent != key.fullName:
+                // The primary may have no room for a second copy, as when a restore is repeated.
+                appendRequest([Array("EXISTS".utf8), key.name], to: &bytes)
+                isWaiting = true
+                next = .lookup(key)
             case .write(let key) where large.takes(key):
                 guard let end = try writePieces(of: key, to: &bytes) else { return bytes }
                 next = end
@@ -171,7 +181,8 @@ struct KeyWriter {
                 // Only a primary with a lease answers both requests without an error.
                 bytes += request("WAIT", "\(replicaCount)", "500") + request("DBSIZE")
                 if hasDatabases { bytes += request("INFO", "keyspace") }
-            case .piece, .end, .selection: preconditionFailure("such a request is never queued")
+            case .lookup, .piece, .end, .selection:
+                preconditionFailure("such a request is never queued")
             }
             asked.append(next)
             _ = unsent.popFirst()
@@ -204,6 +215,7 @@ struct KeyWriter {
             for size in commands.sizes { asked.append(.piece(byteCount: size)) }
         }
         guard large.isSent, large.pendingCommandCount == 0 else { return nil }
+        absent = nil
         let end = large.end(key, keepsExisting: keepsExisting)
         for words in end.commands { appendRequest(words, to: &bytes) }
         return .end(key, replyCount: end.commands.count, failure: end.failure)
@@ -226,6 +238,13 @@ struct KeyWriter {
             _ = asked.popFirst()
             switch request {
             case .write(let key): return try answer(for: key, refusal: reply.errorText)
+            case .lookup(let key):
+                isWaiting = false
+                guard reply == .integer(0) else {
+                    return try answer(for: key, refusal: reply.errorText)
+                }
+                absent = key.fullName
+                unsent.prepend(.write(key))
             case .piece(let byteCount):
                 if large.answer(reply, byteCount: byteCount) { return .advanced }
             case .end(let key, _, nil): return try answer(forRenaming: key)
@@ -251,7 +270,7 @@ struct KeyWriter {
 
     private mutating func enter(_ database: Database) {
         selected = database
-        isSelecting = false
+        isWaiting = false
         let others = unsent.filter { $0.database != database }
         unsent.removeAll { $0.database != database }
         unsent += others
@@ -310,7 +329,7 @@ struct KeyWriter {
         var staging = large.staging.map { KeyName($0, in: selected) } ?? abandoned
         while let request = asked.popFirst() ?? unsent.popFirst() {
             switch request {
-            case .write(let key): answers.append(.returned(key, reason: reason))
+            case .write(let key), .lookup(let key): answers.append(.returned(key, reason: reason))
             case .end(let key, _, _):
                 answers.append(.returned(key, reason: reason))
                 staging = staging ?? LargeWrites.stagingKey(of: key)
