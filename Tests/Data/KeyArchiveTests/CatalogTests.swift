@@ -146,6 +146,40 @@ import Testing
         #expect(leader.window == window + [leader.time...leader.time])
     }
 
+    /// The shard is lost after the backup that should end a gap. Either its clock was an hour
+    /// ahead, or the archive has not passed its part of that backup.
+    @Test(arguments: [false, true], [false, true])
+    mutating func `a lost shard does not hold the next window up`(wasAhead: Bool, isRemoved: Bool)
+        throws
+    {
+        let lost = leader.log.shards[1]
+        let slots = leader.log.state.slots.slots(of: lost)
+        leader.failOver(1, .gap, at: 5_000)
+        leader.step()
+        let id = leader.beginBackup()
+        leader.step()
+        leader.finishBackup(id)
+        if wasAhead {
+            leader.runs[1].knownEnd += 100
+            leader.runs[1].knownTime += 3_600_000
+        }
+        leader.step(silent: [1])
+        leader.runs[1].segmentCount = 0
+        leader.log.apply(.unassignSlots(slots, from: lost))
+        leader.log.apply(.releaseSlots(lost, upTo: .max))
+        if isRemoved {
+            leader.log.apply(.removeNode(try #require(leader.log.state.shards[lost]).primary))
+        }
+        leader.log.apply(.assignSlots([SlotAssignment(shard: leader.log.shards[0], slots: slots)]))
+        for _ in 0..<7 { leader.step(silent: [1]) }
+        #expect(leader.wantsBase)
+        let base = leader.beginBackup()
+        leader.step(silent: [1])
+        leader.finishBackup(base)
+        leader.step(silent: [1])
+        #expect(leader.window.last == leader.time...leader.time)
+    }
+
     @Test mutating func `unassigning the slots of a living shard leaves no gap`() {
         let shard = leader.log.shards[1]
         leader.log.apply(.unassignSlots(leader.log.state.slots.slots(of: shard), from: shard))

@@ -25,7 +25,9 @@ extension Catalog {
             if isCurrent, run.last.revision <= state.revision { list(run, in: state) }
         }
         if !state.hasRunningMigration { quietManifest = number }
-        giveUpFormerOwners(in: state, answering: runs.map(\.history.shard))
+        let answering = runs.map(\.history.shard)
+        giveUpFormerOwners(in: state, answering: answering)
+        dropHopelessBases(in: state, answering: answering)
         coverBases()
         extendWindow(in: state)
     }
@@ -308,7 +310,11 @@ extension Catalog {
         let times = needed.compactMap { $0.head?.knownTime }
         guard times.count == needed.count, let earliest = times.min(), let latest = times.max()
         else { return }
-        if isSpanOpen {
+        if isSpanOpen, spans[spans.count - 1].startsFarAfter(latest) {
+            // A shard whose clock was ahead has set that start, and has lost its slots before it
+            // reported a correction. The base has the same time, so the window needs a new one.
+            noteGap()
+        } else if isSpanOpen {
             var end = earliest
             if Mutant.windowAhead.isPlanted { end = latest + 1_000 }
             spans[spans.count - 1].end = max(spans[spans.count - 1].end, end)
@@ -362,11 +368,27 @@ extension Catalog {
         guard let reached = times.min(), reached > 0 else { return }
         for stream in needed where !holders.contains(stream.id) {
             let limit = answering.contains(stream.id) ? slowLimit : silentLimit
-            guard reached - (stream.head?.knownTime ?? spans.last?.end ?? 0) > limit else {
-                continue
-            }
+            let known = stream.head?.knownTime ?? spans.last?.end ?? 0
+            // If its clock was far ahead, the others would not pass its last mark for that long.
+            let isLostAhead =
+                !answering.contains(stream.id) && TimeMark.isSetback(from: known, to: reached)
+            guard reached - known > limit || isLostAhead else { continue }
             streams.update(stream.id) { $0.awaited = 0 }
             isSpanOpen = false
+        }
+    }
+
+    /// A backup that waits for the stream of a lost shard would never become a base, and no other
+    /// backup would start while it waits.
+    private mutating func dropHopelessBases(in state: ClusterState, answering: [ShardID]) {
+        let expected = neededStreams(in: state).map(\.id) + answering
+        for index in backups.indices {
+            guard let base = backups[index].base, base.startTime == nil else { continue }
+            let isHopeless = base.ends.contains {
+                !expected.contains($0.history.shard)
+                    && streams[$0.history.shard]?.coverage(of: $0) == .waiting
+            }
+            if isHopeless { backups[index].base = nil }
         }
     }
 
@@ -413,13 +435,20 @@ extension Catalog {
     }
 }
 
+extension RestorableSpan {
+    /// Whether the span has no times yet, and clocks that show this time are far from its start.
+    fileprivate func startsFarAfter(_ time: Int64) -> Bool {
+        end < start && TimeMark.isSetback(from: start, to: time)
+    }
+}
+
 extension ShardStream {
     /// How a new run follows this stream. The leader knows two causes of a gap that the run's
     /// primary does not: a failover has lost writes that a base already has, or the new primary's
     /// clock is far behind that of the last one.
     fileprivate func origin(of run: StreamRun) -> StreamRun.Origin {
         let forksTooEarly = run.origin == .continuation && run.fork < floor
-        let isSetBack = TimeMark.isSetback(from: runs.last?.run.last.time ?? 0, to: run.startTime)
+        let isSetBack = TimeMark.isSetback(from: runs.last?.run.knownTime ?? 0, to: run.startTime)
         return forksTooEarly || isSetBack ? .gap : run.origin
     }
 }

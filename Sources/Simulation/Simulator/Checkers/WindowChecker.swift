@@ -104,6 +104,17 @@ final class WindowChecker: Checker, @unchecked Sendable {
             return
         }
         let runs = next.runs(since: last, withOrigin: .gap)
+        // The manual: "A shard whose clock was more than a minute ahead has lost or given away all
+        // its slots before the window had begun again."
+        if runs.isEmpty, last.isSpanOpen, let span = last.spans.last,
+            span.end < span.start - 60_000,
+            last.streams.contains(where: {
+                !causes.owners.contains($0.id)
+                    && $0.runs.contains { $0.run.knownTime > span.end + 60_000 }
+            })
+        {
+            return
+        }
         let unexplained = runs.filter { !causes.explainsGap(before: $0, recorder) }
         // A shard loses nothing if it has no slots, or if this is the beginning of its stream.
         let hasOtherLoss = unexplained.map(\.history.shard).contains {
