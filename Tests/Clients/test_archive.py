@@ -1,5 +1,7 @@
 """A bank runs through kills and reshardings, and loses all its nodes. A new cluster of another
-shape then restores many moments from a real S3 server, and each equals the clients' ledger."""
+shape then restores many moments from a real S3 server, and each equals the clients' ledger.
+
+The other tests check what the metrics and plans say about a location that works only in part."""
 
 import bisect
 import collections
@@ -10,7 +12,8 @@ import time
 
 import redis
 
-from Tests.Harness.buckets import Bucket, BucketCluster
+from Tests.Harness.buckets import Bucket, BucketCluster, BucketProxy
+from Tests.Harness.cluster import Cluster
 from Tests.Harness.processes import Repeater, entered, wait_until
 from Tests.Harness.resp import SLOTS, Client, Router, tags
 from Tests.Harness.servers import DEFAULT_TIMINGS
@@ -162,3 +165,38 @@ def test_a_bank_comes_back_at_any_moment_after_the_loss_of_all_nodes(pytestconfi
             report(f"{restores} restores of {sum(bank.numbers[-1] for bank in banks):,} transfers; "
                    f"a bank was at most {max(ages):.2f} s older than its moment")
             assert max(ages) <= MARK_BAR
+
+
+def await_metric(cluster, name, value, seconds):
+    wait_until(lambda: cluster.nodes[0].metric(name) == value, f"{name} is {value}", seconds,
+               cluster, 1)
+
+
+def test_a_denied_listing_reaches_the_metrics_soon_after_a_request_has_met_it():
+    with Bucket() as bucket, BucketProxy(bucket) as proxy, BucketCluster(proxy, 1) as cluster:
+        cluster.await_window()
+        # The leader's first check must be over. Its next one is due in ten minutes.
+        wait_until(lambda: any("list-type" in target and "states" in target
+                               for _, target in proxy.requests), "a check", 60, cluster, 1)
+        time.sleep(2)
+        proxy.denied = "list-type"
+        assert "answers a listing with 403" in cluster.get("/v1/archive")["message"]
+        await_metric(cluster, "ember_archive_maintenance_failing", 1, 90)
+        proxy.denied = None
+        await_metric(cluster, "ember_archive_maintenance_failing", 0, 90)
+
+
+def test_a_directory_is_checked_soon_and_a_reset_warns_of_an_empty_one(tmp_path):
+    location = tmp_path / "archive"
+    location.mkdir()
+    with Cluster(1, archive_url=location) as cluster:
+        wait_until(lambda: cluster.get("/v1/archive")["windows"], "a window", 60, cluster, 0.2)
+        # The first check comes after 15 s, so only a later one can find the damage.
+        time.sleep(20)
+        next(location.glob("*/backups/*/part-*")).unlink()
+        await_metric(cluster, "ember_archive_damaged", 1, 60)
+        for folder in location.iterdir():
+            folder.rename(tmp_path / folder.name)
+        wait_until(lambda: cluster.get("/v1/archive")["state"] == "diverged", "a divergence", 60)
+        warnings = cluster.post("/v1/archive/reset?dry_run=true")["warnings"]
+        assert any("only unmounted" in warning for warning in warnings)

@@ -112,8 +112,10 @@ class Bucket(Process):
 
 
 class BucketProxy(socketserver.ThreadingTCPServer):
-    """Stands for a bucket without TLS. It notes each request, and delays it by `delay` seconds."""
+    """Stands for a bucket without TLS. It notes each request, and delays it by `delay` seconds.
+    It denies the requests whose first line matches the pattern `denied`."""
 
+    DENIAL = b"HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
     daemon_threads = True
     request_queue_size = 128
 
@@ -122,6 +124,7 @@ class BucketProxy(socketserver.ThreadingTCPServer):
         self.bucket = bucket
         self.credentials = bucket.credentials
         self.delay = delay
+        self.denied = None
         # Each is a method and a target.
         self.requests = []
 
@@ -150,6 +153,9 @@ class BucketProxy(socketserver.ThreadingTCPServer):
                 if line := re.match(rb"([A-Z]+) (/\S*) HTTP/1", data):
                     self.requests.append((line[1].decode(), line[2].decode()))
                     time.sleep(self.delay)
+                    if self.denied and re.search(self.denied, line[0].decode()):
+                        source.sendall(self.DENIAL)
+                        break
                 target.sendall(data)
             target.shutdown(socket.SHUT_RDWR)
 

@@ -23,6 +23,8 @@ package enum ArchiveQuestion: Hashable, Sendable {
     case suspect(String)
     /// To the leader: has the scrubber found anything that no manifest says yet?
     case damage
+    /// To the leader: the location was unavailable, so have the scrubber check it soon.
+    case outage
 
     /// A dry run answers with its counts so far after this time.
     package static let previewTime = Duration.seconds(10)
@@ -30,7 +32,7 @@ package enum ArchiveQuestion: Hashable, Sendable {
     /// How long another node may take.
     package var timeout: Duration {
         switch self {
-        case .run, .catchUp, .pause, .mark, .suspect, .damage: .milliseconds(400)
+        case .run, .catchUp, .pause, .mark, .suspect, .damage, .outage: .milliseconds(400)
         case .probe: .seconds(10)
         case .preview: Self.previewTime + .seconds(5)
         }
@@ -69,6 +71,7 @@ extension ArchiveQuestion: WireCodable {
             writer.text(name)
         case .catchUp: writer.uint8(6)
         case .damage: writer.uint8(7)
+        case .outage: writer.uint8(8)
         }
     }
 
@@ -82,6 +85,7 @@ extension ArchiveQuestion: WireCodable {
         case 5: self = .suspect(try reader.text("name", limit: 512))
         case 6: self = .catchUp
         case 7: self = .damage
+        case 8: self = .outage
         case let kind: throw reader.error("question", .unknownKind(UInt64(kind)))
         }
     }

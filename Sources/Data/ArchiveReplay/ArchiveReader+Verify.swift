@@ -11,6 +11,8 @@ package struct RestoreTarget {
     package var databaseCount: Int
     /// The bytes that are left below its `maxmemory`.
     package var memoryRoom = Int.max
+    /// Whether keys with an expiry time are evicted for the others, and so need none of that room.
+    package var evictsExpiringKeys = false
     /// About the bytes of further keys that its key log takes.
     package var diskRoom = Int.max
     /// The size of its key log. A rewrite may free most of that, as after a flush.
@@ -30,6 +32,8 @@ package struct RestoreTarget {
 private struct Growth {
     private var byteCount = 0
     private(set) var peakByteCount = 0
+    /// Of the keys without an expiry time.
+    private(set) var permanentByteCount = 0
     /// Of the names and payloads of the keys that the store lacks.
     private(set) var createdByteCount = 0
     /// Of the largest payload. It exists twice more while it is written, encoded and decoded.
@@ -40,7 +44,9 @@ private struct Growth {
         for (index, key) in keys.enumerated() where key.expiry == 0 || key.expiry > target.time {
             let old = existing?[index]
             guard old == nil || target.isReplacing else { continue }
-            byteCount += Self.storedByteCount(of: key)
+            let size = Self.storedByteCount(of: key)
+            byteCount += size
+            if key.expiry == 0 { permanentByteCount += size }
             if old == nil { createdByteCount += key.byteCount }
             // The old value stays until the new one is whole.
             peakByteCount = max(peakByteCount, byteCount)
@@ -104,9 +110,13 @@ extension ArchiveReader {
     private static func requireRoom(
         for growth: Growth, in target: RestoreTarget, free: Int
     ) throws(ArchiveError) {
-        guard growth.peakByteCount <= target.memoryRoom else {
+        let (keys, kept) =
+            target.evictsExpiringKeys
+            ? ("the keys without an expiry time", growth.permanentByteCount)
+            : ("the keys", growth.peakByteCount)
+        guard kept <= target.memoryRoom else {
             throw .refused(
-                "the keys need at least \(growth.peakByteCount) bytes on a primary that has only "
+                "\(keys) need at least \(kept) bytes on a primary that has only "
                     + "\(target.memoryRoom) left below its maxmemory, so nothing was written; "
                     + "restore fewer keys, or raise maxmemory and skip the restored settings")
         }

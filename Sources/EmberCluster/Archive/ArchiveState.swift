@@ -16,6 +16,8 @@ package struct ArchiveState: Hashable, Sendable {
     package var schedules: OrderedTable<BackupSchedule> = OrderedTable()
     /// In the order of their arrival; at most ``FlushRound/countLimit``.
     package var flushes: [FlushRound] = []
+    /// Nil if every unresolved round is in ``flushes``.
+    package var furtherFlushes: FurtherFlushes?
     /// The subjects of the findings about lost keys that an admin has dismissed. Oldest first.
     package var dismissed: [String] = []
 
@@ -91,6 +93,15 @@ package struct ArchiveSummary: Hashable, Sendable {
 
     package init() {}
 
+    /// Takes over what the other summary says can be restored.
+    package mutating func revise(to other: ArchiveSummary) {
+        window = other.window
+        lastBackupAt = other.lastBackupAt
+        backupCount = other.backupCount
+        byteCount = other.byteCount
+        damage = other.damage
+    }
+
     /// Cuts a clause, which may quote a server, to at most ``textByteLimit`` bytes.
     package static func shortened(_ clause: String) -> String {
         String(clause.unicodeScalars.prefix(textByteLimit / 4))
@@ -157,6 +168,9 @@ public struct ArchiveChange: Hashable, Sendable {
         case claim(writer: UInt64)
         /// The location has this manifest, with the requests up to that index.
         case record(ArchiveSummary, through: Revision, by: UInt64)
+        /// The location takes no new manifest, and the last one is no longer true, because objects
+        /// were found damaged or backups were deleted.
+        case revise(ArchiveSummary, by: UInt64)
         case report(ArchiveTrouble?)
         case request(ArchiveRequest)
         case putSchedule(BackupSchedule)
@@ -176,6 +190,7 @@ public struct ArchiveChange: Hashable, Sendable {
         switch step {
         case .claim: "claim_archive"
         case .record: "record_manifest"
+        case .revise: "revise_archive_summary"
         case .report: "report_archive"
         case .request(.tenures), .request(.restart): "note_tenures"
         case .request(.addPoint): "add_restore_point"

@@ -18,6 +18,7 @@ extension ClusterState {
             archive.writers = [writer]
             archive.adoptsLocation = false
             archive.pending.removeAll { $0.index <= through }
+        case .revise(let summary, _): archive.summary.revise(to: summary)
         case .report(let trouble): archive.trouble = archive.isOn ? trouble : nil
         case .request(let request): archive.pending.append(PendingRequest(request, at: index))
         case .putSchedule(var schedule):
@@ -26,6 +27,8 @@ extension ClusterState {
             }
             archive.schedules[schedule.id] = schedule
         case .removeSchedule(let name): archive.schedules[name] = nil
+        case .dismiss(let subject) where subject == archive.furtherFlushes?.subject:
+            archive.furtherFlushes = nil
         case .dismiss(let subject):
             guard !archive.dismissed.contains(subject) else { return .unchanged }
             archive.dismissed =
@@ -49,6 +52,10 @@ extension ClusterState {
             let isNext =
                 archive.writers.last == writer && summary.manifest > archive.summary.manifest
             return isNext ? nil : .notReady("another leader writes the manifests now")
+        case .revise(let summary, let writer):
+            let isLast =
+                archive.writers.last == writer && summary.manifest == archive.summary.manifest
+            return isLast ? nil : .notReady("another leader writes the manifests now")
         case .request(let request):
             guard archive.isOn else { return .archiveIsOff }
             guard archive.pending.count < ArchiveState.pendingLimit else { return .overloaded }

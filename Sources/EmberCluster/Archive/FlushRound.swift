@@ -60,26 +60,45 @@ package struct FlushRound: Identifiable, Hashable, Sendable {
                 $0.shard != flush.shard && ($0.time &- flush.time).magnitude <= Self.spread
             }
     }
+}
 
-    /// Makes this a round of all databases, if another database is flushed soon after its own.
-    ///
-    /// A script that empties each of 16 databases would otherwise push half of its flushes out of
-    /// the findings.
-    ///
-    /// - Returns: Whether the round stands for the flush now.
-    fileprivate mutating func widen(by flush: KeyFlush) -> Bool {
-        guard flush.database != nil, flush.database != database,
-            flushes.map(\.shard) == [flush.shard], (0...Self.spread).contains(flush.time &- time)
-        else { return false }
-        let total = min(keyCount + flush.keyCount, ArchiveCounts.limit)
-        flushes = [KeyFlush(of: flush.shard, at: time, keyCount: total)]
-        return true
+/// The sum of the unresolved rounds that did not fit into ``FlushRound/countLimit``.
+package struct FurtherFlushes: Hashable, Sendable {
+    /// The id of the first round that was added.
+    package let id: UInt64
+    package var roundCount = 1
+    package var keyCount: Int
+    /// From the earliest round to the latest, in Unix milliseconds.
+    package var times: ClosedRange<Int64>
+
+    package init(_ id: UInt64, keyCount: Int, times: ClosedRange<Int64>) {
+        self.id = id
+        self.keyCount = keyCount
+        self.times = times
+    }
+
+    /// The subject of their finding.
+    package var subject: String { "flushes:\(id)" }
+
+    /// - Parameter now: In Unix milliseconds.
+    package func isExpired(at now: Int64) -> Bool { now &- times.upperBound >= FlushRound.lifetime }
+
+    fileprivate mutating func add(_ round: FlushRound) {
+        roundCount = min(roundCount + 1, ArchiveCounts.limit)
+        keyCount = min(keyCount + round.keyCount, ArchiveCounts.limit)
+        times = min(times.lowerBound, round.time)...max(times.upperBound, round.time)
     }
 }
 
 extension ArchiveState {
     /// The rounds that were neither undone nor dismissed, however old they are.
     package var unresolvedFlushes: [FlushRound] { flushes.filter(isUnresolved) }
+
+    /// The latest flush that was neither undone nor dismissed, in Unix milliseconds.
+    package var lastUnresolvedFlushTime: Int64? {
+        (unresolvedFlushes.map(\.time) + [furtherFlushes?.times.upperBound].compactMap(\.self))
+            .max()
+    }
 
     /// Whether a restore has undone the flush that follows this mark. Only the latest are known.
     package func hasUndoneFlush(of shard: ShardID, at time: Int64) -> Bool {
@@ -112,14 +131,25 @@ extension ArchiveState {
         if let index = near.last(where: { flushes[$0].time <= flush.time }) ?? near.first {
             return flushes[index].flushes.append(flush)
         }
-        if flushes.count >= FlushRound.countLimit {
-            let ended = flushes.firstIndex { !isUnresolved($0) || $0.isExpired(at: flush.time) }
-            if ended == nil, flushes[flushes.count - 1].widen(by: flush) { return }
-            // If a client flushes in a loop, its first flush has removed the valuable keys.
-            let smallest = flushes.indices.min { flushes[$0].keyCount < flushes[$1].keyCount }
-            if let index = ended ?? smallest { flushes.remove(at: index) }
-        }
+        if flushes.count >= FlushRound.countLimit { makeRoomForRound(at: flush.time) }
         flushes.append(FlushRound(id, isArchived: isArchived, [flush]))
+    }
+
+    /// Removes a round that has ended, or else adds the smallest one to ``furtherFlushes``. So if a
+    /// client flushes in a loop, the first flush, which has removed the valuable keys, stays.
+    private mutating func makeRoomForRound(at now: Int64) {
+        if let ended = flushes.firstIndex(where: { !isUnresolved($0) || $0.isExpired(at: now) }) {
+            flushes.remove(at: ended)
+            return
+        }
+        let smallest = flushes.indices.min { flushes[$0].keyCount < flushes[$1].keyCount }
+        let round = flushes.remove(at: smallest ?? 0)
+        if furtherFlushes?.isExpired(at: now) == false {
+            furtherFlushes?.add(round)
+        } else {
+            furtherFlushes = FurtherFlushes(
+                round.id, keyCount: round.keyCount, times: round.time...round.time)
+        }
     }
 }
 

@@ -86,7 +86,7 @@ extension ChangeSummary {
             self.init(name, of: "schedule:\(schedule.id)", fields)
         case .removeSchedule(let schedule): self.init(name, of: "schedule:\(schedule)")
         case .dismiss(let subject): self.init(name, of: subject)
-        case .request(.tenures), .request(.restart), .claim, .record, .report, .reset:
+        case .request(.tenures), .request(.restart), .claim, .record, .revise, .report, .reset:
             self.init(name, of: cluster)
         }
     }

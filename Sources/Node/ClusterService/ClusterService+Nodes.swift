@@ -97,7 +97,7 @@ extension ClusterService {
         guard keyCount == 0 else {
             throw .blocked(
                 by: .holdsKeys, of: "node:\(node.id)",
-                message: "it holds \(keyCount) keys; move or delete them first")
+                message: "it holds \(keyCount.keys); move or delete them first")
         }
         // Before the slots go, because the removal would be refused after that.
         if !isReplica, let blocker = view.state.blockerOfReplicas(in: node.shard) {

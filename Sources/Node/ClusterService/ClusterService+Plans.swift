@@ -350,3 +350,8 @@ extension [ShardID] {
             + (count > 3 ? " and \(count - 3) more" : "")
     }
 }
+
+extension BinaryInteger {
+    /// This number of keys, for a message.
+    var keys: String { self == 1 ? "1 key" : "\(self) keys" }
+}

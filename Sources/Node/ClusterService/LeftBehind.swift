@@ -16,7 +16,7 @@ package struct LeftBehind: Hashable, Sendable {
 
     /// Says which keys stay where.
     package var clause: String {
-        let keys = keyCount.map { "\($0) keys" } ?? "any keys"
+        let keys = keyCount?.keys ?? "any keys"
         let slotsText = slots.count == 1 ? "slot \(slots)" : "\(slots.count) slots"
         return "\(keys) of \(slotsText) stay on node \(node.short)"
     }

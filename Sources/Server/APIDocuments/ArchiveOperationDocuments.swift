@@ -146,7 +146,8 @@ public struct ArchiveOperationDocument: Codable, Hashable, Sendable {
     public var keys = 0
     /// For a backup, as the location stores it. Otherwise of the names and values of the keys.
     public var byte_count = 0
-    /// Restored keys that the cluster did not have.
+    /// Restored keys that the cluster did not have. A restore that has failed or was cancelled may
+    /// have written more keys than it has counted.
     public var keys_created = 0
     /// Restored keys that have overwritten a key of the cluster.
     public var keys_replaced = 0

@@ -6,8 +6,8 @@ public struct FindingDocument: Codable, Hashable, Sendable {
     public var code: String
     /// `critical`, `warning` or `info`.
     public var severity: String
-    /// `cluster:`, `node:`, `shard:`, `slot:`, `schedule:`, `flush:`, `loss:` or `operation:`, and
-    /// the id.
+    /// `cluster:`, `node:`, `shard:`, `slot:`, `schedule:`, `flush:`, `flushes:`, `loss:` or
+    /// `operation:`, and the id.
     public var subject: String
     /// RFC 3339. When it began; if that is not recorded, when the answering node first saw it.
     public var began_at: String

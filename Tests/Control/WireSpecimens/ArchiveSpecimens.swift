@@ -9,6 +9,7 @@ extension Draw {
                 .record(archiveSummary(), through: counter(), by: generator.next()),
                 .report(optional { $0.trouble() }), .putSchedule(schedule()),
                 .removeSchedule("daily"), .reset, .dismiss(subject: "flush:1"),
+                .revise(ArchiveSummary(), by: 1),
             ] + archiveRequests().map { .request($0) }
         let steps: [ArchiveJobStep.Kind] = [
             .saved(part()), .verified(fewSlots(), counts()), .beginWriting,

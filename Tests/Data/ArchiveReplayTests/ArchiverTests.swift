@@ -143,7 +143,7 @@ import WireCodec
         let reading = ArchiveReading(
             JobID(high: 1, low: 2), of: cluster.log.state.id, cuts: [cut], at: 9)
         let questions: [ArchiveQuestion] = [
-            .run, .probe("a/b"), .pause(1), .mark(2), .preview(RestoreOrder(reading)),
+            .run, .probe("a/b"), .pause(1), .mark(2), .preview(RestoreOrder(reading)), .outage,
         ]
         let answers: [ArchiveAnswer] = [
             .run(StreamRun(1, in: history, after: 2, basis: 3), trouble: "t"),

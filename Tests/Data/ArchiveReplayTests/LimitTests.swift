@@ -107,6 +107,12 @@ import Testing
             _ = try await large.verify(usedSlots, for: target)
         }
         #expect(error?.description.contains("raise maxmemory") == true)
+        var cache = target
+        cache.evictsExpiringKeys = true
+        let refusal = await #expect(throws: ArchiveError.self) {
+            _ = try await large.verify(usedSlots, for: cache)
+        }
+        #expect(refusal?.description.contains("without an expiry time") == true)
         try await large.verify(usedSlots, matching: Array("[ac]".utf8), for: target)
         target.existingByteCounts = { $0.map { $0.byteCount } }
         for isReplacing in [false, true] {

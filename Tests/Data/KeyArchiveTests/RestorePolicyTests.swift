@@ -1,12 +1,27 @@
+import ArchiveKit
 import EmberCluster
 import KeyArchive
 import Testing
+import WireCodec
 
 @Suite struct RestorePolicyTests {
     @Test(arguments: [false, true], [false, true])
     func `only a new and empty cluster gets the users by default`(isForeign: Bool, isEmpty: Bool) {
         let parts = RestorePolicy().parts(by: .slots, isForeign: isForeign, isEmpty: isEmpty)
         #expect(parts == (isForeign && isEmpty ? RestoredPart.allCases : []))
+    }
+
+    @Test(arguments: [false, true])
+    func `a cluster with a restricted default user has protected its keys`(isRestricted: Bool)
+        throws
+    {
+        var anybody = User.unrestricted(User.defaultName, isEnabled: true)
+        if isRestricted { anybody.role = nil }
+        var state = TopologyLog.formed.state
+        state.access.revision = 1
+        state.access.users = OrderedTable([anybody])
+        let saved = SavedState(bytes: state.wireBytes, wasClosed: false)
+        #expect(try saved.wasProtected() == isRestricted)
     }
 
     @Test func `a filter turns the default off, and an option overrides it`() {

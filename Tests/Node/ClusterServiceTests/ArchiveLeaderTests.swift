@@ -199,19 +199,29 @@ private struct SilentStream: PrimaryStream {
 
     @Test func `damage is reported also while no manifest can be written`() async throws {
         let object = try await addBackup().object
+        let bytes = store[object]
         store.fail { $0.kind == .create ? .refusal : nil }
         store[object] = nil
-        try await lead(control) { $0.trouble?.message.hasSuffix("damaged, too") == true }
-        #expect(archive.isUnavailable && archive.summary.damage == nil)
+        try await lead(control) { $0.summary.damage != nil }
+        #expect(archive.isUnavailable)
+        // The next leader does not take the damage back before it has looked.
+        let rounds = Atomic(0)
+        try await lead(control) {
+            $0.summary.damage == nil || rounds.add(1, ordering: .relaxed).newValue > 500
+        }
+        #expect(archive.summary.damage != nil)
+        store[object] = bytes
+        store.heal()
+        try await lead(control) { $0.trouble == nil && $0.summary.damage == nil }
     }
 
     @Test func `a full location is freed without a manifest`() async throws {
         let (id, object) = try await addBackup()
         store.fail { $0.kind == .create ? .refusal : nil }
         control.publish { $0.apply(.archive(.request(.removeBackup(id)))) }
-        try await lead(control) { [store] _ in store[object] == nil }
+        try await lead(control) { [store] in store[object] == nil && $0.summary.backupCount == 0 }
         store.heal()
-        try await lead(control) { $0.summary.backupCount == 0 && $0.trouble == nil }
+        try await lead(control) { $0.pending.isEmpty && $0.trouble == nil }
         #expect(archive.summary.damage == nil)
     }
 

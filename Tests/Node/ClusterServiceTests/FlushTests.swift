@@ -82,11 +82,18 @@ import WireCodec
         #expect(rounds.map { $0.flushes.map(\.time) } == [[0], [200, 500], [700]])
     }
 
-    @Test mutating func `the flushes of many databases stay in the findings`() {
-        for database in 0..<16 { flush(0, at: Int64(database), in: database) }
+    @Test mutating func `flushes beyond the limit are summed up until they are dismissed`() throws {
+        for database in 0..<16 { flush(0, at: Int64(database) * 60_000, in: database) }
         commit()
-        #expect(rounds.map(\.database?.index) == [0, 1, 2, 3, 4, 5, 6, nil])
-        #expect(rounds.last?.time == 7 && rounds.last?.keyCount == 9)
+        let archive = draft.state.archive
+        let further = try #require(archive.furtherFlushes)
+        #expect(rounds.count == 8 && further.roundCount == 8 && further.keyCount == 8)
+        #expect(further.times == 0...420_000)
+        #expect(try ArchiveState(wireBytes: archive.wireBytes) == archive)
+        for round in rounds { draft.apply(.archive(.dismiss(subject: round.subject))) }
+        #expect(draft.state.archive.lastUnresolvedFlushTime == 420_000)
+        draft.apply(.archive(.dismiss(subject: further.subject)))
+        #expect(draft.state.archive.lastUnresolvedFlushTime == nil)
     }
 
     @Test mutating func `a loop of flushes is bounded, and does not hide the large ones`() {

@@ -287,7 +287,7 @@ extension RunningAPI {
         (#"{"at":"latest","with":["users","keys"]}"#, "/with/1"),
         (#"{"at":"latest","on_conflict":"merge"}"#, "/on_conflict"),
         (#"{"at":"latest","slots":[]}"#, "/slots"),
-        (#"{"at":"latest","with":["users"],"skip":["users"]}"#, "skipped too"),
+        (#"{"at":"latest","with":["users"],"skip":["users"]}"#, "skip leaves them out"),
         (#"{"at":"latest","pattern":""}"#, "/pattern"),
     ])
     func `a wrong restore is refused with its fault`(body: String, hint: String) async throws {
@@ -430,6 +430,20 @@ extension RunningAPI {
                 let found = try await api.json("/v1/cluster/problems?code=backup_failed")
                 #expect(found["problems"]?.array?.count == count, "\(status)")
             }
+        }
+    }
+
+    @Test func `a backup whose attempts keep failing is a finding`() async throws {
+        try await withArchive { api in
+            _ = try await api.send(.post("/v1/backups", ""))
+            let job = try #require(api.state.archiveJobs.first).job
+            let obstacle = JobObstacle(address: "h:1", reason: .notReady("the bucket is full"))
+            api.cluster.apply(.obstructJob(job.id, [obstacle]))
+            #expect(api.state.archiveDefect(at: job.createdAt + 30_000) == nil)
+            let defect = api.state.archiveDefect(at: job.createdAt + 30_001)
+            #expect(defect?.hasSuffix("has failed on node h:1: the bucket is full") == true)
+            StubArchive.saveParts(of: job.id, in: api.cluster)
+            #expect(api.state.archiveDefect(at: job.createdAt + 30_001) == nil)
         }
     }
 

@@ -22,6 +22,18 @@ import Testing
         }
     }
 
+    @Test func `a ninth flush takes no flush out of the findings`() async throws {
+        try await RunningAPI.run { api in
+            Exchanges.flushKeys(api.cluster)
+            for minutes in 1...Int64(9) {
+                Exchanges.addFlush(to: api.cluster, at: StubCluster.created - minutes * 60_000)
+            }
+            let found = try await api.send(findings)
+            #expect(try found.json()["problems"]?.array?.count == 9)
+            #expect(found.text.contains("2 more FLUSHALL or FLUSHDB commands have removed 20 keys"))
+        }
+    }
+
     @Test(arguments: [(23, 1), (24, 0)] as [(Int64, Int)])
     func `the finding ends after a day`(hours: Int64, count: Int) async throws {
         try await RunningAPI.run { api in
@@ -47,17 +59,22 @@ extension Exchanges {
     @discardableResult
     static func flushKeys(_ cluster: StubCluster, at time: Int64 = StubCluster.created) -> String {
         cluster.archive.fill(cluster)
+        addFlush(to: cluster, at: time)
+        return cluster.published.view.state.archive.flushes.last?.subject ?? ""
+    }
+
+    static func addFlush(to cluster: StubCluster, at time: Int64) {
         var record = AuditRecord(
             .change, at: time, on: StubCluster.nodeIDs[1], user: "app", address: "10.0.0.9:4000",
             action: "FLUSHALL", reason: "", subject: "", detail: "")
         record.flush = KeyFlush(of: StubCluster.shardIDs[1], at: time, keyCount: 10)
         cluster.apply(.audit([record]))
-        return cluster.published.view.state.archive.flushes.last?.subject ?? ""
     }
 
     /// Turns the archive on, and records that slots were assigned without their keys.
     ///
     /// - Returns: The subject of the finding.
+    @discardableResult
     static func emptySlots(_ cluster: StubCluster) -> String {
         cluster.archive.fill(cluster)
         let record = AuditRecord(

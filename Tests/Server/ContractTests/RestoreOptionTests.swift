@@ -63,6 +63,60 @@ import WireCodec
         }
     }
 
+    @Test func `a restore from another source does not finish an interrupted one`() async throws {
+        try await RunningAPI.run { api in
+            Exchanges.fillArchive(api.cluster)
+            api.cluster.follow { $0.hasKeys = false }
+            let id = JobID(high: 0x7100, low: 1 << 63)
+            let old = try #require(ClusterID(hex: String(repeating: "c", count: 40)))
+            let order = ArchiveOrder(.restore(RestoreOrder(ArchiveReading(id, of: old, at: 0))))
+            api.cluster.apply(
+                .createJob(Job(id: id, kind: .archive(order), createdAt: 1, createdBy: "test")))
+            api.cluster.apply(.endJob(id, .cancelled, at: StubCluster.created))
+            _ = try await start(latest, at: api)
+            #expect(try await findingCount(at: api) == 1)
+        }
+    }
+
+    @Test func `emptied slots are reported until all are restored as of before the loss`() {
+        let cluster = StubCluster()
+        Exchanges.emptySlots(cluster)
+        let loss = StubCluster.created
+        for (number, start, end, time, count) in [
+            (1, 0, 9, loss + 1, 1), (2, 0, 0, loss - 1, 1), (3, 9, 9, loss - 1, 1),
+            (4, 1, 8, loss - 1, 0),
+        ] {
+            var view = cluster.published.view
+            let id = JobID(high: 0x7100 + UInt64(number), low: 1 << 63)
+            var order = RestoreOrder(ArchiveReading(id, of: view.state.id, at: time))
+            order.slots = SlotSet([StubCluster.range(start, end)])
+            let kind = Job.Kind.archive(ArchiveOrder(.restore(order)))
+            cluster.apply(.createJob(Job(id: id, kind: kind, createdAt: loss, createdBy: "test")))
+            cluster.apply(.steerArchiveJob(id, .verified(order.slots, ArchiveCounts())))
+            cluster.apply(.steerArchiveJob(id, .beginWriting))
+            let shard = StubCluster.shardIDs[1]
+            let history = History(
+                shard: shard, since: view.state.shards[shard]?.primarySince ?? 0, boot: 2)
+            cluster.apply(
+                .steerArchiveJob(id, .written(order.slots, StubArchive.counts, by: history)))
+            cluster.apply(.endJob(id, .succeeded, at: loss))
+            view = cluster.published.view
+            let rules = FindingRules(view, ClusterSummary(view), wallTime: loss)
+            #expect(rules.findings(.slotsEmptied).count == count, "after restore \(number)")
+        }
+    }
+
+    @Test func `a plan warns of a recent flush only if it concerns the slots`() async throws {
+        try await RunningAPI.run { api in
+            Exchanges.fillArchive(api.cluster)
+            for (slots, warns) in [("0-9", true), ("16000-16009", false)] {
+                let body = #"{"point":"deploy","on_conflict":"keep","slots":["\#(slots)"]}"#
+                let plan = try await api.send(.post("/v1/restores?dry_run", body))
+                #expect(plan.status == 200 && plan.text.contains("was flushed") == warns)
+            }
+        }
+    }
+
     @Test func `the permission to evict is part of the order`() async throws {
         try await RunningAPI.run { api in
             Exchanges.fillArchive(api.cluster)

@@ -256,6 +256,26 @@ extension FlushRound: WireCodable {
     }
 }
 
+extension FurtherFlushes: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.varint(id)
+        writer.varint(UInt64(keyCount))
+        writer.signedVarint(times.lowerBound)
+        writer.signedVarint(times.upperBound)
+        writer.varint(UInt64(roundCount))
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        let id = try reader.counter("id")
+        let keyCount = try reader.number("keys", limit: ArchiveCounts.limit)
+        let first = try reader.signedVarint("first time")
+        let last = try reader.signedVarint("last time")
+        guard first <= last else { throw reader.error("times", .malformed("they end first")) }
+        self.init(id, keyCount: keyCount, times: first...last)
+        roundCount = try reader.number("rounds", limit: ArchiveCounts.limit)
+    }
+}
+
 extension ArchiveChange: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch step {
@@ -279,6 +299,9 @@ extension ArchiveChange: WireCodable {
         case .dismiss(let subject):
             writer.uint8(7)
             writer.text(subject)
+        case .revise(let summary, let number):
+            writer.kind(8, summary)
+            writer.uint64(number)
         }
     }
 
@@ -299,6 +322,7 @@ extension ArchiveChange: WireCodable {
         case 7:
             self.init(
                 .dismiss(subject: try reader.text("subject", limit: AuditRecord.textByteLimit)))
+        case 8: self.init(.revise(try reader.value(), by: try reader.uint64("writer")))
         case let kind: throw reader.error("archive change", .unknownKind(UInt64(kind)))
         }
     }
@@ -312,9 +336,14 @@ extension ArchiveState: WireCodable {
         writer.optional(trouble)
         writer.list(pending)
         writer.records(schedules)
-        guard !flushes.isEmpty || !dismissed.isEmpty else { return }
+        guard hasFindings else { return }
         writer.list(flushes)
         writer.list(dismissed) { $0.text($1) }
+        if let furtherFlushes { writer.value(furtherFlushes) }
+    }
+
+    private var hasFindings: Bool {
+        !flushes.isEmpty || !dismissed.isEmpty || furtherFlushes != nil
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -332,7 +361,8 @@ extension ArchiveState: WireCodable {
             for _ in 0..<(try reader.count("dismissed", limit: Self.dismissedLimit)) {
                 dismissed.append(try reader.text("subject", limit: AuditRecord.textByteLimit))
             }
-            try reader.refuseDefaults("flushes", flushes.isEmpty && dismissed.isEmpty)
+            if reader.remaining > 0 { furtherFlushes = try FurtherFlushes(from: &reader) }
+            try reader.refuseDefaults("flushes", !hasFindings)
         }
         try reader.refuseDefaults("archive", self == ArchiveState())
     }

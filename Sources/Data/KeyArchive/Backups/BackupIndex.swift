@@ -39,6 +39,15 @@ package struct SavedState: Hashable, Sendable {
         self.wasClosed = wasClosed
     }
 
+    /// Whether a client without credentials was refused, or was limited by the rules or the role of
+    /// the user `default`.
+    ///
+    /// - Throws: As ``decoded()`` does.
+    package func wasProtected() throws(ArchiveError) -> Bool {
+        guard !wasClosed else { return true }
+        return try decoded().access.users[User.defaultName].map { $0.role != .admin } ?? false
+    }
+
     /// - Throws: ``ArchiveError/refused(_:)`` if its format is outdated, or of a newer release.
     package func decoded() throws(ArchiveError) -> ClusterState {
         do { return try ClusterState(wireBytes: bytes) } catch {

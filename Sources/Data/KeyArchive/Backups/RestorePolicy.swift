@@ -32,6 +32,12 @@ package struct RestorePolicy: Sendable {
         "the old cluster required credentials, and this one would stay open to anybody; restore "
         + "the users too, or skip them explicitly (emberctl: --with users, or --skip-users)"
 
+    /// Like ``leftOpenRefusal``, if the users of the old cluster cannot be read.
+    package static func unknownAccessRefusal(because cause: String) -> String {
+        "this cluster is open to anybody, and the users of the old one cannot be read: \(cause); "
+            + "secure this cluster first, or accept that it stays open (emberctl: --skip-users)"
+    }
+
     package init() {}
 
     /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` for an option that contradicts
@@ -52,7 +58,8 @@ package struct RestorePolicy: Sendable {
         }
         if let part = added.first(where: skipped.contains) {
             throw .invalidArgument(
-                pointer: "/with", message: "names \(part), which are skipped too")
+                pointer: "/with",
+                message: "asks for the \(part), but skip leaves them out; remove one of the two")
         }
         return mapping
     }

@@ -25,12 +25,16 @@ struct ArchiveMaintenance {
     /// This node's number as the writer of manifests. All else starts anew when it changes.
     let writer: UInt64?
     var report = ScrubReport()
+    /// Whether ``report`` has had a verdict on every object.
+    var hasChecked = false
     /// The objects that some node has failed to read.
     var suspects: [String] = []
     /// When the location last failed, unless it was checked since.
     var outageAt: Instant?
     /// The invariant that the last attempt at a manifest has broken.
     var violation: String?
+    /// Reports of outages by other nodes are ignored until then.
+    private var quietUntil: Instant?
     private var failures: [Chore: Failure] = [:]
 
     init(writer: UInt64? = nil) { self.writer = writer }
@@ -56,6 +60,14 @@ struct ArchiveMaintenance {
     /// chores have failed.
     mutating func excuseFailures() {
         for chore in Chore.allCases { failures[chore]?.isRepeated = false }
+    }
+
+    /// A node could not use the location. That calls for a check at most once in `interval`,
+    /// because listings cost money, and a monitor may ask a node with wrong credentials all day.
+    mutating func noteReportedOutage(at now: Instant, interval: Duration) {
+        guard (quietUntil ?? now) <= now else { return }
+        quietUntil = now.advanced(by: interval)
+        outageAt = outageAt ?? now
     }
 
     /// Whether the location has worked for this long since an outage. It says so once for each.

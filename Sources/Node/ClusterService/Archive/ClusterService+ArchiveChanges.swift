@@ -203,6 +203,12 @@ extension ClusterService {
         }
         return PlannedChange { view throws(ClusterError) in
             var plan = try Self.plan(entry: .archive(.reset), in: view)
+            if await looksUnmounted(to: view.state) {
+                let message =
+                    "the location has no manifest of this cluster, so the archive would begin "
+                    + "anew; if the location's volume is only unmounted, mount it instead"
+                plan.warnings.append(.harm(message))
+            }
             if view.state.archivesStreams {
                 plan.warnings.append(.harm("the restorable window has a gap until a new backup"))
             }
@@ -226,6 +232,14 @@ extension ClusterService {
             _ = await published.view(by: deadline(Self.openingTimeout)) {
                 $0.state.archive.isOpened
             }
+        }
+    }
+
+    private func looksUnmounted(to state: ClusterState) async -> Bool {
+        guard let archive, state.archive.trouble?.kind == .diverged else { return false }
+        // A location that fails to answer is not an empty mount point.
+        do { return try await archive.location.lastManifest(of: state.id) == nil } catch {
+            return false
         }
     }
 }

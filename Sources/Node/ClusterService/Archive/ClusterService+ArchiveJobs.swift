@@ -65,13 +65,22 @@ extension ClusterService {
         if order.takesUsers {
             let saved = try await savedState(of: order.reading).state
             order.keptToken = tokenOfCaller(replacedBy: saved, in: state)
-        } else if !request.policy.skipped.contains(.users),
-            // If the users cannot be read, the keys can still be restored, and the plan warns.
-            (try? await exposesKeys(of: order.reading, in: state)) == true
-        {
-            throw .unsupported(RestorePolicy.leftOpenRefusal)
+        } else if !request.policy.skipped.contains(.users) {
+            try await requireProtection(ofKeysIn: order.reading, in: state)
         }
         return ArchiveOrder(.restore(order))
+    }
+
+    /// Refuses to put keys into an open cluster, unless the old one is known to have been open.
+    private func requireProtection(
+        ofKeysIn reading: ArchiveReading, in state: ClusterState
+    ) async throws(ClusterError) {
+        let isExposing: Bool
+        do { isExposing = try await exposesKeys(of: reading, in: state) } catch {
+            if error.isRetryable { throw error }
+            throw .unsupported(RestorePolicy.unknownAccessRefusal(because: error.clause))
+        }
+        if isExposing { throw .unsupported(RestorePolicy.leftOpenRefusal) }
     }
 
     private func mapping(

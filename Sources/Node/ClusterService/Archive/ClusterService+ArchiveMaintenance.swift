@@ -23,14 +23,18 @@ extension ClusterService {
         _ = await (sweeps, merges)
     }
 
-    /// Tells the leader's scrubber if the error names an object of this cluster. Should the message
-    /// get lost, the scrubber finds the damage in its own time.
-    func reportDamage(_ error: ArchiveError) async {
+    /// Tells the leader's scrubber if the location was unavailable, or if the error names an
+    /// object of this cluster. Should the message get lost, the scrubber finds out in its own time.
+    func tellScrubber(of error: ArchiveError) async {
         let view = view
-        guard let name = error.damagedObject, let leader = view.leader?.id,
+        guard let leader = view.leader?.id else { return }
+        if case .unavailable = error {
+            _ = await survey(.archive(.outage), of: [leader], in: view)
+        } else if let name = error.damagedObject,
             name.hasPrefix(ArchiveNames(of: view.state.id).folder)
-        else { return }
-        _ = await survey(.archive(.suspect(name)), of: [leader], in: view)
+        {
+            _ = await survey(.archive(.suspect(name)), of: [leader], in: view)
+        }
     }
 
     /// Calls `work` each time that this node has become the writer of the manifests.
@@ -67,6 +71,23 @@ extension ClusterService {
         var checked = recorded
         checked.apply(maintenance.report)
         return checked == recorded ? .done : .catalog(checked)
+    }
+
+    /// What the next manifest would say about damage and deleted backups, for a location that takes
+    /// no writes.
+    ///
+    /// It is nil on a new leader until its scrubber has checked all objects. Otherwise that leader
+    /// would take back the damage that the former one has found.
+    func revisedCatalog(in archive: NodeArchive) -> Catalog? {
+        let maintenance = archive.state.withLock { $0.maintenance }
+        let state = view.state
+        guard maintenance.hasChecked || state.archive.summary.damage == nil,
+            let writer = maintenance.writer,
+            var checked = catalog(in: archive, maintainedBy: writer)
+        else { return nil }
+        checked.apply(maintenance.report)
+        checked.noteDamage(foundBy: state)
+        return checked
     }
 
     /// The leader's catalog, if its scrubber has verdicts that no manifest has yet.
@@ -199,6 +220,7 @@ extension ClusterService {
                     }
                     archive.state.withLock {
                         $0.maintenance.suspects.removeAll(where: suspects.contains)
+                        if $0.maintenance.writer == writer { $0.maintenance.hasChecked = true }
                     }
                     dueAt = start.advanced(
                         by: settings.scrubPeriod(after: start.duration(to: now())))

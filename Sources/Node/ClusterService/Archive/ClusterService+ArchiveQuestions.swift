@@ -28,6 +28,12 @@ extension ClusterService {
                 try await archive.location.readProbe(name)
                 return .done
             case .damage: return reportUnrecordedDamage(in: archive)
+            case .outage:
+                archive.state.withLock { [time = now()] in
+                    $0.maintenance.noteReportedOutage(
+                        at: time, interval: archive.settings.scrubInterval)
+                }
+                return .done
             case .suspect(let name):
                 archive.state.withLock { $0.maintenance.suspect(name) }
                 return .done
@@ -175,7 +181,7 @@ extension ClusterService {
                 return true
             }
         } catch {
-            await reportDamage(error)
+            await tellScrubber(of: error)
             guard case .interrupted = error else { return .failed(error.clusterError) }
         }
         return .counts(counted, counts)

@@ -75,7 +75,7 @@ extension ClusterService {
                 return false
             }
         } else if !error.isRetryable || (mayGiveUp && duration >= archiveSettings.stallLimit) {
-            await reportDamage(error)
+            await tellScrubber(of: error)
             try? await end(job, .failed(error.clusterError))
             return true
         }
@@ -244,8 +244,14 @@ extension ClusterService {
                 if error.isRetryable { throw .unavailable("\(error)") }
             }
         }
-        if let memory, memory.limit.byteCount > 0, !order.acceptsEviction(in: memory, by: mapping) {
-            target.memoryRoom = max(0, memory.limit.byteCount - memory.byteCount)
+        if let memory, memory.limit.byteCount > 0 {
+            if !order.acceptsEviction(in: memory, by: mapping) {
+                target.memoryRoom = max(0, memory.limit.byteCount - memory.byteCount)
+            } else if memory.limit.policy.hasPrefix("volatile") {
+                // The keys of an earlier attempt may be evicted too, so they do not count.
+                target.memoryRoom = memory.limit.byteCount
+                target.evictsExpiringKeys = true
+            }
         }
         guard await keys.read({ [keys] in keys.totalKeyCount }) > 0 else { return target }
         target.existingByteCounts = { [keys] batch in
@@ -346,8 +352,7 @@ extension ClusterService {
         let start = now()
         while true {
             do throws(ArchiveError) {
-                return try await stream.write(
-                    batch.keys, by: rules, in: history)
+                return try await stream.write(batch.keys, by: rules, in: history)
             } catch {
                 guard retrying, case .unavailable = error else { throw error }
                 // The next attempt frees the disk, which may be all that the key log needs.

@@ -30,7 +30,7 @@ extension ClusterService {
     ) async throws(ClusterError) -> Value {
         guard let archive else { throw .archiveIsOff }
         do { return try await work(archive) } catch {
-            await reportDamage(error)
+            await tellScrubber(of: error)
             throw error.clusterError
         }
     }
@@ -153,10 +153,17 @@ extension ClusterService {
     func savedState(
         of reading: ArchiveReading
     ) async throws(ClusterError) -> (state: ClusterState, wasClosed: Bool) {
+        try await withSavedState(of: reading) { saved throws(ArchiveError) in
+            (try saved.decoded(), saved.wasClosed)
+        }
+    }
+
+    func withSavedState<Value>(
+        of reading: ArchiveReading, _ body: (SavedState) throws(ArchiveError) -> Value
+    ) async throws(ClusterError) -> Value {
         let catalog = try await catalog(of: reading.cluster) ?? Catalog(of: reading.cluster)
         return try await withArchive { archive throws(ArchiveError) in
-            let saved = try await archive.location.state(of: reading, in: catalog)
-            return (try saved.decoded(), saved.wasClosed)
+            try body(await archive.location.state(of: reading, in: catalog))
         }
     }
 

@@ -57,24 +57,31 @@ extension ClusterService {
                     await control.sleep(for: interval / 10)
                     continue
                 }
-                var message = "node \(view.selfAddress.resp): \(error)"
-                if let archive, case .catalog(let checked) = reportUnrecordedDamage(in: archive),
-                    !checked.damage.isEmpty
-                {
-                    message += "; some objects are damaged, too"
-                }
-                trouble = ArchiveTrouble(.unavailable, message)
+                trouble = ArchiveTrouble(.unavailable, "node \(view.selfAddress.resp): \(error)")
                 archive?.state.withLock { $0.maintenance.excuseFailures() }
             }
             if trouble != nil {
                 archive?.state.withLock { [time = now()] in $0.maintenance.outageAt = time }
             }
+            await reviseSummary(as: writer)
             await report(trouble, &writer)
             repeat {
                 await control.sleep(for: interval / 10)
             } while now() < next && isRunning
                 && !(trouble == nil && self.view.state.awaitsArchiveLeader)
         }
+    }
+
+    /// Keeps the metrics and findings true while the location takes no manifest. When it works
+    /// again, this takes back a revision that no manifest has confirmed.
+    private func reviseSummary(as writer: ManifestWriter) async {
+        let log = view.state.archive
+        let wasRevised = writer.catalog.flatMap(log.summary.revision) != nil
+        guard log.isUnavailable || wasRevised, let number = writer.number,
+            let revised = archive.flatMap(revisedCatalog).flatMap(log.summary.revision)
+        else { return }
+        // If the log refuses it, the next round tries again.
+        try? await commitForArchive(.archive(.revise(revised, by: number)))
     }
 
     private func report(_ trouble: ArchiveTrouble?, _ writer: inout ManifestWriter) async {
@@ -101,7 +108,10 @@ extension ClusterService {
             writer.catalog = nil
             writer.swept = nil
             writer.writtenAt = now()
-            archive.state.withLock { $0.maintenance = ArchiveMaintenance(writer: number) }
+            var maintenance = ArchiveMaintenance(writer: number)
+            // Only the log may know of this object, and a listing does not show changed bytes.
+            if let name = view.state.reportedDamagedObject { maintenance.suspect(name) }
+            archive.state.withLock { [maintenance] in $0.maintenance = maintenance }
         }
         if writer.catalog == nil, let divergence = try await open(archive, as: &writer) {
             for job in view.state.archiveJobs where job.order.restore == nil {
@@ -378,6 +388,15 @@ extension ClusterService {
     }
 }
 
+extension ArchiveSummary {
+    /// This summary with what the catalog says now; nil if that is the same or of another manifest.
+    fileprivate func revision(by catalog: Catalog) -> ArchiveSummary? {
+        var revised = self
+        revised.revise(to: catalog.summary)
+        return catalog.number == manifest && revised != self ? revised : nil
+    }
+}
+
 extension ClusterView {
     /// A cluster without slots may still become part of another one, so it begins no archive.
     fileprivate func leadsArchive(hasLocation: Bool) -> Bool {
@@ -386,6 +405,13 @@ extension ClusterView {
 }
 
 extension ClusterState {
+    /// The object that ``ArchiveSummary/damage`` names.
+    fileprivate var reportedDamagedObject: String? {
+        let folder = ArchiveNames(of: id).folder
+        return archive.summary.damage?.split(separator: " ").first { $0.hasPrefix(folder) }
+            .map(String.init)
+    }
+
     /// Whether a restore or a verification may be reading what retention would drop.
     fileprivate var hasArchiveReader: Bool {
         archiveJobs.contains { $0.order.reading?.cluster == id }

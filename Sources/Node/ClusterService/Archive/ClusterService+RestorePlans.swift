@@ -23,7 +23,7 @@ extension ClusterService {
             memory[shard.primary]?.follow(settings.parameters, after: state.settings.parameters)
         }
         let catalog = try await catalog(of: order.reading.cluster)
-        plan.warnings += catalog?.doubts(about: order).map { .harm($0) } ?? []
+        plan.warnings += catalog?.doubts(about: order, in: state).map { .harm($0) } ?? []
         let mapping = KeyMapping(
             from: catalog?.keyspace ?? .slots, to: state.settings.keyspace, database: order.database
         )
@@ -155,7 +155,9 @@ extension ClusterService {
     ) async throws(ClusterError) -> Bool {
         guard reading.cluster != state.id, user(named: User.defaultName, in: state)?.isOpen == true
         else { return false }
-        return try await savedState(of: reading).wasClosed
+        return try await withSavedState(of: reading) { saved throws(ArchiveError) in
+            try saved.wasProtected()
+        }
     }
 
     private func warningsAboutAccess(
@@ -278,7 +280,7 @@ extension Catalog {
     }
 
     /// Clauses that say why the restore may not bring the keys that its client wants.
-    fileprivate func doubts(about order: RestoreOrder) -> [String] {
+    fileprivate func doubts(about order: RestoreOrder, in state: ClusterState) -> [String] {
         let reading = order.reading
         var doubts: [String] = []
         if backup(reading.backup)?.isPartial == true {
@@ -303,8 +305,7 @@ extension Catalog {
                 "clocks were set back across this moment; if they had been ahead, its keys are "
                     + "older, and only a backup has the later ones")
         }
-        let before = (reading.time - Self.flushSpread)..<reading.time
-        if !reading.cuts.isEmpty, let flush = flushes.first(where: { before.contains($0.time) }) {
+        if let flush = recentFlush(ofKeysIn: order, state) {
             doubts.append(
                 "shard \(flush.shard.short) was flushed \(reading.time - flush.time) ms before "
                     + "this moment; to get its keys too, restore the time of that flush")
@@ -319,6 +320,29 @@ extension Catalog {
                     + "the moment latest-per-shard")
         }
         return doubts + doubtsAboutLostShards(in: order)
+    }
+
+    /// A flush just before the moment, unless it has removed only keys that the restore leaves out.
+    private func recentFlush(
+        ofKeysIn order: RestoreOrder, _ state: ClusterState
+    ) -> (shard: ShardID, time: Int64)? {
+        guard !order.reading.cuts.isEmpty else { return nil }
+        let before = (order.reading.time - Self.flushSpread)..<order.reading.time
+        let otherShards = moments(of: order.reading)
+            .filter { $0.slots.intersection(order.slots).isEmpty }.map(\.shard)
+        // A manifest does not say which database was flushed, but the log does for recent flushes.
+        // The flushes of one transaction have the same time.
+        let logged = state.archive.flushes.flatMap(\.flushes)
+        let flush = flushes.first { flush in
+            guard before.contains(flush.time), !otherShards.contains(flush.shard) else {
+                return false
+            }
+            let databases = logged.filter { $0.shard == flush.shard && $0.time == flush.time }.map(
+                \.database)
+            return order.database == nil || databases.isEmpty
+                || databases.contains { $0 == nil || $0 == order.database }
+        }
+        return flush.map { ($0.shard, $0.time) }
     }
 
     /// If shards are lost one after the other, the window ends with the first of them.

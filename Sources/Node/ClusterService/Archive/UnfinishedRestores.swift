@@ -12,6 +12,15 @@ extension Job {
     /// Nil unless the job is a restore.
     fileprivate var restoredSlots: SlotSet? { restoreOrder?.slots ?? importOrder?.upload?.slots }
 
+    /// Whether this job is a restore without a pattern, of a moment before the time.
+    ///
+    /// The cluster does not learn the source and the moment of an upload, so it trusts the client.
+    fileprivate func bringsAllKeys(of cluster: ClusterID, before time: Int64) -> Bool {
+        guard let order = restoreOrder else { return importOrder?.upload?.hasPattern == false }
+        return order.pattern == nil && !order.isPerShard && order.reading.cluster == cluster
+            && order.reading.time < time
+    }
+
     /// Whether this job restores all keys that the other one was to restore.
     ///
     /// The source must be the same. Otherwise an operator who forgets to name the old cluster would
@@ -31,6 +40,11 @@ extension Job {
     }
 }
 
+extension ImportUpload {
+    /// emberctl appends each filter to the name of its backup.
+    fileprivate var hasPattern: Bool { name.firstRange(of: "-match-") != nil }
+}
+
 extension ClusterState {
     /// The restores that have failed or were cancelled, and that no later one makes up for. The
     /// newest comes first.
@@ -47,16 +61,18 @@ extension ClusterState {
         return unfinished
     }
 
-    /// Whether a later restore without a pattern has covered these slots, and has brought keys.
+    /// The slots whose keys have been restored after they were lost at this time.
     ///
     /// - Parameter time: In Unix milliseconds.
-    func hasRestored(_ slots: [HashSlot], since time: Int64) -> Bool {
-        jobs.contains { job in
-            guard let restored = job.restoredSlots, job.status == .succeeded else { return false }
-            return job.createdAt >= time && job.restoreOrder?.pattern == nil
-                && slots.allSatisfy(restored.contains)
-                && jobRecords.archiveJobs[job.id]?.counts.createdCount != 0
-        }
+    func slotsRestored(afterLossAt time: Int64) -> SlotSet {
+        jobs.filter { $0.status == .succeeded && $0.createdAt >= time }
+            .filter { $0.bringsAllKeys(of: id, before: time) }
+            .filter {
+                // A backup that was made while the slots had no owner lacks their keys.
+                $0.restoreOrder?.reading.cuts.isEmpty != true
+                    || jobRecords.archiveJobs[$0.id]?.counts.createdCount != 0
+            }
+            .reduce(SlotSet()) { $0.union($1.restoredSlots ?? SlotSet()) }
     }
 
     /// The shards that have some of these slots.
@@ -71,7 +87,7 @@ extension ClusterState {
         -> ClusterError
     {
         let some = hasDatabases ? "database \(slots) has" : "these slots have"
-        let fact = "\(slots == .all ? "the cluster has" : some) \(count) keys already"
+        let fact = "\(slots == .all ? "the cluster has" : some) \(count.keys) already"
         let message = [fact, note, advice].compactMap(\.self).joined(separator: "; ")
         return .blocked(by: .holdsKeys, of: "cluster:\(id)", message: message)
     }

@@ -87,7 +87,8 @@ package struct Finding: Hashable, Sendable {
         /// restore has undone the flush, when an admin dismisses it, or after a day.
         case keysFlushed = "keys_flushed"
         /// In a cluster with an archive, slots were given to another shard without their keys. It
-        /// ends when a later restore has brought keys, when an admin dismisses it, or after a day.
+        /// ends when they have all been restored as of an earlier moment, when an admin dismisses
+        /// it, or after a day.
         case slotsEmptied = "slots_emptied"
         /// Automatic failovers are turned off in the cluster's settings.
         case failoverDisabled = "failover_disabled"

@@ -209,8 +209,8 @@ extension ClusterState {
         for backup in archiveJobs where backup.order.backup != nil {
             guard let obstacle = backup.job.obstacles.first, now &- backup.job.createdAt > 30_000
             else { continue }
-            return "backup \(backup.id) does not go on: node \(obstacle.address): "
-                + obstacle.reason.clause
+            return "backup \(backup.id) is being retried, because its last attempt has failed on "
+                + "node \(obstacle.address): \(obstacle.reason.clause)"
         }
         return nil
     }

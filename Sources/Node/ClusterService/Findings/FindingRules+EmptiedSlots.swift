@@ -20,8 +20,10 @@ extension FindingRules {
         let records = state.audit.changes.filter { $0.time > since && $0.detail.hasPrefix(prefix) }
         return records.compactMap { record in
             let ranges = record.detail.dropFirst(prefix.count)
-            let ends = ranges.split { !$0.isNumber }.compactMap { Int($0).flatMap { HashSlot($0) } }
-            guard !state.hasRestored(ends, since: record.time) else { return nil }
+            let slots = SlotSet(ranges.split(separator: " ").compactMap { SlotRange($0) })
+            guard !slots.subtracting(state.slotsRestored(afterLossAt: record.time)).isEmpty else {
+                return nil
+            }
             return Finding(
                 .slotsEmptied, of: "loss:\(record.id)", since: record.time,
                 "the slots \(ranges) have a new owner, but not their former keys",

@@ -6,13 +6,32 @@ import EmberCluster
 extension FindingRules {
     var keysFlushed: [Finding] {
         guard state.archive.isOn else { return [] }
-        return state.archive.unresolvedFlushes.filter { !$0.isExpired(at: wallTime) }.map(finding)
+        let rounds = state.archive.unresolvedFlushes.filter { !$0.isExpired(at: wallTime) }
+        return rounds.map(finding) + furtherFlushes
+    }
+
+    private var furtherFlushes: [Finding] {
+        guard let further = state.archive.furtherFlushes, !further.isExpired(at: wallTime) else {
+            return []
+        }
+        let subject =
+            further.roundCount == 1
+            ? "one more FLUSHALL or FLUSHDB has"
+            : "\(further.roundCount) more FLUSHALL or FLUSHDB commands have"
+        return [
+            Finding(
+                .keysFlushed, of: further.subject, since: further.times.lowerBound,
+                "\(subject) removed \(further.keyCount.keys)",
+                remedy:
+                    "find their times in the audit log or in GET /v1/archive, and restore the "
+                    + "moments whose keys you need; then dismiss this finding",
+                [.request(method: "GET", path: "/v1/audit?kind=change&action=flush")])
+        ]
     }
 
     private func finding(about round: FlushRound) -> Finding {
-        let keys = round.keyCount == 1 ? "1 key" : "\(round.keyCount) keys"
         let scope = round.database.map { "database \($0)" } ?? round.flushes.map(\.shard).names
-        let evidence = "a FLUSHALL or FLUSHDB has removed \(keys) from \(scope)"
+        let evidence = "a FLUSHALL or FLUSHDB has removed \(round.keyCount.keys) from \(scope)"
         guard round.isArchived else {
             return Finding(
                 .keysFlushed, of: round.subject, since: round.time, evidence,

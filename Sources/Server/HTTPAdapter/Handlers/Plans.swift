@@ -109,7 +109,7 @@ extension ChangePlan.Warning {
         case .continuesUpload(let job): "operation \(job) has begun this upload, and goes on"
         case .repeatsRestore(let job, let count):
             "operation \(job) has not finished this restore, so it is repeated although \(count) "
-                + "keys are there already"
+                + "keys are there already; a cache that gets full may evict any of them"
         case .overwritesKeys(let count):
             "\(count) keys are there already; those of the same name are overwritten"
         case .lacksMemory(let shortage): "\(shortage)"

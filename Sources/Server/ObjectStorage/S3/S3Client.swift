@@ -155,8 +155,8 @@ final class S3Client: Sendable {
             advice = quotation ?? "check the server, its load and its free space"
         default: advice = quotation ?? "check the endpoint, the region and --archive-addressing"
         }
-        return .unavailable(
-            "\(address.base) answers \(request.method) with \(reply.summary); \(advice)")
+        let action = request.query["list-type"] == nil ? request.method : "a listing"
+        return .unavailable("\(address.base) answers \(action) with \(reply.summary); \(advice)")
     }
 
     /// AWS first names the caller, and then the missing permission, which may also be one of KMS.

@@ -24,7 +24,7 @@ struct ArchiveCommand: ParsableCommand {
                     status.backups = try source.backups(with: client)
                     status.points = try source.points(with: client)
                 }
-                let others = archive.cluster_ids.filter { $0 != archive.cluster_id }
+                let others = archive.otherClusters
                 status.others = SourceCluster.summaries(of: others, client)
                 return status.lines(width: Terminal.size(of: STDOUT_FILENO).columns)
             }

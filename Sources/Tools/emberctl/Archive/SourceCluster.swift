@@ -22,7 +22,8 @@ struct SourceCluster: ParsableArguments {
             ids.isEmpty
                 ? "the location has no archive of cluster '\(name)'"
                 : "'\(name)' fits \(ids.count) clusters",
-            details: archive.message.map { [$0] } ?? Self.summaries(of: archive.cluster_ids, client)
+            details: archive.message.map { [$0] }
+                ?? Self.summaries(of: archive.otherClusters, client)
         )
     }
 
@@ -54,7 +55,7 @@ struct SourceCluster: ParsableArguments {
     /// of the old one.
     func namingOthers(_ error: CommandError, with client: APIClient) -> CommandError {
         guard fromCluster == nil, let archive = try? client.archive() else { return error }
-        let others = archive.cluster_ids.filter { $0 != archive.cluster_id }
+        let others = archive.otherClusters
         guard !others.isEmpty else { return error }
         var error = error
         error.details += Self.summaries(of: others, client)
@@ -83,12 +84,17 @@ struct SourceCluster: ParsableArguments {
         guard let backup = list.backups.first else { return "has no backup" }
         let contents =
             "keyspace \(backup.keyspace ?? "slots"), \(Format.count(backup.key_count, "key")) in "
-            + "its last backup, \(Format.bytes(archive.byte_count)) archived"
+            + "its last backup, \(Format.bytes(archive.byte_count)) with all archived writes"
         guard let first = archive.windows.first, let last = archive.windows.last else {
             return "has no window, but a backup of \(backup.started_at) (\(contents))"
         }
-        return "has \(first.start_at) to \(last.end_at) (\(contents))"
+        return "can be restored from \(first.start_at) to \(last.end_at) (\(contents))"
     }
+}
+
+extension ArchiveDocument {
+    /// The ids of the clusters that have written to the same location.
+    var otherClusters: [String] { cluster_ids.filter { $0 != cluster_id } }
 }
 
 extension APIClient {

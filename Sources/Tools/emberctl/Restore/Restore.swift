@@ -20,9 +20,9 @@ struct Restore: ParsableCommand {
         discussion: """
             It verifies the data, shows its plan, and asks. If the whole of another cluster is \
             restored into an empty one, the users, tokens, functions and settings come with the \
-            keys. Otherwise the cluster keeps its own. A restore never removes or evicts a key, \
-            but '--on-conflict replace' overwrites keys of the same name. If it is interrupted, \
-            run the same command again.
+            keys. Otherwise the cluster keeps its own. A restore never removes a key, but \
+            '--on-conflict replace' overwrites keys of the same name. If it is interrupted, run \
+            the same command again.
             """)
 
     @Argument(help: "The directory of a backup.", completion: .directory)
@@ -143,7 +143,7 @@ struct Restore: ParsableCommand {
         var plan = try RestorePlan(order, client: client)
         if parts.contains(.users) {
             try plan.addUsers(of: backup.manifest)
-        } else if isForeign, backup.manifest.was_closed {
+        } else if isForeign, backup.manifest.wasProtected {
             try plan.checkAccess(skipsUsers: skipUsers)
         }
         if parts.contains(.settings) { try plan.addSettings(of: backup.manifest) }
@@ -227,5 +227,12 @@ struct Restore: ParsableCommand {
             operation.error.map { "the restore has failed: \($0.detail)" }
                 ?? "the restore was cancelled",
             hint: "the cluster may lack keys; remove the cause, and run the same command again")
+    }
+}
+
+extension BackupManifest {
+    /// Users that this release cannot read count as protection.
+    fileprivate var wasProtected: Bool {
+        (try? snapshot.saved(wasClosed: was_closed).wasProtected()) ?? true
     }
 }

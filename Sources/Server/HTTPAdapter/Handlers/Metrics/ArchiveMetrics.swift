@@ -37,7 +37,7 @@ enum ArchiveMetrics {
                 "When the next scheduled backup is due; in the past while it does not go on.",
                 Double(time) / 1e3)
         }
-        if let time = archive.unresolvedFlushes.map(\.time).max() {
+        if let time = archive.lastUnresolvedFlushTime {
             page.gauge(
                 "ember_unresolved_flush_timestamp_seconds",
                 "The latest FLUSHALL or FLUSHDB that was neither undone nor dismissed, if any.",
