@@ -203,7 +203,7 @@ extension ClusterService {
         }
         return PlannedChange { view throws(ClusterError) in
             var plan = try Self.plan(entry: .archive(.reset), in: view)
-            if await looksUnmounted(to: view.state) {
+            if await lacksManifests(of: view.state) {
                 let message =
                     "the location has no manifest of this cluster, so the archive would begin "
                     + "anew; if the location's volume is only unmounted, mount it instead"
@@ -235,7 +235,7 @@ extension ClusterService {
         }
     }
 
-    private func looksUnmounted(to state: ClusterState) async -> Bool {
+    private func lacksManifests(of state: ClusterState) async -> Bool {
         guard let archive, state.archive.trouble?.kind == .diverged else { return false }
         // A location that fails to answer is not an empty mount point.
         do { return try await archive.location.lastManifest(of: state.id) == nil } catch {

@@ -23,9 +23,9 @@ extension ClusterService {
         _ = await (sweeps, merges)
     }
 
-    /// Tells the leader's scrubber if the location was unavailable, or if the error names an
+    /// Notifies the leader's scrubber if the location was unavailable, or if the error names an
     /// object of this cluster. Should the message get lost, the scrubber finds out in its own time.
-    func tellScrubber(of error: ArchiveError) async {
+    func notifyScrubber(of error: ArchiveError) async {
         let view = view
         guard let leader = view.leader?.id else { return }
         if case .unavailable = error {

@@ -181,7 +181,7 @@ extension ClusterService {
                 return true
             }
         } catch {
-            await tellScrubber(of: error)
+            await notifyScrubber(of: error)
             guard case .interrupted = error else { return .failed(error.clusterError) }
         }
         return .counts(counted, counts)

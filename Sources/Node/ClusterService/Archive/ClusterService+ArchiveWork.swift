@@ -75,7 +75,7 @@ extension ClusterService {
                 return false
             }
         } else if !error.isRetryable || (mayGiveUp && duration >= archiveSettings.stallLimit) {
-            await tellScrubber(of: error)
+            await notifyScrubber(of: error)
             try? await end(job, .failed(error.clusterError))
             return true
         }

@@ -30,7 +30,7 @@ extension ClusterService {
     ) async throws(ClusterError) -> Value {
         guard let archive else { throw .archiveIsOff }
         do { return try await work(archive) } catch {
-            await tellScrubber(of: error)
+            await notifyScrubber(of: error)
             throw error.clusterError
         }
     }
