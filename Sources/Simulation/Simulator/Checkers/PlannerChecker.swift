@@ -147,7 +147,8 @@ final class PlannerChecker: Checker {
         case .failover(let order) where order.mode != .graceful:
             return ("P1", "may lose writes")
         case .failover(let order) where goal == .primaries:
-            // The hold is measured on two wall clocks.
+            // The manual: a hold ends early if a clock is wrong by more than its length. The clock
+            // that has dated the choice may have been corrected since.
             guard world.nodes.allSatisfy({ $0.clock.wallError == 0 }) else { return nil }
             let hold = census.spec.holdTime.wholeMilliseconds - Self.wallTolerance
             let choice = state.jobs.first { job in
@@ -155,7 +156,7 @@ final class PlannerChecker: Checker {
                     return false
                 }
                 return job.createdBy == world.operatorName && job.status == .succeeded
-                    && chosen.shard == order.shard && step.createdAt - end < hold
+                    && chosen.shard == order.shard && abs(step.createdAt - end) < hold
             }
             return choice.map { ("P4", "overrules operation \($0.id) within its hold") }
         default: return nil
