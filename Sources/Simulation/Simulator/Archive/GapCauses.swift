@@ -24,7 +24,8 @@ struct GapCauses {
         var lastMark: TimeMark?
         /// When two marks in a row were last more than a minute apart.
         var leaptAt: Int64?
-        /// When replicas took over that were not in sync, or nodes with damaged files.
+        /// When replicas took over that were not in sync or had lost power, or nodes with damaged
+        /// files.
         var lossyFailovers: [Revision] = []
         /// The last run that a manifest has listed, and when its last mark was written.
         var archived: StreamRun?
@@ -59,9 +60,13 @@ struct GapCauses {
         noteOwners(in: entry.after)
         noteSuspension(in: entry.after, at: time)
         guard case .failOver(let failover) = entry.command.action, entry.outcome == .changed,
-            entry.before.shards[failover.shard]?.isInSync(anyOf: [failover.successor.id]) != true,
             let since = entry.after.shards[failover.shard]?.primarySince
         else { return }
+        let successor = failover.successor
+        let member = entry.before.shards[failover.shard]?.inSync.first { $0.node == successor.id }
+        // A replica stays listed through a power cut, in which it can lose its last writes.
+        let hasLostWrites = member?.boot != successor.boot && failover.account.lostBytes ?? 0 > 0
+        guard member == nil || hasLostWrites else { return }
         shards[failover.shard, default: ShardRecord()].lossyFailovers.append(since)
     }
 
