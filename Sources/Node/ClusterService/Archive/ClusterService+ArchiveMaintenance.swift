@@ -73,8 +73,8 @@ extension ClusterService {
         return checked == recorded ? .done : .catalog(checked)
     }
 
-    /// What the next manifest would say about damage and deleted backups, for a location that takes
-    /// no writes.
+    /// Returns the last manifest with the damage and the deletions that have followed it. The
+    /// leader needs this while the location takes no writes.
     ///
     /// It is nil on a new leader until its scrubber has checked all objects. Otherwise that leader
     /// would take back the damage that the former one has found.

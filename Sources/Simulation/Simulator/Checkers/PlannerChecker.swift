@@ -147,8 +147,8 @@ final class PlannerChecker: Checker {
         case .failover(let order) where order.mode != .graceful:
             return ("P1", "may lose writes")
         case .failover(let order) where goal == .primaries:
-            // The manual: a hold ends early if a clock is wrong by more than its length. The clock
-            // that has dated the choice may have been corrected since.
+            // The manual: "A hold is measured by the clocks of the nodes, so it ends early if a
+            // clock is wrong by more than the length of the hold, at its start or later."
             guard world.nodes.allSatisfy({ $0.clock.wallError == 0 }) else { return nil }
             let hold = census.spec.holdTime.wholeMilliseconds - Self.wallTolerance
             let choice = state.jobs.first { job in
